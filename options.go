@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/datadir"
@@ -125,19 +126,17 @@ type Options struct {
 	// Authorizer can refuse a call of a user that the rules of the room allow. It cannot allow a call that they refuse.
 	// nil allows all calls. It may differ between nodes and may change at a restart.
 	//
-	// It runs on the node that receives the call, before a change is proposed or a room is read, and once at the start
-	// of an event stream. It does not run for calls through Node.Client, which are those of the host program. It must
-	// be fast and safe for concurrent use.
+	// It runs on the node that receives the call, before a change is proposed or a room is read. It must be fast and safe for
+	// concurrent use. It does not run for the host program: Node.Client, Sinks and Node.Recipients.
 	//
-	// It also runs for each user whose presence a call or an event stream asks for, with the method BatchGetPresences and
-	// this user as Target. A refusal then hides only this presence.
+	// For lists, searches and event streams, it also runs for each room and each account in the results, with the same Method.
+	// A refusal then omits this room or account. For a presence, the method is always BatchGetPresences. So a room or user is
+	// hidden if Authorizer refuses it for all methods; the example separates tenants in this way. A stream asks again about its
+	// rooms after a minute, and never repeats omitted events. With PublicDirectory, page tokens can contain hidden names.
 	//
-	// For a search in all rooms, it runs once without a room, and then for each room with results. A refusal then omits only
-	// these results.
-	//
-	// A gRPC status error refuses the call with that status. Any other error refuses it with client.ErrNotAllowed and
-	// the text of the error. A refusal is final: a retry with the same operation ID is refused, too. Clients repeat the
-	// call only after the codes that stand for a temporary problem, such as UNAVAILABLE.
+	// A gRPC status error refuses the call with that status. Any other error refuses it with client.ErrNotAllowed. The user
+	// sees the text of the error. A refusal is final: a retry with the same operation ID is refused, too. If your database fails,
+	// return a status with the code UNAVAILABLE, after which clients repeat the call.
 	Authorizer func(ctx context.Context, a Action) error
 
 	// BeforeCommit can change the content of a message before it is sent or edited, or refuse it like Authorizer, for
@@ -274,11 +273,15 @@ type Action struct {
 	// RoomID is the room that the call changes or reads. It is empty if there is none, and if the call names the other
 	// user of a direct room instead. For a thread, it is the room that the thread belongs to.
 	RoomID string
+	// RoomName is the name of that room, or the name that the call wants to create or join. Direct rooms have none.
+	RoomName string
 	// Target is the user whom the call names, for example to invite, or the other user of a direct room. It may be a
 	// user who does not exist.
 	Target string
 	// Attachments are the files of the message that the user sends or edits.
 	Attachments []client.Attachment
+	// Request is the request of the call, such as a *chatpb.UpdateRoomRequest. It is not validated yet. Do not change it.
+	Request proto.Message
 }
 
 // Sink is a function of the host program that receives the events of all rooms, in order and at least once. It runs on the
@@ -644,7 +647,10 @@ func isLocalhost(a string) bool {
 }
 
 func toAction(a rpc.Action) Action {
-	return Action{User: a.User, Method: a.Method, RoomID: a.RoomID, Target: a.Target, Attachments: toAttachments(a.Attachments)}
+	return Action{
+		User: a.User, Method: a.Method, RoomID: a.RoomID, RoomName: a.RoomName, Target: a.Target,
+		Attachments: toAttachments(a.Attachments), Request: a.Request,
+	}
 }
 
 // authorizer returns nil if there is no Authorizer.

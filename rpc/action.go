@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
@@ -22,8 +23,10 @@ type Action struct {
 	User        string // canonical name of the caller
 	Method      string // full name of the gRPC method
 	RoomID      string // empty if the call concerns no single room, or the direct room with Target
+	RoomName    string // canonical name of the room, which the call may create
 	Target      string // canonical name of the user whom the call names, or of the other user of a direct room
 	Attachments []*chatpb.Attachment
+	Request     proto.Message
 }
 
 // hostCall is a call about which the host program is asked.
@@ -36,6 +39,12 @@ type hostCall struct {
 
 // hostCallKey is the context key of a *hostCall.
 type hostCallKey struct{}
+
+// hostCallFromContext returns nil if the host program is not asked about a call.
+func hostCallFromContext(ctx context.Context) *hostCall {
+	call, _ := ctx.Value(hostCallKey{}).(*hostCall)
+	return call
+}
 
 // askHost asks the host program whether the caller may make a call, and creates the account of the user whom the call
 // names. It returns a context for propose. The host program is not asked about its own calls.
@@ -60,37 +69,49 @@ func (s *Service) askHost(ctx context.Context, method string, req any) (context.
 }
 
 func (s *Service) newAction(ctx context.Context, method string, req any) (Action, error) {
-	a := Action{Method: method}
+	a := Action{Method: method, Request: req.(proto.Message)}
 	if r, ok := req.(interface{ GetRoomId() string }); ok {
 		a.RoomID = r.GetRoomId()
 	}
 	if r, ok := req.(interface{ GetTarget() *chatpb.Target }); ok {
 		a.RoomID = cmp.Or(r.GetTarget().GetRoomId(), r.GetTarget().GetThreadRoot().GetRoomId())
 	}
-	if r, ok := req.(*chatpb.JoinRoomRequest); ok {
-		if id, err := (roomService{Service: s}).resolveRoomID(ctx, r); err == nil { // otherwise the handler returns the error
-			a.RoomID = formatRoomID(id)
-		}
-	}
 	if r, ok := req.(interface{ GetAttachments() []*chatpb.Attachment }); ok {
 		a.Attachments = r.GetAttachments()
 	}
-	if room, err := parseRoomID(a.RoomID); err == nil { // otherwise the handler returns the error
-		if room, err = s.findParent(ctx, room); err != nil {
+	a.Target, _ = canonicalName("user", targetUser(req)) // the handler refuses invalid names
+	switch r := req.(type) {
+	case *chatpb.CreateRoomRequest:
+		a.RoomName, _ = canonicalName("name", r.Name)
+	case *chatpb.JoinRoomRequest:
+		a.RoomName, _ = canonicalName("name", r.GetName())
+		if id, err := (roomService{Service: s}).resolveRoomID(ctx, r); err == nil {
+			a.RoomID = formatRoomID(id)
+		} else if !errors.Is(err, chaterr.ErrNoSuchRoom) {
 			return a, err
+		}
+	}
+	err := s.completeAction(ctx, &a)
+	return a, err
+}
+
+// completeAction adds the names of the caller, of the room, and of the other user of a direct room. It replaces a thread by its
+// parent.
+func (s *Service) completeAction(ctx context.Context, a *Action) error {
+	room, err := parseRoomID(a.RoomID)
+	if err == nil { // otherwise the handler returns the error
+		if room, err = s.findParent(ctx, room); err != nil {
+			return err
 		}
 		a.RoomID = formatRoomID(room)
 	}
-	a.Target, _ = canonicalName("user", targetUser(req)) // the handler refuses an invalid name
-	return a, s.withView(func(v *state.View) error {
+	return s.withView(func(v *state.View) error {
 		caller, ok, err := v.Account(callerFromContext(ctx).Account)
-		if err == nil && !ok {
-			err = chaterr.ErrUnauthenticated
+		if !ok {
+			return cmp.Or(err, chaterr.ErrUnauthenticated)
 		}
-		a.User = caller.Name
-		if room, idErr := parseRoomID(a.RoomID); err == nil && idErr == nil && a.Target == "" {
-			a.Target, err = v.Peer(caller.ID, room)
-		}
+		name, peer, err := v.RoomNames(caller.ID, room)
+		a.User, a.RoomName, a.Target = caller.Name, cmp.Or(name, a.RoomName), cmp.Or(a.Target, peer)
 		return err
 	})
 }
@@ -149,7 +170,7 @@ func isTemporary(err error) bool {
 // has succeeded already, propose returns its result.
 func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result, error) {
 	var refusal error
-	if call, ok := ctx.Value(hostCallKey{}).(*hostCall); ok && call.refusal != nil {
+	if call := hostCallFromContext(ctx); call != nil && call.refusal != nil {
 		refusal = call.refusal
 		record, err := state.NewCommand(callerFromContext(ctx), c.OperationId, &state.RecordRefusal{})
 		if err != nil {
@@ -171,6 +192,13 @@ func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result,
 	return result, nil
 }
 
+// isRefusedRetry reports whether a call has succeeded only because an earlier attempt was allowed. Its response must not contain
+// the current state.
+func isRefusedRetry(ctx context.Context) bool {
+	call := hostCallFromContext(ctx)
+	return call != nil && call.refusal != nil
+}
+
 // proposalContext exempts the calls of the host program from the rates of accounts.
 func proposalContext(ctx context.Context) context.Context {
 	if _, local := localUser(ctx); local {
@@ -186,7 +214,7 @@ func (s *Service) proposeDraft(ctx context.Context, draft *chatpb.SendRequest, n
 	if err != nil {
 		return nil, err
 	}
-	call, _ := ctx.Value(hostCallKey{}).(*hostCall)
+	call := hostCallFromContext(ctx)
 	if s.options.BeforeCommit == nil || call == nil || call.refusal != nil {
 		return s.propose(ctx, command)
 	}

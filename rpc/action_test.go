@@ -65,7 +65,9 @@ func TestAuthorizer_Action(t *testing.T) {
 	thread := formatRoomID(h.mustPropose(alice.Actor, &state.SendMessage{Target: state.ToRoom(notes), ThreadRoot: 1, Text: "x"}).Room)
 	var got Action
 	h.Service.options.Authorizer = func(_ context.Context, a Action) error {
-		got = a
+		if got.Method == "" { // further calls concern the results
+			got = a
+		}
 		return nil
 	}
 	ctx, rooms, messages := alice.withToken(t.Context()), chatpb.NewRoomServiceClient(h.conn), chatpb.NewMessageServiceClient(h.conn)
@@ -103,6 +105,7 @@ func TestAuthorizer_Action(t *testing.T) {
 			return err
 		}, "  0"},
 	} {
+		got = Action{}
 		if err := tt.call(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

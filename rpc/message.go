@@ -238,6 +238,9 @@ func (s messageService) UpdateMessage(ctx context.Context, r *chatpb.UpdateMessa
 // readChangedMessage returns a message after a change of the caller was committed. It is nil if the caller can no
 // longer read it.
 func (s messageService) readChangedMessage(ctx context.Context, room, seq uint64) (*chatpb.Message, error) {
+	if isRefusedRetry(ctx) {
+		return nil, nil
+	}
 	var messages []*chatpb.Message
 	err := s.readAfterChange(func(v *state.View) (err error) {
 		messages, err = readMessages(ctx, v, room, []uint64{seq}, math.MaxInt)

@@ -69,18 +69,12 @@ func (s *Service) parseWatchedUsers(ctx context.Context, field string, names []s
 		}
 	}
 	slices.Sort(valid)
-	call, _ := ctx.Value(hostCallKey{}).(*hostCall)
+	visibility := s.newVisibility(ctx)
 	for _, name := range slices.Compact(valid) {
-		var refusal error
-		if call != nil && s.options.Authorizer != nil {
-			refusal = s.options.Authorizer(ctx, Action{User: call.action.User, Method: chatpb.AccountService_BatchGetPresences_FullMethodName, Target: name})
-		}
-		if refusal != nil && isTemporary(refusal) {
-			return nil, refusal
-		}
-		users = append(users, &watchedUser{name: name, refused: refusal != nil})
+		refused := visibility.hidesUser(ctx, chatpb.AccountService_BatchGetPresences_FullMethodName, name)
+		users = append(users, &watchedUser{name: name, refused: refused})
 	}
-	return users, nil
+	return users, visibility.Err()
 }
 
 func (u *watchedUser) needsAccount() bool { return u.account == 0 && !u.refused }

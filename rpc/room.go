@@ -135,6 +135,9 @@ func (s roomService) SetRole(ctx context.Context, r *chatpb.SetRoleRequest) (*ch
 
 func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*chatpb.JoinRoomResponse, error) {
 	id, err := s.resolveRoomID(ctx, r)
+	if call := hostCallFromContext(ctx); call != nil && call.action.RoomID != formatRoomID(id) { // the name had another room, or none
+		err = cmp.Or(call.refusal, err, chaterr.ErrNoSuchRoom)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -284,6 +287,9 @@ func (s roomService) ListMembers(ctx context.Context, r *chatpb.ListMembersReque
 // readChangedRoom returns a room, as the caller sees it, after a change of the caller was committed. In a retry, the
 // caller may have left the room already. Of a private room or a thread, it then gets only the ID.
 func (s *Service) readChangedRoom(ctx context.Context, id uint64) (room *chatpb.Room, err error) {
+	if isRefusedRetry(ctx) {
+		return toRoom(state.Room{ID: id}), nil
+	}
 	err = s.readAfterChange(func(v *state.View) error {
 		r, err := v.VisibleRoom(callerFromContext(ctx).Account, id)
 		if errors.Is(err, chaterr.ErrNoSuchRoom) || errors.Is(err, chaterr.ErrNotMember) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -30,8 +29,14 @@ func (s messageService) SearchMessages(ctx context.Context, r *chatpb.SearchMess
 		return nil, err
 	}
 	q.Account = callerFromContext(ctx).Account
+	var err error
+	if r.Target == nil {
+		if q.AllowedRooms, err = s.findAllowedRooms(ctx, q, from); err != nil {
+			return nil, err
+		}
+	}
 	resp := &chatpb.SearchMessagesResponse{}
-	err := s.withScanView(ctx, func(v *state.View) (err error) {
+	err = s.withScanView(ctx, func(v *state.View) (err error) {
 		if r.Target != nil {
 			if q.Room, err = resolveTarget(ctx, v, r.Target); err != nil || q.Room == 0 {
 				return err
@@ -53,9 +58,6 @@ func (s messageService) SearchMessages(ctx context.Context, r *chatpb.SearchMess
 		resp.NextPageToken = encodeCursor(next)
 		return err
 	})
-	if err == nil && r.Target == nil {
-		resp.Messages, err = s.omitRefusedRooms(ctx, resp.Messages)
-	}
 	return resp, s.ignoreMissingAccount(ctx, r.Target, err)
 }
 
@@ -89,26 +91,22 @@ func parseTimeBound(field string, t *timestamppb.Timestamp, defaultMS int64) (in
 	return t.AsTime().Add(time.Millisecond - 1).UnixMilli(), nil
 }
 
-// omitRefusedRooms removes the results from rooms in which the Authorizer would refuse a search.
-func (s *Service) omitRefusedRooms(ctx context.Context, messages []*chatpb.Message) ([]*chatpb.Message, error) {
-	call, _ := ctx.Value(hostCallKey{}).(*hostCall)
-	if call == nil || s.options.Authorizer == nil {
-		return messages, nil
+// findAllowedRooms asks the Authorizer about the rooms that a page would read. It returns nil if no Authorizer applies.
+func (s *Service) findAllowedRooms(ctx context.Context, q search.Query, from search.Cursor) (map[uint64]bool, error) {
+	visibility := s.newVisibility(ctx)
+	if visibility == nil {
+		return nil, nil
 	}
-	refused := map[string]bool{}
-	for _, m := range messages {
-		if _, asked := refused[m.RoomId]; asked {
-			continue
-		}
-		a, err := s.newAction(ctx, call.action.Method, &chatpb.MessageId{RoomId: m.RoomId})
-		if err != nil {
-			return nil, err
-		}
-		refusal := s.options.Authorizer(ctx, a)
-		if refusal != nil && isTemporary(refusal) {
-			return nil, refusal
-		}
-		refused[m.RoomId] = refusal != nil
+	var rooms []state.SearchRoom
+	if err := s.withScanView(ctx, func(v *state.View) (err error) {
+		rooms, _, err = search.ReadRooms(v, q, from)
+		return err
+	}); err != nil {
+		return nil, err
 	}
-	return slices.DeleteFunc(messages, func(m *chatpb.Message) bool { return refused[m.RoomId] }), nil
+	allowed := map[uint64]bool{}
+	for _, room := range rooms {
+		allowed[room.ID] = !visibility.hidesRoom(ctx, formatRoomID(room.ID))
+	}
+	return allowed, visibility.Err()
 }

@@ -47,6 +47,10 @@ func TestSearchMessages_Authorizer(t *testing.T) {
 	if err != nil || len(resp.Messages) != 1 || resp.Messages[0].Text != "allowed" {
 		t.Errorf("got %v, %v, want only the allowed message", resp, err)
 	}
+	guess := &chatpb.SearchMessagesRequest{Words: "reply", PageSize: 1}
+	if resp, err = chatpb.NewMessageServiceClient(h.conn).SearchMessages(alice.withToken(t.Context()), guess); err != nil || resp.NextPageToken != "" {
+		t.Errorf("got %v, %v, want no page token, which would reveal a match", resp, err)
+	}
 }
 
 // TestSearchMessages_Turns: a search waits for only one of the many searches of another account, and a list waits for none.

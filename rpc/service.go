@@ -335,6 +335,9 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 			if resp, err = handle(ctx, req); err != nil {
 				return err
 			}
+			if err := s.newVisibility(ctx).omitHidden(ctx, resp); err != nil {
+				return err
+			}
 			return grpc.SetHeader(ctx, metadata.Pairs(indexKey, strconv.FormatUint(s.options.Replica.Applied(), 10)))
 		})
 		return resp, err

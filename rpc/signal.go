@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"regexp"
+	"slices"
 	"time"
 
 	"example.com/chat/fsm/state"
@@ -63,8 +64,11 @@ func (s *eventStream) collectSignals(ctx context.Context, sub *fanout.Subscripti
 		return err
 	}
 	queued := sub.TakeSignals()
-	if len(queued) == 0 {
-		return nil
+	if s.visibility != nil {
+		queued = slices.DeleteFunc(queued, func(q *fanout.Signal) bool { return s.visibility.hidesRoom(ctx, formatRoomID(q.Room)) })
+	}
+	if err := s.visibility.Err(); err != nil || len(queued) == 0 {
+		return err
 	}
 	return s.withView(func(v *state.View) error {
 		for _, signal := range queued {

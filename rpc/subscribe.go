@@ -70,7 +70,7 @@ func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeReques
 	}
 	events := &eventStream{
 		Service: s, caller: callerFromContext(ctx), stream: stream, presence: node.Online, roomSignals: r.RoomSignals,
-		omitOffline: r.Cursor != "" && s.options.Signals.Recovering(),
+		omitOffline: r.Cursor != "" && s.options.Signals.Recovering(), visibility: s.newVisibility(ctx), lastSessionCheck: time.Now(),
 	}
 	if r.Away {
 		events.presence = node.Away
@@ -141,11 +141,12 @@ func (s *Service) closeStream(streams map[state.Actor]int, caller state.Actor) {
 // eventStream is one Subscribe stream.
 type eventStream struct {
 	*Service
-	caller    state.Actor
-	stream    grpc.ServerStreamingServer[chatpb.SubscribeResponse]
-	clusterID string
-	position  state.Position // events up to here are sent
-	blocks    state.Blocks   // of the caller
+	caller     state.Actor
+	stream     grpc.ServerStreamingServer[chatpb.SubscribeResponse]
+	clusterID  string
+	position   state.Position // events up to here are sent
+	blocks     state.Blocks   // of the caller
+	visibility *visibility
 
 	nextHeartbeat, lastSessionCheck time.Time
 
@@ -213,7 +214,7 @@ func (s *eventStream) sendFromPosition(ctx context.Context) error {
 	if err := s.setUpSubscription(ctx, sub); err != nil {
 		return err
 	}
-	if err := s.sendStored(ctx); err != nil {
+	if err := s.sendStored(ctx, sub); err != nil {
 		return err
 	}
 	return s.sendLive(ctx, sub)
@@ -238,9 +239,12 @@ func (s *eventStream) setUpSubscription(ctx context.Context, sub *fanout.Subscri
 
 // sendStored sends the stored events after s.position. It sends at least one frame, which may be empty, so that
 // the client gets a cursor at once.
-func (s *eventStream) sendStored(ctx context.Context) error {
+func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) error {
 	var backlog state.Backlog
 	for more := true; more; {
+		if err := s.checkCaller(ctx, sub, time.Now()); err != nil { // a slow stream may never reach sendLive
+			return err
+		}
 		var events []state.Event
 		if err := s.withCancelableView(ctx, func(v *state.View) (err error) {
 			if err := requireSession(v, s.caller); err != nil {
@@ -254,7 +258,10 @@ func (s *eventStream) sendStored(ctx context.Context) error {
 		}); err != nil {
 			return err
 		}
-		events = slices.DeleteFunc(events, func(e state.Event) bool { return s.blocks.Hides(&e) })
+		events = slices.DeleteFunc(events, func(e state.Event) bool { return s.blocks.Hides(&e) || s.visibility.hidesEvent(ctx, &e) })
+		if err := s.visibility.Err(); err != nil {
+			return err
+		}
 		if err := s.sendEvents(ctx, events); err != nil {
 			return err
 		}
@@ -275,8 +282,7 @@ func requireSession(v *state.View, caller state.Actor) error {
 // fast, the loop waits only in sub.Next. The heartbeat timer and the end of ctx wake it there.
 func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) error {
 	defer context.AfterFunc(ctx, sub.Wake)()
-	s.lastSessionCheck = time.Now()
-	s.nextHeartbeat = s.heartbeatAfter(s.lastSessionCheck)
+	s.nextHeartbeat = s.heartbeatAfter(time.Now())
 	timerEnd, timer := s.nextHeartbeat, time.AfterFunc(time.Until(s.nextHeartbeat), sub.Wake)
 	defer timer.Stop()
 	for {
@@ -297,14 +303,8 @@ func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) er
 
 // sendReady sends batches and the queued signals, or a heartbeat if one is due.
 func (s *eventStream) sendReady(ctx context.Context, sub *fanout.Subscription, batches []*fanout.Batch, now time.Time) error {
-	if now.Sub(s.lastSessionCheck) >= sessionCheckInterval {
-		s.lastSessionCheck = now
-		if err := s.checkSession(ctx, s.caller); err != nil {
-			return err
-		}
-		if err := s.watchUsers(ctx, sub, s.selectWatched((*watchedUser).needsAccount)); err != nil {
-			return err
-		}
+	if err := s.checkCaller(ctx, sub, now); err != nil {
+		return err
 	}
 	if len(batches) > 0 {
 		s.nextHeartbeat = s.heartbeatAfter(now)
@@ -319,6 +319,19 @@ func (s *eventStream) sendReady(ctx context.Context, sub *fanout.Subscription, b
 	return s.sendEvents(ctx, nil)
 }
 
+// checkCaller repeats the checks of the caller once in sessionCheckInterval.
+func (s *eventStream) checkCaller(ctx context.Context, sub *fanout.Subscription, now time.Time) error {
+	if now.Sub(s.lastSessionCheck) < sessionCheckInterval {
+		return nil
+	}
+	s.lastSessionCheck = now
+	s.visibility.forgetRooms()
+	if err := s.checkSession(ctx, s.caller); err != nil {
+		return err
+	}
+	return s.watchUsers(ctx, sub, s.selectWatched((*watchedUser).needsAccount))
+}
+
 // heartbeatAfter returns when a heartbeat is due after a frame.
 func (s *Service) heartbeatAfter(sent time.Time) time.Time {
 	return sent.Add(heartbeatInterval - sent.Sub(s.createTime)%heartbeatSlot)
@@ -327,7 +340,7 @@ func (s *Service) heartbeatAfter(sent time.Time) time.Time {
 // sendBatches sends the events of batches. If there is one batch that fits into a frame and has only new events, it
 // sends the frame that all streams with this batch share.
 func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) error {
-	batches, err := s.omitUnreadable(batches)
+	batches, err := s.omitUnreadable(ctx, batches)
 	if err != nil {
 		return err
 	}
@@ -358,12 +371,15 @@ func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) 
 	return s.sendUpTo(ctx, frame, s.position)
 }
 
-// omitUnreadable removes the events that the rules of their room hide from the caller. If the blocks of the caller have
-// changed, it reads them again. It also sets updateAll.
-func (s *eventStream) omitUnreadable(batches []*fanout.Batch) (readable []*fanout.Batch, err error) {
+// omitUnreadable removes the events that the rules of their room or the Authorizer hide from the caller. If the blocks of the
+// caller have changed, it reads them again. It also sets updateAll.
+func (s *eventStream) omitUnreadable(ctx context.Context, batches []*fanout.Batch) (readable []*fanout.Batch, err error) {
 	readable = slices.DeleteFunc(batches, func(b *fanout.Batch) bool {
 		e := &b.Events[0] // further events of a batch are messages in the same room
 		s.updateAll = s.updateAll || e.Kind == state.AccountChanged
+		if s.visibility.hidesEvent(ctx, e) {
+			return true
+		}
 		if !e.Restricted && e.Kind != state.BlocksChanged || err != nil {
 			return false
 		}
@@ -378,7 +394,7 @@ func (s *eventStream) omitUnreadable(batches []*fanout.Batch) (readable []*fanou
 		})
 		return !canRead
 	})
-	return readable, err
+	return readable, cmp.Or(err, s.visibility.Err())
 }
 
 // sharedFrame returns the frame of a batch, which all streams share. Do not modify it.

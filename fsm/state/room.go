@@ -343,13 +343,13 @@ func (v *View) DirectRoom(account uint64, name string) (uint64, error) {
 	return v.readID(directKey(account, peer)), v.err
 }
 
-// Peer returns the name of the other account in a direct room of an account, or an empty name for other rooms.
-func (v *View) Peer(account, room uint64) (string, error) {
+// RoomNames returns the name of any room. For a direct room of an account, it returns the name of the other account instead.
+func (v *View) RoomNames(account, room uint64) (name, peer string, err error) {
 	rec := v.room(room)
-	if rec == nil || !slices.Contains(rec.Pair, account) {
-		return "", v.err
+	if slices.Contains(rec.GetPair(), account) {
+		peer = v.accountName(directPeer(rec, account))
 	}
-	return v.accountName(directPeer(rec, account)), v.err
+	return rec.GetName(), peer, v.err
 }
 
 // RoomByName returns the public room with a canonical name, or 0.

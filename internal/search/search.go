@@ -35,8 +35,9 @@ const (
 
 // Query selects messages that meet all its conditions.
 type Query struct {
-	Account        uint64 // the account that searches
-	Room           uint64 // a room with its threads, or one thread; 0 for all rooms of the account
+	Account        uint64          // the account that searches
+	Room           uint64          // a room with its threads, or one thread; 0 for all rooms of the account
+	AllowedRooms   map[uint64]bool // nil allows all rooms
 	Terms          []Term
 	Sender         uint64 // 0 for all senders
 	StartMS, EndMS int64  // times since 1970; EndMS is exclusive, and math.MaxInt64 for no limit
@@ -65,7 +66,7 @@ type pageSearch struct {
 // ReadPage calls yield for each result, until yield returns false or the work for one page is done. next is the start of the
 // following page, and zero at the end. Errors: chaterr.ErrNoSuchRoom, chaterr.ErrNotMember, and those of the view.
 func ReadPage(v *state.View, cache *Cache, q Query, from Cursor, yield func(state.Message) bool) (next Cursor, err error) {
-	rooms, from, err := readGroup(v, q, from)
+	rooms, from, err := ReadRooms(v, q, from)
 	if err != nil {
 		return Cursor{}, err
 	}
@@ -77,7 +78,9 @@ func ReadPage(v *state.View, cache *Cache, q Query, from Cursor, yield func(stat
 		s.hashes = append(s.hashes, maphash.Comparable(cache.seed, q.Sender))
 	}
 	for _, room := range rooms {
-		s.addRoom(room)
+		if q.AllowedRooms == nil || q.AllowedRooms[room.ID] {
+			s.addRoom(room)
+		}
 	}
 	s.budget = pageBudget + roomBudget*len(rooms)
 	// All steps with the first key run regardless of the budget, so that each page makes progress.
@@ -92,8 +95,8 @@ func ReadPage(v *state.View, cache *Cache, q Query, from Cursor, yield func(stat
 	return next, v.Err()
 }
 
-// readGroup returns the rooms of a page, and its cursor with all fields set.
-func readGroup(v *state.View, q Query, c Cursor) (rooms []state.SearchRoom, _ Cursor, err error) {
+// ReadRooms returns the rooms of a page, and its cursor with all fields set.
+func ReadRooms(v *state.View, q Query, c Cursor) (rooms []state.SearchRoom, _ Cursor, err error) {
 	limit := groupSize + groupSize/10 // the account can join rooms of a group between two pages
 	if c.LastRoom == 0 {
 		limit, c.LastRoom, c.Key = groupSize, math.MaxUint64, SortKey{Position: state.Position{Index: math.MaxUint64}}

@@ -1,0 +1,166 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+	"google.golang.org/grpc/codes"
+	gstatus "google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	"example.com/chat/fsm/state"
+	"example.com/chat/rpc/chatpb"
+)
+
+func hideLobbyAndBob(_ context.Context, a Action) error {
+	if a.User == "alice" && (a.RoomName == "lobby" || a.Target == "bob") {
+		return errors.New("another tenant")
+	}
+	return nil
+}
+
+// TestVisibility_AllMethods: no method of the schema returns the content of a hidden room or account. Each call is made twice,
+// so that the second one is also the retry of a change that the Authorizer has allowed before.
+func TestVisibility_AllMethods(t *testing.T) {
+	revealing := map[protoreflect.Name]bool{}
+	for _, service := range clientServices {
+		for _, m := range service.Methods {
+			d, _ := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(service.ServiceName + "." + m.MethodName))
+			method, path := d.(protoreflect.MethodDescriptor), "/"+service.ServiceName+"/"+m.MethodName
+			if method.Output().Fields().Len() == 0 || methodAccess[path] == accessPublic {
+				continue
+			}
+			h := newTestHost(t, zap.NewNop())
+			alice, room := h.addSecrets()
+			for _, fields := range []string{
+				`"only_followed": true`,
+				`"names": ["bob"], "name": "bob"`,
+				fmt.Sprintf(`"room_id": %q, "target": {"room_id": %[1]q}, "seq": 1, "seqs": [1], "key": "x", "text": "x"`, room),
+			} {
+				req := dynamicpb.NewMessage(method.Input())
+				text := fmt.Appendf(nil, `{"operation_id": %q, %s}`, newOperationID(), fields)
+				if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, req); err != nil {
+					t.Fatal(err)
+				}
+				for _, h.options.Authorizer = range []func(context.Context, Action) error{nil, hideLobbyAndBob} {
+					resp := dynamicpb.NewMessage(method.Output())
+					if err := h.conn.Invoke(alice.withToken(t.Context()), path, req, resp); err != nil || !hasSecret(resp) {
+						continue
+					}
+					revealing[method.Name()] = true
+					if h.options.Authorizer != nil {
+						t.Errorf("%s with %s returns %v", method.Name(), fields, resp)
+					}
+				}
+			}
+		}
+	}
+	if len(revealing) < 14 {
+		t.Errorf("without an Authorizer, only these methods return a secret: %v", revealing)
+	}
+}
+
+// addSecrets creates a user who can read the word "secret" in the lobby, in a direct room with bob, and in his profile.
+func (h *testHost) addSecrets() (alice testUser, lobby string) {
+	alice, bob := h.newUser("alice"), h.newUser("bob")
+	room := h.createLobby(alice, bob)
+	h.mustPropose(alice.Actor, &state.UpdateRoom{Room: room, Topic: new("secret")})
+	h.mustPropose(bob.Actor, &state.UpdateAccount{DisplayName: new("secret")})
+	h.mustPropose(bob.Actor, &state.SendMessage{Target: state.ToUser("alice"), Text: "secret"})
+	h.sendMessage(bob, room, "secret")
+	h.mustPropose(bob.Actor, &state.React{Room: room, Seq: 1, Key: "secret"})
+	h.mustPropose(bob.Actor, &state.SendMessage{Target: state.ToRoom(room), ThreadRoot: 1, Text: "secret", Mentions: []string{"alice"}})
+	h.mustPropose(alice.Actor, &state.SaveMessage{Room: room, Seq: 1})
+	return alice, formatRoomID(room)
+}
+
+func hasSecret(m proto.Message) bool { return strings.Contains(protojson.Format(m), "secret") }
+
+// TestVisibility_Stream: a stream omits the stored events, new events and signals of a hidden room, also if the Authorizer has
+// allowed the room before. A temporary error ends the stream, so that the client misses no event.
+func TestVisibility_Stream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		alice, bob := h.newUser("alice"), h.newUser("bob")
+		room := h.createLobby(bob, alice)
+		var code atomic.Uint32
+		h.options.Authorizer = func(ctx context.Context, a Action) error {
+			if hideLobbyAndBob(ctx, a) == nil {
+				return nil
+			}
+			return gstatus.Error(codes.Code(code.Load()), "no")
+		}
+		events := chatpb.NewEventServiceClient(h.conn)
+		subscribe := func(cursor string) subscribeClient {
+			stream, err := events.Subscribe(alice.withToken(t.Context()), &chatpb.SubscribeRequest{Cursor: cursor, RoomSignals: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			return stream
+		}
+		readUntil := func(stream subscribeClient, text string) (cursor string, err error) {
+			for range 100 {
+				frame, err := stream.Recv()
+				if hasSecret(frame) {
+					t.Errorf("got %v", frame)
+				}
+				if err != nil || strings.Contains(frame.String(), text) {
+					return frame.GetCursor(), err
+				}
+			}
+			return "", fmt.Errorf("no frame has %q", text)
+		}
+		live := subscribe("")
+		h.sendMessage(bob, room, "allowed")
+		cursor, err := readUntil(live, "allowed")
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		code.Store(uint32(codes.PermissionDenied))
+		time.Sleep(sessionCheckInterval + heartbeatInterval)
+		h.sendMessage(bob, room, "secret")
+		if _, err := events.SendSignal(bob.withToken(t.Context()), &chatpb.SendSignalRequest{Target: roomTarget(formatRoomID(room)), Name: "secret"}); err != nil {
+			t.Fatal(err)
+		}
+		resumed := subscribe(cursor)
+		h.mustPropose(bob.Actor, &state.SetRole{Room: room, Name: "alice", Role: state.RoleBanned})
+		for _, stream := range []subscribeClient{live, resumed} {
+			if _, err := readUntil(stream, "BANNED"); err != nil {
+				t.Error(err)
+			}
+		}
+
+		code.Store(uint32(codes.Unavailable))
+		h.mustPropose(bob.Actor, &state.SendMessage{Target: state.ToUser("alice"), Text: "secret"})
+		for _, stream := range []subscribeClient{live, subscribe(cursor)} {
+			_, err := readUntil(stream, "never")
+			wantStatus(t, "after a temporary error", err, codes.Unavailable, "")
+		}
+	})
+}
+
+// TestJoinRoom_CreatedMeanwhile: a user cannot join another room than the one that the Authorizer has allowed.
+func TestJoinRoom_CreatedMeanwhile(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	alice, bob := h.newUser("alice"), h.newUser("bob")
+	h.options.Authorizer = func(context.Context, Action) error {
+		h.createLobby(bob)
+		return nil
+	}
+	join := &chatpb.JoinRoomRequest{Room: &chatpb.JoinRoomRequest_Name{Name: "lobby"}}
+	_, err := chatpb.NewRoomServiceClient(h.conn).JoinRoom(alice.withToken(t.Context()), join)
+	wantStatus(t, "JoinRoom", err, codes.NotFound, "NO_SUCH_ROOM")
+}
