@@ -222,6 +222,9 @@ func TestAdmin_HostUsers(t *testing.T) {
 		if added := c.Nodes[0].Status().Applied - before; added > 2 { // the node may compare its state
 			t.Errorf("the log has %d new entries", added)
 		}
+		byHost := mustGet(c.Nodes[0].Client(ctx, "alice"))
+		defer byHost.Close()
+		mustGet(byHost.Messages(ctx, sent.RoomID, sent.Seq))
 		mustGet(admin.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "alice", Disabled: new(false)}))
 		mustGet(alice.Send(ctx, client.ToUser("alice"), client.Draft{Text: "again"}))
 	})

@@ -40,7 +40,9 @@ func authenticateHostUser(ctx context.Context) (string, error) {
 func withHostToken(user string) client.Option { return client.WithToken("token of " + user) }
 
 func newHostCluster(t *testing.T, n int) *chattest.Cluster {
-	return chattest.New(t, n, chattest.WithOptions(func(_ int, o *chat.Options) { o.Authenticator = authenticateHostUser }), chattest.WithLogin(withHostToken))
+	return chattest.New(t, n, chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.Authenticator, o.ReservedNames = authenticateHostUser, []string{"orders"}
+	}), chattest.WithLogin(withHostToken))
 }
 
 // TestAuthenticator: users of the host program can use all nodes without registering, also after the failure of
@@ -48,7 +50,7 @@ func newHostCluster(t *testing.T, n int) *chattest.Cluster {
 func TestAuthenticator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newHostCluster(t, 3)
-		alice, bob := c.Client("Alice", c.Nodes[0]), c.Client("bob", c.Nodes[1])
+		alice, bob := c.Client("alice", c.Nodes[0]), c.Client("bob", c.Nodes[1])
 		if _, err := alice.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: "too early"}); !errors.Is(err, client.ErrNoSuchUser) {
 			t.Fatalf("a message to a user who never called: %v", err)
 		}
@@ -228,11 +230,14 @@ func TestAuthenticator_Refuses(t *testing.T) {
 			{"nobody", rooms(c.Client("")), client.ErrUnauthenticated, codes.Unauthenticated, ""},
 			{"a panic", rooms(c.Client("crash")), nil, codes.Internal, "internal"},
 			{"no name", rooms(c.Client("a b")), client.ErrInvalid, codes.InvalidArgument, "user has characters"},
+			{"upper case", rooms(c.Client("Alice")), client.ErrInvalid, codes.InvalidArgument, "would share the account"},
+			{"full width", errorOf(c.Nodes[0].Client(t.Context(), "ａlice")), client.ErrInvalid, codes.InvalidArgument, "would share the account"},
+			{"a reserved name", rooms(c.Client("orders")), client.ErrNotAllowed, codes.PermissionDenied, "reserved"},
 			{"a name too long", rooms(c.Client(strings.Repeat("x", 65))), client.ErrInvalid, codes.InvalidArgument, "at most 64"},
 			{"register", errorOf(c.Dial().Register(t.Context(), "alice", chattest.Password)), client.ErrHostAccounts, codes.Unimplemented, "host"},
 			{"log in", errorOf(c.Dial().Login(t.Context(), "alice", chattest.Password)), client.ErrHostAccounts, codes.Unimplemented, "host"},
-			{"a new password", c.Client("alice").ChangePassword(t.Context(), "!", chattest.Password), client.ErrBadCredentials, codes.Unauthenticated, ""},
-			{"delete without a password", c.Client("alice").DeleteAccount(t.Context(), "!"), client.ErrBadCredentials, codes.Unauthenticated, ""},
+			{"a new password", c.Client("alice").ChangePassword(t.Context(), "!", chattest.Password), client.ErrHostAccounts, codes.Unimplemented, ""},
+			{"delete without a password", c.Client("alice").DeleteAccount(t.Context(), "!"), client.ErrHostAccounts, codes.Unimplemented, ""},
 		} {
 			if tt.is != nil && !errors.Is(tt.err, tt.is) || status.Code(tt.err) != tt.code || tt.err != nil && !strings.Contains(tt.err.Error(), tt.text) {
 				t.Errorf("%s: %v (%v), want %v with %v and %q", tt.name, tt.err, status.Code(tt.err), tt.is, tt.code, tt.text)

@@ -103,15 +103,19 @@ type Options struct {
 	// registered with a password then belongs to the user of the host program who has the same name.
 	//
 	// ctx has the metadata and the TLS state of the call, and the values that the host's interceptors have added.
-	// Authenticator runs for each unary call and at the start of each stream. It must be fast and safe for concurrent
-	// use. A gRPC status error refuses the call with that status. Any other error refuses it with the code
-	// UNAUTHENTICATED and the text of the error.
+	// Authenticator runs for each unary call, at the start of each stream, and then each minute with the ctx of the stream.
+	// Check the expiry and revocation of credentials here, because an interceptor runs only once. Authenticator must be fast
+	// and safe for concurrent use.
 	//
-	// The rules for names are those of Client.Register in package rpc/client: 1 to 64 bytes, and Alice and alice are
-	// the same user. If the names of your users differ only in case, return something else, such as their IDs.
+	// A gRPC status error refuses the call with that status: return the code UNAVAILABLE if your database fails. Any other
+	// error refuses the call with the code UNAUTHENTICATED. The user sees the text of the error.
 	//
-	// A user has one session on each node, with at most 32 event streams. To end the sessions on all nodes, call
-	// LogoutAll or DeleteAccount of the client that Node.Client returns for the user.
+	// Return an ID that never changes and is never reused, because the rooms and messages belong to this name. Set the name
+	// that people see with Client.UpdateAccount. The ID must be canonical (RFC 8265), or the call fails: 1 to 64 bytes, without
+	// spaces or upper case. Encode case-sensitive IDs, for example in hexadecimal.
+	//
+	// A user can have 32 event streams on each node. To end all of them at once, call UpdateAccount of Cluster.Admin with
+	// EndSessions.
 	Authenticator func(ctx context.Context) (user string, err error)
 
 	// UserExists reports whether the host program has a user. With it, everybody can write to the users who have never
@@ -153,8 +157,8 @@ type Options struct {
 	Sinks map[string]Sink
 
 	// ReservedNames are the names with which the host program itself calls Node.Client, such as "orders". Nobody can
-	// register them. The names admin, administrator, root, system, chat, everyone, all and here are always reserved. All
-	// nodes must agree; it may change at a restart.
+	// register them, and a call fails if Authenticator returns one of them. Nobody can register admin, administrator, root,
+	// system, chat, everyone, all and here either. All nodes must agree; it may change at a restart.
 	ReservedNames []string
 
 	// PublicDirectory lets users list all accounts and all public rooms, and join public rooms by their IDs. false

@@ -255,6 +255,9 @@ func (s accountService) confirmPassword(ctx context.Context, operationID, passwo
 	if _, local := localUser(ctx); err != nil || carriedOut || local || a.Kind == state.Guest {
 		return a.PasswordVersion, err // guests and clients within the process need no password
 	}
+	if s.options.Authenticator != nil {
+		return 0, chaterr.ErrHostAccounts
+	}
 	return a.PasswordVersion, s.verifyPassword(ctx, a, password)
 }
 

@@ -13,6 +13,8 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -83,7 +85,8 @@ func (s *Service) isIdentifiedByHost(ctx context.Context) bool {
 // For a read by a user who has an account but no session, it creates none and returns an Actor without a
 // session: creating one needs a leader, and reads must work without a leader.
 func (s *Service) ensureHostSession(ctx context.Context, user string, access access) (state.Actor, error) {
-	name, err := canonicalName("user", user)
+	_, local := localUser(ctx)
+	name, err := s.checkHostName(user, local)
 	if err != nil {
 		return state.Actor{}, err
 	}
@@ -92,7 +95,7 @@ func (s *Service) ensureHostSession(ctx context.Context, user string, access acc
 		return caller, err
 	}
 	if access == accessRead {
-		if a, err := s.findHostAccount(name); err == nil && a.ID != 0 && !a.Disabled {
+		if a, err := s.findHostAccount(name); err == nil && a.ID != 0 && (!a.Disabled || local) {
 			return state.Actor{Account: a.ID}, nil
 		}
 	}
@@ -105,7 +108,6 @@ func (s *Service) ensureHostSession(ctx context.Context, user string, access acc
 	if caller, err := s.findHostSession(u); err != nil || caller != (state.Actor{}) { // another call has created the session
 		return caller, err
 	}
-	_, local := localUser(ctx)
 	account, err := s.ensureHostAccount(ctx, name, !local)
 	if err == nil && account.Disabled { // CreateSession would be refused, but each call would add it to the log
 		if err = s.waitLinearizable(ctx); err == nil {
@@ -126,6 +128,36 @@ func (s *Service) ensureHostSession(ctx context.Context, user string, access acc
 	caller := state.Actor{Account: account.ID, Session: result.Session}
 	u.session.Store(&hostSession{caller, time.Now().Add(state.SessionLifetime / 2)})
 	return caller, nil
+}
+
+// checkHostName returns the canonical name of a host user. With an Authenticator, it refuses other forms of a name, because
+// different users of the host program would share an account.
+func (s *Service) checkHostName(user string, local bool) (name string, err error) {
+	switch name, err = canonicalName("user", user); {
+	case err != nil || s.options.Authenticator == nil:
+		return name, err
+	case name != user:
+		return "", grpcerr.Invalid("user", "%q would share the account %q; the host program must use canonical names, in lower case", user, name)
+	case !local && s.isReservedName(name):
+		return "", fmt.Errorf("%w: the host program has reserved the name %q for itself", chaterr.ErrNotAllowed, name)
+	}
+	return name, nil
+}
+
+// checkHostUser asks the Authenticator again whether the caller of a stream has an account.
+func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
+	if _, local := localUser(ctx); local {
+		return nil
+	}
+	user, _, err := s.identifyByHost(ctx)
+	if err != nil {
+		return err
+	}
+	a, err := s.findHostAccount(user)
+	if err == nil && a.ID != account {
+		err = chaterr.ErrUnauthenticated
+	}
+	return err
 }
 
 // findHostSession returns the zero Actor if the user has no session, or if the session has ended or must be
@@ -205,6 +237,9 @@ func (s *Service) hostUserExists(ctx context.Context, name string) (exists bool,
 // to users who have never called. If there is no such user, the change itself is refused, unless it is a retry.
 func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
 	if _, isChange := req.(interface{ GetOperationId() string }); !isChange || s.options.UserExists == nil {
+		return nil
+	}
+	if _, isDeletion := req.(*adminpb.DeleteAccountRequest); isDeletion { // the erasure of a new account would erase nothing
 		return nil
 	}
 	name, err := canonicalName("user", targetUser(req))

@@ -1,8 +1,16 @@
 package rpc
 
 import (
+	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+	"google.golang.org/grpc/codes"
+
+	"example.com/chat/rpc/adminpb"
 )
 
 // TestHostUserCache_Limit: the cache holds at most maxHostUsers users.
@@ -16,5 +24,46 @@ func TestHostUserCache_Limit(t *testing.T) {
 	}
 	if newest := fmt.Sprint(maxHostUsers + 99); v.getOrAdd(newest) != v.getOrAdd(newest) {
 		t.Error("the newest user is not in the cache")
+	}
+}
+
+// TestHostUser_CredentialsEnd: both kinds of streams end after the Authenticator has stopped returning their user.
+func TestHostUser_CredentialsEnd(t *testing.T) {
+	for _, later := range []string{"", "bob"} {
+		synctest.Test(t, func(t *testing.T) {
+			h, expiry := newTestHost(t, zap.NewNop()), time.Now().Add(90*time.Second)
+			h.options.Authenticator = func(context.Context) (string, error) {
+				if time.Now().After(expiry) {
+					return later, nil
+				}
+				return "alice", nil
+			}
+			ctx, cancel := context.WithDeadline(t.Context(), expiry.Add(sessionCheckInterval))
+			defer cancel()
+			sends, err := h.tryConnect(ctx, t, testUser{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			events, _, err := h.subscribe(ctx, testUser{}, "")
+			for err == nil {
+				_, err = events.Recv()
+			}
+			wantStatus(t, "Subscribe", err, codes.Unauthenticated, "UNAUTHENTICATED")
+			if time.Now().Before(expiry) {
+				t.Error("the stream has ended too early")
+			}
+			_, err = sends.Recv()
+			wantStatus(t, "Connect", err, codes.Unauthenticated, "UNAUTHENTICATED")
+		})
+	}
+}
+
+// TestHostUser_EraseDeleted: the erasure of a deleted account must not create a new one and report a success.
+func TestHostUser_EraseDeleted(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	h.options.UserExists = func(context.Context, string) (bool, error) { return true, nil }
+	err := h.ensureTargetAccount(t.Context(), &adminpb.DeleteAccountRequest{User: "alice", Erase: true})
+	if a, _ := h.findHostAccount("alice"); err != nil || a.ID != 0 {
+		t.Errorf("got the account %d, %v", a.ID, err)
 	}
 }

@@ -652,12 +652,14 @@ func (s *Service) checkNotCutOff() error {
 }
 
 // checkSession returns an error if the session of a stream has ended, or if this node may not know that. ctx is the context of the
-// stream. The host program checks its users itself.
+// stream.
 func (s *Service) checkSession(ctx context.Context, caller state.Actor) error {
-	if !s.isIdentifiedByHost(ctx) {
-		if err := s.checkNotCutOff(); err != nil {
-			return err
-		}
+	err := s.checkNotCutOff()
+	if s.isIdentifiedByHost(ctx) {
+		err = s.checkHostUser(ctx, caller.Account)
+	}
+	if err != nil {
+		return err
 	}
 	return s.withView(func(v *state.View) error {
 		s.renewGuest(v, caller)

@@ -90,6 +90,7 @@ func run(ctx context.Context, out io.Writer) (err error) {
 		PeerTLS:         &tls.Config{RootCAs: roots}, // for connections to other nodes
 		Authenticator:   userFromContext,             // the users of the shop are the users of chat
 		UserExists:      sessions.userExists,         // they receive messages before they have used chat
+		ReservedNames:   []string{"orders"},          // the shop writes as this user
 		Sinks:           map[string]chat.Sink{"shop": {Deliver: feed.deliver}},
 	})
 	if err != nil {

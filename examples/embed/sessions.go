@@ -46,27 +46,33 @@ func (s *sessionStore) signOut(token string) {
 	delete(s.tokens, token)
 }
 
-// userKey is the context key of the user's name.
+// userKey is the context key of a function that returns the name of the user, or an empty name.
 type userKey struct{}
 
-// withUser returns ctx with the user of a token. It does not refuse other tokens: userFromContext does.
+// withUser returns ctx with the user of a token. It does not refuse other tokens: userFromContext does. Each call of
+// userFromContext looks the token up again, so that a stream does not outlive its session.
 func (s *sessionStore) withUser(ctx context.Context, token string) context.Context {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return context.WithValue(ctx, userKey{}, s.tokens[token])
+	return context.WithValue(ctx, userKey{}, func() string {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.tokens[token]
+	})
 }
 
 // userFromContext returns the user who makes a call. The services and pages of the shop call it. It is also the
 // chat.Options.Authenticator: chat calls it for each call, and creates an account when a user calls for the first time.
+// A shop in which names can change, or can pass to another customer, must return a permanent ID instead.
 func userFromContext(ctx context.Context) (string, error) {
-	if user, _ := ctx.Value(userKey{}).(string); user != "" {
-		return user, nil
+	if lookUp, ok := ctx.Value(userKey{}).(func() string); ok {
+		if user := lookUp(); user != "" {
+			return user, nil
+		}
 	}
 	return "", status.Error(codes.Unauthenticated, "you are not signed in to the shop")
 }
 
 // userExists is the chat.Options.UserExists of the shop. A real shop asks its database. The user "orders" is the shop
-// itself, so a real shop has no customer with this name.
+// itself.
 func (s *sessionStore) userExists(_ context.Context, user string) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

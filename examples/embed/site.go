@@ -2,13 +2,13 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"html/template"
 	"net/http"
 	"strings"
 
 	"example.com/chat"
 	"example.com/chat/examples/page"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/web"
 )
 
@@ -83,7 +83,7 @@ func serveUser(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *site) signIn(w http.ResponseWriter, r *http.Request) {
-	user := strings.ToLower(r.FormValue("user")) // as chat does
+	user := strings.ToLower(r.FormValue("user")) // chat refuses names in upper case
 	http.SetCookie(w, &http.Cookie{
 		Name: sessionCookie, Value: s.sessions.signIn(user), Path: "/",
 		HttpOnly: true, SameSite: http.SameSiteLaxMode,
@@ -92,16 +92,13 @@ func (s *site) signIn(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
-// signOut ends the session of the browser, and then the chat of the user on all nodes. Chat authenticates an event stream only
-// at its start, so the stream would continue otherwise.
+// signOut ends the session of the browser, and then the chat of the user on all nodes. Otherwise an event stream
+// would continue for up to a minute.
 func (s *site) signOut(w http.ResponseWriter, r *http.Request) {
 	user, _ := userFromContext(r.Context())
 	cookie, _ := r.Cookie(sessionCookie)
 	s.sessions.signOut(cookie.Value)
-	c, err := s.node.Client(r.Context(), user)
-	if err == nil {
-		err = errors.Join(c.LogoutAll(r.Context()), c.Close())
-	}
+	_, err := s.node.Cluster().Admin().UpdateAccount(r.Context(), &adminpb.UpdateAccountRequest{User: user, EndSessions: true})
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return

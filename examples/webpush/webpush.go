@@ -11,6 +11,8 @@
 //	node, err = chat.New(options)
 //
 // A page subscribes with Sender.PublicKey, and stores its PushSubscription as JSON in the push token of its session.
+// With chat.Options.Authenticator there are no push tokens: store the subscriptions with the devices in your own database, and
+// look them up by Recipient.User.
 //
 // Users choose the endpoints, so the sink does not wait for them: each notification has one attempt in the background. It is lost
 // if the push service refuses it, or if the process is killed during the attempt. The message stays unread in any case.
@@ -24,6 +26,8 @@
 // JWT of your team, the bundle ID in apns-topic, and "alert" in apns-push-type. Put the room ID into android.notification.tag or
 // apns-collapse-id, so that a repeated notification replaces the first one. Both services can read the content. To avoid that,
 // send only the room and the number of the message, and let the app load it.
+//
+// An app in the background must close its event stream, or subscribe with away. A user who is online gets no notifications.
 package webpush
 
 import (
