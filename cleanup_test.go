@@ -2,8 +2,11 @@ package chat_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
+	"io"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -193,6 +196,43 @@ func TestEraseAccount(t *testing.T) {
 		}
 		if m, err := alice.Messages(ctx, room.ID, hello.Seq); err != nil || len(m[0].Reactions) != 0 || m[0].Text != "hello" {
 			t.Errorf("the message of alice is %+v, %v", m, err)
+		}
+	})
+}
+
+// TestBackup_NoDeletedText: a backup contains no text that was removed before, in whichever way. The first backup makes the
+// store write tables with the texts.
+func TestBackup_NoDeletedText(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, ctx := chattest.Start(t, 1), t.Context()
+		texts := map[string]string{} // random, so that compression leaves them alone
+		send := func(from *client.Client, name string) client.Receipt {
+			texts[name] = rand.Text()
+			room := mustGet(from.CreateRoom(ctx, name))
+			return mustGet(from.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: texts[name]}))
+		}
+		alice, bob := c.Client("alice"), c.Client("bob")
+		deleted, edited, room, expired := send(alice, "deleted"), send(alice, "edited"), send(alice, "room"), send(alice, "expired")
+		send(bob, "erased")
+		send(alice, "kept")
+		must(c.Nodes[0].Cluster().Backup(ctx, io.Discard))
+
+		must(alice.Delete(ctx, deleted.RoomID, deleted.Seq))
+		mustGet(alice.Edit(ctx, edited.RoomID, edited.Seq, client.Draft{Text: "new"}))
+		must(alice.DeleteRoom(ctx, room.RoomID))
+		mustGet(alice.UpdateRoom(ctx, expired.RoomID, client.RoomUpdate{Rules: &client.Rules{Retention: time.Minute}}))
+		must(bob.EraseAccount(ctx, chattest.Password))
+		time.Sleep(3 * time.Minute)
+		var backup strings.Builder
+		must(c.Nodes[0].Cluster().Backup(ctx, &backup))
+		for name, text := range texts {
+			found := false
+			for i := range len(text) - 8 { // a part is sufficient
+				found = found || strings.Contains(backup.String(), text[i:i+8])
+			}
+			if found != (name == "kept") {
+				t.Errorf("%s: the backup contains the text: %v", name, found)
+			}
 		}
 	})
 }

@@ -48,7 +48,7 @@ func encodeManifest(m *fsmpb.Snapshot) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(m.Files) == 0 || len(data) > maxManifestSize {
+	if len(m.Files) == 0 && m.Format != backupFormat || len(data) > maxManifestSize {
 		return nil, fmt.Errorf("%w: invalid snapshot with %d files and a manifest of %d bytes", chaterr.ErrCorrupt, len(m.Files), len(data))
 	}
 	head := binary.BigEndian.AppendUint32([]byte(streamMagic), uint32(len(data)))
@@ -78,8 +78,8 @@ func readManifest(r io.Reader) (*fsmpb.Snapshot, error) {
 	if err := proto.Unmarshal(data[:size], m); err != nil {
 		return nil, fmt.Errorf("%w: manifest: %w", chaterr.ErrCorrupt, err)
 	}
-	if m.Format == 0 || m.Format > streamFormat {
-		return nil, fmt.Errorf("snapshot has format %d, this binary supports formats up to %d: %w", m.Format, streamFormat, chaterr.ErrUpgradeNeeded)
+	if m.Format == 0 || m.Format > backupFormat {
+		return nil, fmt.Errorf("snapshot has format %d, this binary supports formats up to %d: %w", m.Format, backupFormat, chaterr.ErrUpgradeNeeded)
 	}
 	total, last := uint64(0), ""
 	for _, f := range m.Files { // names must be sorted and unique
@@ -195,21 +195,36 @@ func copyBuffered(w io.Writer, r io.Reader) (int64, error) {
 	return io.CopyBuffer(w, r, make([]byte, copyBufferSize))
 }
 
-// receiveStream reads a whole stream and writes the files to dir.
+// receiveStream reads a whole snapshot or backup and writes the files to dir. The returned manifest describes these files.
 func receiveStream(r io.Reader, fs files.FS, dir string) (*fsmpb.Snapshot, error) {
 	m, err := readManifest(r)
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range m.Files {
-		if err := receiveFile(r, fs, filepath.Join(dir, f.Name), f.Size, newFileHash(m)); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return nil, fmt.Errorf("%w: the snapshot ends early: %w", chaterr.ErrCorrupt, err)
-		} else if err != nil {
-			return nil, err
-		}
+	if err := receiveState(r, fs, dir, m); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return nil, fmt.Errorf("%w: the snapshot ends early: %w", chaterr.ErrCorrupt, err)
+	} else if err != nil {
+		return nil, err
 	}
 	if _, err := io.ReadFull(r, make([]byte, 1)); err != io.EOF {
 		return nil, fmt.Errorf("%w: more bytes after the end of the snapshot", chaterr.ErrCorrupt)
 	}
 	return m, fs.SyncDir(dir)
+}
+
+// receiveState reads the part of a stream after its manifest. It converts the manifest of a backup to that of a snapshot.
+func receiveState(r io.Reader, fs files.FS, dir string, m *fsmpb.Snapshot) (err error) {
+	if m.Format == backupFormat {
+		if err = receiveRecords(r, fs, dir); err == nil {
+			m.Format = streamFormat
+			m.Files, err = listFiles(fs, dir)
+		}
+		return err
+	}
+	for _, f := range m.Files {
+		if err := receiveFile(r, fs, filepath.Join(dir, f.Name), f.Size, newFileHash(m)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -220,7 +220,7 @@ func TestStream_Forged(t *testing.T) {
 		want   error
 	}
 	tests := map[string]tc{
-		"newer format": {func(m *fsmpb.Snapshot, _ files) { m.Format++ }, chaterr.ErrUpgradeNeeded},
+		"newer format": {func(m *fsmpb.Snapshot, _ files) { m.Format = backupFormat + 1 }, chaterr.ErrUpgradeNeeded},
 		"no format":    {func(m *fsmpb.Snapshot, _ files) { m.Format = 0 }, chaterr.ErrUpgradeNeeded},
 		"no files":     {func(m *fsmpb.Snapshot, _ files) { m.Files = nil }, chaterr.ErrCorrupt},
 		"2^63 bytes":   {func(m *fsmpb.Snapshot, f files) { m.Files[0].Size = 1 << 63; f[m.Files[0].Name] = nil }, chaterr.ErrCorrupt},

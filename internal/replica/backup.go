@@ -41,34 +41,25 @@ func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
 	if err := r.awaitFuture(run, run.Snapshot()); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return err
 	}
-	snapshots := r.options.FSM.Snapshots()
-	newest, ok := snapshots.Newest()
-	if !ok {
-		return errors.New("the node has no data to back up yet")
-	}
-	_, stream, err := snapshots.Open(newest.ID)
-	if err != nil {
+	if err := r.options.FSM.WriteBackup(contextWriter{ctx, w}); err != nil {
 		return err
 	}
-	_, err = io.Copy(w, contextReader{ctx, stream})
-	if err = errors.Join(err, stream.Close()); err == nil {
-		r.backups.Add(1)
-	}
-	return err
+	r.backups.Add(1)
+	return nil
 }
 
 // Backups returns the number of complete backups that this node has written since its start.
 func (r *Replica) Backups() uint64 { return r.backups.Load() }
 
-// contextReader is a reader that fails when its context ends.
-type contextReader struct {
-	context.Context
-	reader io.Reader
+// contextWriter is a writer that fails when its context ends.
+type contextWriter struct {
+	ctx    context.Context
+	writer io.Writer
 }
 
-func (e contextReader) Read(p []byte) (int, error) {
-	if e.Err() != nil {
-		return 0, context.Cause(e)
+func (w contextWriter) Write(p []byte) (int, error) {
+	if w.ctx.Err() != nil {
+		return 0, context.Cause(w.ctx)
 	}
-	return e.reader.Read(p)
+	return w.writer.Write(p)
 }

@@ -1,0 +1,170 @@
+package fsm
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/golang/snappy"
+	"go.uber.org/zap"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/files"
+)
+
+// A backup contains the records of a snapshot instead of its files, because tables keep deleted records until they are
+// compacted. A manifest without files is followed by chunks:
+//
+//	length (4 bytes), records compressed with Snappy, xxHash64 of the compressed records of all chunks so far
+//
+// A record is a key and a value, each after its length as a varint. A chunk without records ends the backup.
+const (
+	backupFormat = 3
+	// backupLevel is the first feature level at which all nodes can read backupFormat.
+	backupLevel = 6
+	// A chunk ends after chunkSize bytes of records. maxChunkSize leaves room for any last record.
+	chunkSize, maxChunkSize = 256 << 10, 16 << 20
+)
+
+// WriteBackup writes the newest snapshot to w, in a form that Snapshots.Import reads.
+func (f *FSM) WriteBackup(w io.Writer) (err error) {
+	newest, ok := f.snapshots.Newest()
+	if !ok {
+		return errors.New("the node has no data to back up yet")
+	}
+	_, stream, err := f.snapshots.Open(newest.ID)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stream.Close()) }()
+	if f.Audit().Level < backupLevel {
+		_, err = io.Copy(w, stream)
+		return err
+	}
+	return f.sendRecords(w, stream.(*snapshotReader).snapshot)
+}
+
+// sendRecords writes a snapshot in backupFormat. It reads links to the tables, because Pebble locks a directory, and raft may
+// need the snapshot during a slow backup.
+func (f *FSM) sendRecords(w io.Writer, snap *storedSnapshot) (err error) {
+	dir := snap.dir + "-" + rand.Text() + tempSuffix
+	defer func() { err = errors.Join(err, f.fs.RemoveAll(dir), f.fs.RemoveAll(dir+tempSuffix)) }()
+	if err := linkState(f.fs, snap, dir, f.options.Logger); err != nil {
+		return err
+	}
+	s, err := openStore(f.fs, dir, true, f.options.Logger, f.fail)
+	if err != nil {
+		return err
+	}
+	defer s.release()
+	m := proto.CloneOf(snap.manifest)
+	m.Format, m.Files = backupFormat, nil
+	head, err := encodeManifest(m)
+	if err != nil {
+		return err
+	}
+	if _, err := w.Write(head); err != nil {
+		return err
+	}
+	it, err := s.db.NewIter(nil)
+	if err != nil {
+		return err
+	}
+	return errors.Join(writeChunks(w, it), it.Close())
+}
+
+func writeChunks(w io.Writer, it *pebble.Iterator) error {
+	var records []byte
+	sum := xxhash.New()
+	for it.First(); ; records = records[:0] {
+		for ; it.Valid() && len(records) < chunkSize; it.Next() {
+			value, err := it.ValueAndErr()
+			if err != nil {
+				return err
+			}
+			records = protowire.AppendBytes(protowire.AppendBytes(records, it.Key()), value)
+		}
+		if err := it.Error(); err != nil {
+			return err
+		}
+		data := snappy.Encode(nil, records)
+		_, _ = sum.Write(data) // never fails
+		chunk := append(binary.BigEndian.AppendUint32(nil, uint32(len(data))), data...)
+		if _, err := w.Write(sum.Sum(chunk)); err != nil || len(records) == 0 {
+			return err
+		}
+	}
+}
+
+// receiveRecords reads the chunks of a backup, and creates a state in dir.
+func receiveRecords(r io.Reader, fs files.FS, dir string) (err error) {
+	var fault atomic.Pointer[error]
+	options := storeOptions()
+	options.Levels[0].Compression = options.Levels[len(options.Levels)-1].Compression // sorted records are not rewritten
+	db, err := files.OpenPebble(fs, dir, options, zap.NewNop(), func(err error) { fault.CompareAndSwap(nil, &err) })
+	if err != nil {
+		return err
+	}
+	for sum, more := xxhash.New(), true; more && err == nil && fault.Load() == nil; {
+		var records []byte
+		records, err = readChunk(r, sum)
+		more, err = len(records) > 0, cmp.Or(err, storeRecords(db, records))
+	}
+	if err == nil && fault.Load() == nil {
+		err = db.Flush()
+	}
+	if err = errors.Join(err, db.Close()); fault.Load() != nil {
+		return *fault.Load()
+	}
+	return errors.Join(err, fs.Remove(filepath.Join(dir, "LOCK"))) // a checkpoint has no such file either
+}
+
+// readChunk returns the records of the next chunk.
+func readChunk(r io.Reader, sum *xxhash.Digest) ([]byte, error) {
+	var size uint32
+	if err := binary.Read(r, binary.BigEndian, &size); err != nil {
+		return nil, err
+	}
+	if size > maxChunkSize {
+		return nil, fmt.Errorf("%w: the backup has a chunk of %d bytes", chaterr.ErrCorrupt, size)
+	}
+	chunk := make([]byte, int(size)+sum.Size())
+	if _, err := io.ReadFull(r, chunk); err != nil {
+		return nil, err
+	}
+	_, _ = sum.Write(chunk[:size]) // never fails
+	if n, _ := snappy.DecodedLen(chunk[:size]); n > maxChunkSize || sum.Sum64() != binary.BigEndian.Uint64(chunk[size:]) {
+		return nil, fmt.Errorf("%w: a chunk of the backup does not match its checksum", chaterr.ErrCorrupt)
+	}
+	records, err := snappy.Decode(nil, chunk[:size])
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", chaterr.ErrCorrupt, err)
+	}
+	return records, nil
+}
+
+func storeRecords(db *pebble.DB, records []byte) error {
+	b := db.NewBatch()
+	defer func() { _ = b.Close() }() // only frees memory
+	for len(records) > 0 {
+		key, keySize := protowire.ConsumeBytes(records)
+		value, valueSize := protowire.ConsumeBytes(records[max(keySize, 0):])
+		if keySize < 0 || valueSize < 0 {
+			return fmt.Errorf("%w: the backup has an incomplete record", chaterr.ErrCorrupt)
+		}
+		if err := b.Set(key, value, nil); err != nil {
+			return err
+		}
+		records = records[keySize+valueSize:]
+	}
+	return b.Commit(pebble.NoSync)
+}

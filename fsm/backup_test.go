@@ -1,0 +1,104 @@
+package fsm
+
+import (
+	"bytes"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/files"
+)
+
+// newBackup returns an FSM with the golden log of a level and some records that fill a chunk each, and its backup.
+func newBackup(t *testing.T, level, largeRecords int) (*testFSM, []byte) {
+	t.Helper()
+	fsm, logs := newTestFSM(t), readGolden(t, level).logs
+	fsm.applyAll(logs, 100)
+	for i := range largeRecords {
+		fsm.setRecord(fmt.Appendf(nil, "~%d", i), bytes.Repeat([]byte(rand.Text()), chunkSize/20))
+	}
+	fsm.takeSnapshot(logs[len(logs)-1])
+	var backup bytes.Buffer
+	if err := fsm.WriteBackup(&backup); err != nil {
+		t.Fatal(err)
+	}
+	if names := listDir(t, fsm.dir, "snapshots"); len(names) != 1 {
+		t.Errorf("the backup has left the directories %q", names)
+	}
+	return fsm, backup.Bytes()
+}
+
+func importBackup(t *testing.T, backup []byte) *testFSM {
+	t.Helper()
+	fsm := newTestFSM(t)
+	if err := errors.Join(fsm.Snapshots().Import(bytes.NewReader(backup)), fsm.InstallNewestSnapshot()); err != nil {
+		t.Fatal(err)
+	}
+	return fsm
+}
+
+// A backup has a format that all nodes of its cluster can read. It becomes a snapshot that raft can send.
+func TestBackup(t *testing.T) {
+	for level, format := range map[int]uint32{backupLevel - 1: streamFormat, backupLevel: backupFormat} {
+		original, backup := newBackup(t, level, 3)
+		if m, err := readManifest(bytes.NewReader(backup)); err != nil || m.Format != format {
+			t.Errorf("level %d: got format %d, %v, want %d", level, m.GetFormat(), err, format)
+		}
+		restored, follower := importBackup(t, backup), newTestFSM(t)
+		newest, _ := restored.Snapshots().Newest()
+		follower.installStream(restored.readStream(newest.ID))
+		compareStates(t, restored, original)
+		compareStates(t, follower, original)
+	}
+}
+
+func TestBackup_Golden(t *testing.T) {
+	original, backup := newBackup(t, backupLevel, 0)
+	path := goldenPath(backupLevel, "backup")
+	stored, err := os.ReadFile(path)
+	if errors.Is(err, os.ErrNotExist) && *writeGolden {
+		stored, err = backup, os.WriteFile(path, backup, 0o666)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	compareStates(t, importBackup(t, stored), original)
+}
+
+func TestBackup_Damaged(t *testing.T) {
+	_, backup := newBackup(t, backupLevel, 2)
+	const lastChunkSize = 4 + 1 + 8
+	for at := len(backup) - 1; at >= 0; at-- {
+		if at < len(backup)-lastChunkSize && at%(len(backup)/10) != 0 {
+			continue
+		}
+		flipped := slices.Clone(backup)
+		flipped[at] ^= 1
+		for _, damaged := range [][]byte{flipped, backup[:at]} {
+			if _, err := receiveStream(bytes.NewReader(damaged), files.FS{FS: vfs.NewMem()}, "state"); !errors.Is(err, chaterr.ErrCorrupt) {
+				t.Errorf("damage at %d of %d bytes: got %v", at, len(damaged), err)
+			}
+		}
+	}
+}
+
+// Pebble does not report failed writes (see files.OpenPebble), but an incomplete state must not count as restored.
+func TestBackup_ReceiverDiskFails(t *testing.T) {
+	_, backup := newBackup(t, backupLevel, 200) // more than the memtables hold
+	disk := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileWrite && isTable(op.Path) {
+			return errorfs.ErrInjected
+		}
+		return nil
+	}))
+	if _, err := receiveStream(bytes.NewReader(backup), files.FS{FS: disk}, "state"); !errors.Is(err, errorfs.ErrInjected) {
+		t.Errorf("got %v, want the error of the disk", err)
+	}
+}
