@@ -41,7 +41,8 @@ type Options struct {
 	// needs its own. New creates it, with mode 0700, if it does not exist. New refuses a directory that another
 	// node uses, that belongs to another node ID, that has less than 16 MiB of free space, or that is not empty and
 	// accessible to other users of the machine. If only the group has access, as with fsGroup in Kubernetes, New removes it.
-	// The directory may be moved while the node is stopped.
+	// The directory may be moved while the node is stopped. Use a directory inside a volume: Restore and Recover refuse a
+	// mount point.
 	DataDir string
 
 	// Advertise is the address at which the other nodes reach the gRPC server of this node: a host name or an IP

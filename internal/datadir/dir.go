@@ -53,6 +53,9 @@ type Dir struct {
 // chaterr.ErrInvalid if an earlier version stored the log entries in raft.db, or syscall.ENOSPC if there is too little free
 // space. It does not change the data of a node that it does not open.
 func Open(path, nodeID string) (d *Dir, err error) {
+	if err := checkNoReplacement(path); err != nil {
+		return nil, err
+	}
 	err = files.AwaitDescriptor(files.DescriptorTimeout, func() (err error) {
 		if err = ensurePrivateDir(path); err == nil {
 			d, err = OpenAt(diskLocation(path), nodeID)

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,9 @@ type Recovery struct {
 	Aside           string        // new path of the old data directory
 }
 
+// asideSuffix and a number end the name of the old data directory after a recovery.
+const asideSuffix = ".before-recover"
+
 // serverDialTimeout is how long Recover waits for a connection to another server.
 const serverDialTimeout = 2 * time.Second
 
@@ -46,7 +50,9 @@ const serverDialTimeout = 2 * time.Second
 // chaterr.ErrServersNotNamed unless lost contains the node IDs of all other servers. A server that does not answer may be
 // healthy and only unreachable from this machine, so a person has to confirm that it is lost.
 func Recover(ctx context.Context, dir string, log *zap.Logger, lost []string) (r Recovery, err error) {
-	dir = filepath.Clean(dir)
+	if dir, err = resolvePath(dir); err != nil {
+		return r, err
+	}
 	d, err := openExistingDir(dir)
 	if err != nil {
 		return r, err
@@ -59,11 +65,12 @@ func Recover(ctx context.Context, dir string, log *zap.Logger, lost []string) (r
 		r.NewClusterID = newClusterID()
 		newDir, err = d.createRecovered(r, log)
 	}
-	if err = errors.Join(err, d.Close()); err != nil {
-		return r, err
+	if err = errors.Join(err, d.Close()); err == nil {
+		err = os.Rename(dir, r.Aside) // renameDir makes both names durable
 	}
-	if err := renameDir(dir, r.Aside); err != nil {
-		return r, err
+	if err != nil {
+		r.NewClusterID = ""
+		return r, errors.Join(err, os.RemoveAll(newDir))
 	}
 	return r, renameDir(newDir, dir)
 }
@@ -71,7 +78,7 @@ func Recover(ctx context.Context, dir string, log *zap.Logger, lost []string) (r
 // openExistingDir opens the data directory of any node, and fails if there is none.
 func openExistingDir(dir string) (*Dir, error) {
 	if _, err := os.Stat(filepath.Join(dir, identityFile)); err != nil {
-		return nil, fmt.Errorf("%s is not a data directory: %w", dir, err)
+		return nil, fmt.Errorf("%s is not a data directory: %w", dir, cmp.Or(checkNoReplacement(dir), err))
 	}
 	return Open(dir, "")
 }
@@ -129,7 +136,7 @@ func (d *Dir) planRecovery(log *zap.Logger) (r Recovery, err error) {
 		return r, err
 	}
 	r.Applied, r.Last = checked.Applied, max(lastEntry, checked.Snapshot, checked.Applied)
-	r.Aside = unusedName(d.path + ".before-recover")
+	r.Aside = unusedName(d.path + asideSuffix)
 	return r, nil
 }
 

@@ -22,8 +22,12 @@ import (
 // Restore creates the data directory of a node that is the only server of a new cluster, with the state of a backup. All
 // sessions have ended there. dir must not exist or must be empty, and stays so until the new directory is complete.
 func Restore(backup io.Reader, dir, nodeID, addr string, log *zap.Logger) error {
+	dir, err := resolvePath(dir)
+	if err != nil {
+		return err
+	}
 	if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
-		return fmt.Errorf("%s: %w: not empty", dir, fs.ErrExist)
+		return fmt.Errorf("%s: %w: not empty; move it away, or choose another directory", dir, fs.ErrExist)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -40,10 +44,13 @@ func Restore(backup io.Reader, dir, nodeID, addr string, log *zap.Logger) error 
 	if err != nil {
 		return err
 	}
-	if err := os.Remove(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	if err = os.Remove(dir); err == nil || errors.Is(err, fs.ErrNotExist) {
+		err = renameDir(newDir, dir)
 	}
-	return renameDir(newDir, dir)
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(newDir))
+	}
+	return nil
 }
 
 // restoredPrefix is the prefix of the IDs of the clusters that Restore and Recover create.
@@ -62,16 +69,14 @@ type newCluster struct {
 
 // createDir creates the data directory of the server beside dir, and returns its path.
 func (c newCluster) createDir(dir string, log *zap.Logger) (path string, err error) {
-	path = filepath.Clean(dir) + ".new"
-	if err := os.RemoveAll(path); err != nil { // left by an attempt that was interrupted
+	if path, err = createReplacement(dir); err != nil {
 		return "", err
 	}
 	d, err := Open(path, c.nodeID)
-	if err != nil {
-		return "", err
+	if err == nil {
+		err = errors.Join(c.fillDir(d, log), d.Close())
 	}
-	err = c.fillDir(d, log)
-	if err = errors.Join(err, d.Close()); err != nil {
+	if err != nil {
 		return "", errors.Join(err, os.RemoveAll(path))
 	}
 	return path, nil
