@@ -236,3 +236,21 @@ func TestBackup_NoDeletedText(t *testing.T) {
 		}
 	})
 }
+
+// TestRetention_OnlyLeader: a short retention on one node, such as the first one of a rolling update, deletes nothing.
+func TestRetention_OnlyLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 2, chattest.WithOptions(func(_ int, o *chat.Options) {
+			if o.NodeID == "n1" {
+				o.Retention = time.Minute
+			}
+		}))
+		alice := c.Client("alice")
+		mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}))
+		must(c.Nodes[0].Cluster().TransferLeadership(t.Context(), "n1"))
+		time.Sleep(130 * time.Second)
+		if texts := messageTexts(t, alice, "alice"); len(texts) != 1 {
+			t.Errorf("got %q, want one message", texts)
+		}
+	})
+}

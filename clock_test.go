@@ -1,13 +1,17 @@
 package chat_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -68,5 +72,72 @@ func TestClock_TwoServers(t *testing.T) {
 		if _, err := alice.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: "hello"}); err != nil {
 			t.Error(err)
 		}
+	})
+}
+
+// TestClock_NothingExpires: a leader whose clock is years ahead deletes no messages and no events of sinks, and ends no sessions.
+func TestClock_NothingExpires(t *testing.T) {
+	for name, tt := range map[string]struct {
+		nodes   int
+		restart bool
+	}{"jump": {3, false}, "start": {3, true}, "start of one of two": {2, true}, "jump alone": {1, false}, "start alone": {1, true}} {
+		t.Run(name, func(t *testing.T) {
+			if tt.nodes > 1 {
+				heavy.Only(t)
+			}
+			synctest.Test(t, func(t *testing.T) {
+				var yearsAhead atomic.Int64
+				var sinkWorks, delivered atomic.Bool
+				deliver := func(_ context.Context, events []chat.Event) error {
+					if !sinkWorks.Load() {
+						return errors.New("not yet")
+					}
+					for _, e := range events {
+						delivered.CompareAndSwap(false, e.Kind == client.MessageSent)
+					}
+					return nil
+				}
+				c := chattest.New(t, tt.nodes, chattest.WithOptions(func(_ int, o *chat.Options) {
+					o.Retention, o.Sinks = time.Hour, map[string]chat.Sink{"s": {Deliver: deliver}}
+					if o.NodeID == "n1" {
+						chat.SetWallClock(o, func() time.Time { return time.Now().AddDate(int(yearsAhead.Load()), 0, 0) })
+					}
+				}))
+				n, alice := c.Nodes[0], c.Client("alice")
+				mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}))
+				time.Sleep(70 * time.Second) // until the leader has no other reason to write an entry
+				yearsAhead.Store(2)
+				if tt.restart {
+					n.Kill()
+					n.Restart()
+					c.WaitStable()
+				}
+				must(n.Cluster().TransferLeadership(t.Context(), n.Name))
+				time.Sleep(70 * time.Second)
+				if findingText(n, "CLOCK_WRONG")+findingText(n, "CLOCK_UNCONFIRMED") == "" {
+					t.Errorf("no finding names the clock: %+v", n.Status().Findings)
+				}
+				yearsAhead.Store(0)
+				sinkWorks.Store(true)
+				time.Sleep(70 * time.Second)
+				if texts := messageTexts(t, alice, "alice"); len(texts) != 1 || !delivered.Load() {
+					t.Errorf("the messages are %q; delivered to the sink: %t", texts, delivered.Load())
+				}
+			})
+		})
+	}
+}
+
+// TestClock_LogTimeAhead: the status reports that an earlier clock has left a time in the future in the log.
+func TestClock_LogTimeAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			chat.SetWallClock(o, func() time.Time { return time.Now().AddDate(1, 0, 0) })
+		}))
+		n := c.Nodes[0]
+		n.Stop()
+		chat.SetWallClock(&n.Options, nil)
+		n.Restart()
+		c.Until("the status has the finding", func() bool { return findingText(n, "LOG_TIME_AHEAD") != "" })
 	})
 }

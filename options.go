@@ -220,8 +220,10 @@ type Options struct {
 	MaxPending, MaxPendingBytes int
 
 	// Retention is the lifetime of messages, at least one minute. The leader removes older ones. A room can have a time of its own
-	// in its rules. The default 0 keeps all messages. Set it to the same value on all nodes. A time that an operator
-	// has set with Cluster.Admin replaces it.
+	// in its rules. The default 0 keeps all messages. Set it to the same value on all nodes. While the voters that answer
+	// disagree, the longest value applies. A time that an operator has set with Cluster.Admin replaces it.
+	//
+	// A message expires when the clocks of a majority of the voters say so. A cluster with one voter has to trust its clock.
 	Retention time.Duration
 
 	// MaxVoters is the largest number of voters. It must be odd; 0 means 5. The cluster has 1, 2, 3 or 5 voters, as many as

@@ -64,6 +64,7 @@ type FSM struct {
 	state          *state.State // used only by raft's goroutine
 	failedRestores int          // consecutive failures of Restore; used only by raft's goroutine
 	applied        progress
+	timeMS         atomic.Int64
 	clusterID      atomic.Pointer[string]
 	audit          atomic.Pointer[state.Audit]
 	fault          atomic.Pointer[firstFault]
@@ -135,9 +136,10 @@ func (f *FSM) openState(dir string) error {
 	return nil
 }
 
-// publishStatus updates the values that ClusterID, Audit and Applied return, and wakes callers of
+// publishStatus updates the values that ClusterID, Audit, TimeMS and Applied return, and wakes callers of
 // WaitApplied.
 func (f *FSM) publishStatus() {
+	f.timeMS.Store(f.state.TimeMS())
 	if id := f.state.ClusterID(); id != f.ClusterID() {
 		f.clusterID.Store(&id)
 	}
@@ -197,6 +199,9 @@ func (f *FSM) View() (*state.View, error) {
 	}
 	return state.NewView(s.db, s.release)
 }
+
+// TimeMS returns the latest time of all applied entries, in milliseconds since 1970.
+func (f *FSM) TimeMS() int64 { return f.timeMS.Load() }
 
 // Applied returns the index of the last command that the state contains. raft's own AppliedIndex may be
 // higher: it also counts entries that the FSM has not applied yet.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/fsmpb"
 	"example.com/chat/fsm/state"
@@ -45,6 +46,15 @@ func (f *FSM) Refound(c state.NewCluster, servers raft.Configuration, index, ter
 
 // Position returns the index and the term of the last applied entry. raft must not be running.
 func (f *FSM) Position() (index, term uint64) { return f.state.Applied(), f.state.Term() }
+
+// EntryTimeMS returns the time in the data of a log entry, in milliseconds since 1970, or 0 if the data is invalid.
+func EntryTimeMS(data []byte) int64 {
+	var entry fsmpb.Entry
+	if proto.Unmarshal(data, &entry) != nil {
+		return 0
+	}
+	return entry.TimeMs
+}
 
 // diskFS accesses the directories of FSMs that are not open.
 var diskFS = files.FS{FS: files.Disk}

@@ -151,9 +151,12 @@ func findServerProblems(s Status, now time.Time) (findings []node.Finding) {
 			if server.ClockError < 0 {
 				direction = "behind"
 			}
+			fix := "correct the clock of its machine, for example with NTP"
+			if s.Voters == 1 {
+				fix += "; if that clock is right, restart the leader, which still uses the clock of its start"
+			}
 			findings = append(findings, node.Warning("CLOCK_WRONG", server.ID,
-				fmt.Sprintf("the clock of %s is %s %s", server.ID, formatDuration(server.ClockError.Abs()), direction),
-				"correct the clock of its machine, for example with NTP"))
+				fmt.Sprintf("the clock of %s is %s %s", server.ID, formatDuration(server.ClockError.Abs()), direction), fix))
 		}
 	}
 	return append(findings, findSharedMachines(s.Servers)...)

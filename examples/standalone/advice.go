@@ -7,7 +7,10 @@ import (
 	"syscall"
 
 	"example.com/chat"
+	"example.com/chat/rpc/client"
 )
+
+const clockAdvice = "check the clock of this machine; the command status shows whether the time of the cluster is wrong"
 
 // advice contains the next step of the user after an error.
 var advice = []struct {
@@ -19,6 +22,8 @@ var advice = []struct {
 	{fs.ErrPermission, "run the program as a user with read and write permission, or choose another directory"},
 	{chat.ErrOtherNode, "use the --id of that node, or choose another --data-dir"},
 	{chat.ErrDataDirInUse, "stop the process that uses it, or choose another directory"},
+	{client.ErrOperationTooOld, clockAdvice},
+	{client.ErrOperationFromFuture, clockAdvice},
 	{chat.ErrCorrupt, "use another backup; to repair a node, move its data directory away and start it with --join"},
 }
 

@@ -184,6 +184,17 @@ func (d *Dir) Space() (free, total uint64) {
 // Log returns the raft log.
 func (d *Dir) Log() *raftlog.Log { return d.log }
 
+// LastEntryTimeMS returns the time of the last log entry with commands, in milliseconds since 1970. It is 0 if none can be read.
+func (d *Dir) LastEntryTimeMS() int64 {
+	var entry raft.Log
+	for i, _ := d.log.LastIndex(); i > 0 && d.log.GetLog(i, &entry) == nil; i-- {
+		if entry.Type == raft.LogCommand {
+			return fsm.EntryTimeMS(entry.Data)
+		}
+	}
+	return 0
+}
+
 // StateDir returns the directory of the state machine.
 func (d *Dir) StateDir() string { return filepath.Join(d.path, stateDir) }
 

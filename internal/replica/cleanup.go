@@ -89,22 +89,26 @@ func (r *Replica) removeObsoleteData() error {
 			return err
 		}
 	}
-	if err := r.deleteExpiredReports(); err != nil {
+	e, err := r.confirmExpiry(r.ctx)
+	if err != nil {
 		return err
 	}
-	if err := r.deleteExpiredGuests(); err != nil {
+	if err := r.deleteExpiredReports(e.now); err != nil {
+		return err
+	}
+	if err := r.deleteExpiredGuests(e.now); err != nil {
 		return err
 	}
 	rooms, err := readState(r, (*state.View).RoomsWithRetention)
 	if err != nil {
 		return err
 	}
-	return r.trimRooms(rooms)
+	return r.trimRooms(rooms, e)
 }
 
-func (r *Replica) deleteExpiredReports() error {
+func (r *Replica) deleteExpiredReports(now time.Time) error {
 	for {
-		reports, err := readState(r, func(v *state.View) ([]uint64, error) { return v.ExpiredReports(r.clock.unixMilli()) })
+		reports, err := readState(r, func(v *state.View) ([]uint64, error) { return v.ExpiredReports(now.UnixMilli()) })
 		if err != nil || len(reports) == 0 {
 			return err
 		}
@@ -117,8 +121,8 @@ func (r *Replica) deleteExpiredReports() error {
 // maxExpiredGuests is the number of guests that the leader deletes in one cleanupInterval.
 const maxExpiredGuests = 5000
 
-func (r *Replica) deleteExpiredGuests() error {
-	accounts, err := readState(r, func(v *state.View) ([]uint64, error) { return v.ExpiredGuests(r.clock.unixMilli(), maxExpiredGuests) })
+func (r *Replica) deleteExpiredGuests(now time.Time) error {
+	accounts, err := readState(r, func(v *state.View) ([]uint64, error) { return v.ExpiredGuests(now.UnixMilli(), maxExpiredGuests) })
 	for i := 0; i < len(accounts) && err == nil; i++ {
 		err = r.proposeInternal(r.ctx, &state.ExpireGuest{Account: accounts[i]})
 	}
@@ -166,12 +170,16 @@ func (r *Replica) eraseAccount(account uint64) error {
 
 // trimAllRooms removes the expired messages of all rooms.
 func (r *Replica) trimAllRooms() error {
+	e, err := r.confirmExpiry(r.ctx)
+	if err != nil {
+		return err
+	}
 	for last := uint64(0); ; {
 		rooms, err := readState(r, func(v *state.View) ([]uint64, error) { return v.RoomsAfter(last, 1000) })
 		if err != nil || len(rooms) == 0 {
 			return err
 		}
-		if err := r.trimRooms(rooms); err != nil {
+		if err := r.trimRooms(rooms, e); err != nil {
 			return err
 		}
 		last = rooms[len(rooms)-1]
@@ -179,8 +187,8 @@ func (r *Replica) trimAllRooms() error {
 }
 
 // trimRooms removes the expired messages of rooms and of their threads.
-func (r *Replica) trimRooms(rooms []uint64) error {
-	if err := r.removeExpiredMessages(rooms); err != nil {
+func (r *Replica) trimRooms(rooms []uint64, e expiry) error {
+	if err := r.removeExpiredMessages(rooms, e); err != nil {
 		return err
 	}
 	for _, room := range rooms {
@@ -190,7 +198,7 @@ func (r *Replica) trimRooms(rooms []uint64) error {
 				return threads, err
 			})
 			if err == nil && len(threads) > 0 {
-				err = r.removeExpiredMessages(threads)
+				err = r.removeExpiredMessages(threads, e)
 			}
 			if err != nil {
 				return err
@@ -201,12 +209,12 @@ func (r *Replica) trimRooms(rooms []uint64) error {
 }
 
 // removeExpiredMessages removes the expired messages of rooms, without those of their threads.
-func (r *Replica) removeExpiredMessages(rooms []uint64) error {
+func (r *Replica) removeExpiredMessages(rooms []uint64, e expiry) error {
 	var trims []pendingTrim
 	if _, err := readState(r, func(v *state.View) (bool, error) {
-		retention, _ := r.retention(v) // FirstUnexpired returns the error
+		settings, _ := v.Settings(e.retention.Milliseconds()) // FirstUnexpired returns the error
 		for _, room := range rooms {
-			seq, expired, err := v.FirstUnexpired(room, time.Now().UnixMilli(), retention.Milliseconds())
+			seq, expired, err := v.FirstUnexpired(room, e.now.UnixMilli(), settings.GetRetentionMs())
 			if err != nil {
 				return false, err
 			}

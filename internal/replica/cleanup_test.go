@@ -2,6 +2,7 @@ package replica
 
 import (
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -101,18 +102,13 @@ func TestCleanup_PassAfterFailedPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const retention = 365 * 24 * time.Hour
 		s := prepareSimulation(t, 1, 0, bugs{})
-		s.configure = func(o *Options) { // messages have expired when they are sent
-			o.Retention, o.WallClock = retention, func() time.Time { return time.Now().Add(-retention) }
+		var ahead atomic.Int64
+		s.configure = func(o *Options) {
+			o.Retention, o.WallClock = retention, func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 		}
-		s.run()
-		l := &clientLoad{sim: s}
-		l.propose(s.rng, nil, &state.RaiseLevel{Level: state.CurrentLevel()})
-		account := l.propose(s.rng, nil, &state.RegisterAccount{Name: "alice", PasswordHash: "h"}).Account
-		session := l.propose(s.rng, nil, &state.CreateSession{Account: account, TokenHash: make([]byte, 32), PasswordVersion: 1}).Session
-		l.actor = state.Actor{Account: account, Session: session}
-		l.room = l.propose(s.rng, nil, &state.CreateRoom{Name: "room"}).Room
-		r := s.leader().node().replica
-		l.sendTogether(r, 1)
+		r, l := runWithOneMessage(s)
+		ahead.Store(int64(retention)) // the message expires
+		r.clock.set(time.Now().Add(retention))
 		for want, maxPending := range []int{0, 10} { // the queue refuses the commands of the first pass
 			r.proposals.mu.Lock()
 			r.proposals.maxCount = maxPending
@@ -121,6 +117,35 @@ func TestCleanup_PassAfterFailedPass(t *testing.T) {
 			if n := l.removedMessages(r); n != uint64(want) {
 				t.Errorf("removed %d messages, want %d", n, want)
 			}
+		}
+	})
+}
+
+// runWithOneMessage starts a simulation, and sends a message without an operation ID, so that the clocks can have any time.
+func runWithOneMessage(s *simulation) (*Replica, *clientLoad) {
+	s.run()
+	l := &clientLoad{sim: s}
+	l.propose(s.rng, nil, &state.RaiseLevel{Level: state.CurrentLevel()})
+	account := l.propose(s.rng, nil, &state.RegisterAccount{Name: "alice", PasswordHash: "h"}).Account
+	session := l.propose(s.rng, nil, &state.CreateSession{Account: account, TokenHash: make([]byte, 32), PasswordVersion: 1}).Session
+	l.actor = state.Actor{Account: account, Session: session}
+	l.room = l.propose(s.rng, nil, &state.CreateRoom{Name: "room"}).Room
+	r := s.leader().node().replica
+	l.sendTogether(r, 1)
+	return r, l
+}
+
+// The cleanup never reads the clock of the machine directly. Here that clock is a year ahead of the time of the cluster.
+func TestCleanup_IgnoresMachineClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := prepareSimulation(t, 1, 0, bugs{})
+		s.configure = func(o *Options) {
+			o.Retention, o.WallClock = time.Hour, func() time.Time { return time.Now().AddDate(-1, 0, 0) }
+		}
+		r, l := runWithOneMessage(s)
+		time.Sleep(cleanupInterval + time.Second)
+		if n := l.removedMessages(r); n != 0 {
+			t.Errorf("removed %d messages", n)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/node"
 )
 
 // Clock returns the wall clock of this machine, and the clock for the times of log entries.
@@ -42,18 +43,13 @@ func (r *Replica) confirmClock() bool {
 func (r *Replica) correctClock(run *raftRun) bool {
 	ctx, cancel := context.WithTimeout(r.ctx, 2*r.options.Heartbeat)
 	defer cancel()
-	var others []raft.Server
-	voters := 0
-	for _, s := range run.GetConfiguration().Configuration().Servers {
-		if s.Suffrage == raft.Voter {
-			voters++
-			if s.ID != r.raftConfig.LocalID {
-				others = append(others, s)
-			}
-		}
-	}
+	others, voters := r.otherVoters(run)
 	if len(others) == 0 {
-		return true // nothing to compare with
+		r.logTimeAtStart()                                        // before this node writes an entry
+		if wall, entries := r.clock.now(); !wall.Equal(entries) { // the wall clock was wrong at the start, or is wrong now
+			r.clock.set(r.lowerMedian([]time.Time{wall, entries}))
+		}
+		return true
 	}
 	answers := make(chan clockAnswer, len(others))
 	for _, s := range others {
@@ -91,6 +87,19 @@ func (r *Replica) correctClock(run *raftRun) bool {
 	return true
 }
 
+// otherVoters returns the voters except for this node, and the number of all voters.
+func (r *Replica) otherVoters(run *raftRun) (others []raft.Server, voters int) {
+	for _, s := range run.GetConfiguration().Configuration().Servers {
+		if s.Suffrage == raft.Voter {
+			voters++
+			if s.ID != r.raftConfig.LocalID {
+				others = append(others, s)
+			}
+		}
+	}
+	return others, voters
+}
+
 // lowerMedian returns the median of clocks, or of an even number of clocks the earlier one in the middle. It ignores clocks that are
 // earlier than the time of the newest log entry, unless all are: time does not go back.
 func (r *Replica) lowerMedian(clocks []time.Time) time.Time {
@@ -107,7 +116,8 @@ func (r *Replica) lowerMedian(clocks []time.Time) time.Time {
 // clockAnswer is the answer of a voter to confirmClock.
 type clockAnswer struct {
 	failed bool
-	known  bool          // false if the voter runs an earlier version, which does not send its clock
+	known  bool // false if the voter runs an earlier version, which does not send its clock
+	info   node.Info
 	ahead  time.Duration // how far its clock is ahead of the wall clock of this node
 }
 
@@ -118,5 +128,5 @@ func (r *Replica) askClock(ctx context.Context, s raft.Server) clockAnswer {
 		return clockAnswer{failed: err != nil}
 	}
 	wall, _ := r.clock.now()
-	return clockAnswer{known: true, ahead: info.Clock.Sub(wall)}
+	return clockAnswer{known: true, info: info, ahead: info.Clock.Sub(wall)}
 }

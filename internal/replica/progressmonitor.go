@@ -52,6 +52,7 @@ func (r *Replica) superviseLoop() {
 	tick := time.NewTicker(r.options.Heartbeat)
 	defer tick.Stop()
 	clockWrong := false
+	ledTerm := uint64(0)
 	snapshotTried := uint64(0) // see limitLog
 	var blockedSince time.Time // since when a transfer that this node did not start has blocked writes; zero if none does
 	for {
@@ -68,6 +69,10 @@ func (r *Replica) superviseLoop() {
 			r.recordLeader(time.Now())
 		}
 		run := r.raft.Load()
+		if term := run.CurrentTerm(); r.Leading() && term != ledTerm { // the status of an idle cluster needs the right clock, too
+			ledTerm = term
+			r.spawn(func() { r.correctClock(run) })
+		}
 		monitor.raft = run
 		if d := monitor.stuckFor(time.Now()); d > 0 {
 			r.log.Error("leader commits nothing, stepping down", zap.Duration("for", d))

@@ -37,7 +37,7 @@ type Sink struct {
 type Replica interface {
 	Leading() bool
 	Term() uint64
-	Clock() (wall, entries time.Time)
+	ExpiryTime(context.Context) (time.Time, error)
 	Linearizable(context.Context) error
 	Propose(context.Context, *state.Command) (*state.Result, error)
 }
@@ -135,7 +135,10 @@ func (r *Runner) cleanupLoop() {
 // removeOldEvents skips the events that have waited for longer than MaxLag, and removes those that no sink needs. If this node
 // does not have a sink with such events, it suspends the sink.
 func (r *Runner) removeOldEvents() error {
-	_, now := r.options.Replica.Clock()
+	now, err := r.options.Replica.ExpiryTime(r.running)
+	if err != nil {
+		return err
+	}
 	backlogs, err := readState(r, func(v *state.View) ([]state.SinkBacklog, error) {
 		v.StopWhen(r.running.Err)
 		return v.SinkBacklogs(now.UnixMilli())
