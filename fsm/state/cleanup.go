@@ -309,15 +309,25 @@ func (v *View) FirstUnexpired(room uint64, nowMS, defaultRetentionMS int64) (seq
 		retention = *rules.RetentionMs
 	}
 	first := firstSeq(rec)
-	isExpired := func(seq uint64) bool {
-		m := v.message(room, seq)
-		return m != nil && nowMS-m.TimeMs > retention
-	}
-	if retention == 0 || first > rec.LastSeq || !isExpired(first) {
+	if retention == 0 {
 		return first, false, v.err
 	}
-	n := sort.Search(int(rec.LastSeq-first), func(i int) bool { return !isExpired(first + 1 + uint64(i)) })
-	return first + 1 + uint64(n), true, v.err
+	// A binary search that begins with the first message, which has not expired in most rooms. After Refound, messages can have times
+	// in the future. They expire with the next message that has a possible time.
+	low, high := first, rec.LastSeq+1
+	for middle := low; low < high; middle = low + (high-low)/2 {
+		seq, m := middle, v.message(room, middle)
+		for seq+1 < high && m.GetTimeMs() > max(nowMS, v.meta.TimeMs) {
+			seq++
+			m = v.message(room, seq)
+		}
+		if m != nil && nowMS-m.TimeMs > retention {
+			low = seq + 1
+		} else {
+			high = middle
+		}
+	}
+	return low, low > first, v.err
 }
 
 // OldMessagesOf returns the numbers of messages in a room to which an account has reacted, and which are older than the

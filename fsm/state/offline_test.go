@@ -57,3 +57,28 @@ func TestRefound_RightTime(t *testing.T) {
 		t.Errorf("got %v", r)
 	}
 }
+
+// TestRefound_FutureRecords: records with times in the future prevent neither the expiry nor the erasure of later messages.
+func TestRefound_FutureRecords(t *testing.T) {
+	h := newHarness(t)
+	now := h.nowMS
+	h.nowMS += (100 * 24 * time.Hour).Milliseconds()
+	alice := h.addUser("alice")
+	send := &SendMessage{Target: ToUser("alice"), Text: "hello"}
+	room := h.apply(alice, h.newULID(), send).Room
+	if err := h.state.Refound(NewCluster{ID: "d", NowMS: now}); err != nil {
+		t.Fatal(err)
+	}
+	h.nowMS = now
+	alice = h.login(alice.Account, 1)
+	for range 3 {
+		h.nowMS += 60_000
+		h.apply(alice, h.newULID(), send)
+	}
+	if seq, _, err := h.newView().FirstUnexpired(room, h.nowMS, 90_000); seq != 3 || err != nil {
+		t.Errorf("the first message that remains is %d, %v, want 3", seq, err)
+	}
+	if _, next, err := h.newView().OldMessagesOf(alice.Account, room); next != 1 || err != nil {
+		t.Errorf("the erasure begins at message %d, %v, want 1", next, err)
+	}
+}
