@@ -288,8 +288,8 @@ func TestRecover(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := old.Ready(ctx); err == nil {
-			t.Error("a node of the old cluster is ready")
+		if err := old.Ready(ctx); !errors.Is(err, chat.ErrOtherCluster) {
+			t.Errorf("a node of the old cluster: got %v, want ErrOtherCluster", err)
 		}
 		if s := n.Status(); len(s.Servers) != 2 {
 			t.Errorf("%+v", s)

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -121,6 +122,7 @@ func (m *Membership) gossipLoop() {
 			m.recordGossipResult(addr, err)
 			if err != nil {
 				connected = false
+				m.reportOtherCluster(addr, err)
 				m.log.Debug("gossip cannot connect to an address", zap.String("address", addr), zap.Error(err))
 			}
 		}
@@ -134,6 +136,15 @@ func (m *Membership) gossipLoop() {
 		case <-m.ctx.Done():
 			return
 		}
+	}
+}
+
+// reportOtherCluster calls Options.OtherCluster if another cluster is the reason of a failed connection.
+func (m *Membership) reportOtherCluster(addr string, err error) {
+	if m.options.OtherCluster != nil && strings.Contains(err.Error(), node.BelongsToCluster) {
+		ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
+		defer cancel()
+		m.options.OtherCluster(ctx, addr)
 	}
 }
 

@@ -85,7 +85,7 @@ type Store interface {
 	Adopt(c node.Cluster) error
 }
 
-// Options configure a Membership. All fields are required, except Seeds and SetRemoved.
+// Options configure a Membership. All fields are required, except Seeds, SetRemoved and OtherCluster.
 type Options struct {
 	// Self describes this node. Its fields ClusterID, Formed, Applied and Clock are not used. Expect is 0 for a node that only joins an
 	// existing cluster.
@@ -109,6 +109,8 @@ type Options struct {
 	// SetRemoved is called with true when this node learns that an operator has removed it from the cluster, and with false when
 	// it is a server again.
 	SetRemoved func(removed bool)
+	// OtherCluster is called each time that the node at the address of a seed or a server claims to belong to another cluster.
+	OtherCluster func(ctx context.Context, addr string)
 }
 
 // Membership makes this node a server of a cluster and, while it is the leader, manages the other servers. It is safe for

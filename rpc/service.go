@@ -192,11 +192,11 @@ func (s *Service) Register(r grpc.ServiceRegistrar) {
 }
 
 // Refuse rejects new calls and ends all streams with err, which must have a code that makes clients try
-// another node. It does not wait. If calls are refused already, it only replaces ErrNodeRemoved as the reason.
+// another node. It does not wait. If calls are refused already, it only replaces a temporary reason.
 func (s *Service) Refuse(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.refusal.Load().isRemoval() {
+	if s.refusal.Load().isTemporary() {
 		s.refusal.Store(&refusal{started: make(chan struct{})})
 	}
 	r := s.refusal.Load()
@@ -208,17 +208,19 @@ func (s *Service) Refuse(err error) {
 	}
 }
 
-// AcceptAgain ends the refusal of calls if its reason was ErrNodeRemoved.
+// AcceptAgain ends the refusal of calls if its reason was ErrNodeRemoved or ErrOtherCluster.
 func (s *Service) AcceptAgain() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.refusal.Load().isRemoval() {
+	if s.refusal.Load().isTemporary() {
 		s.refusal.Store(&refusal{started: make(chan struct{})})
 	}
 }
 
-// isRemoval reports whether calls are refused because the node was removed from its cluster. It may return later.
-func (r *refusal) isRemoval() bool { return errors.Is(r.reason(), chaterr.ErrNodeRemoved) }
+// isTemporary reports whether calls are refused for a reason that can end: the removal of the node, or a second cluster.
+func (r *refusal) isTemporary() bool {
+	return errors.Is(r.reason(), chaterr.ErrNodeRemoved) || errors.Is(r.reason(), chaterr.ErrOtherCluster)
+}
 
 // reason returns why calls are refused, or nil.
 func (r *refusal) reason() error {

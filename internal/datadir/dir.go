@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -224,7 +223,7 @@ func (d *Dir) Adopt(c node.Cluster) error {
 // do not count, because they have one node on purpose.
 func (d *Dir) FormedAlone() bool {
 	c := d.Cluster()
-	return len(c.Servers) == 1 && !strings.HasPrefix(c.ID, restoredPrefix)
+	return len(c.Servers) == 1 && !node.IsRestored(c.ID)
 }
 
 // Founders returns the raft configuration with which the cluster was formed. It is empty on a node that joined later.

@@ -62,7 +62,7 @@ func Recover(ctx context.Context, dir string, log *zap.Logger, lost []string) (r
 		err = r.checkServers(ctx, lost)
 	}
 	if err == nil {
-		r.NewClusterID = newClusterID()
+		r.NewClusterID = node.NewRecoveredID(r.ClusterID)
 		newDir, err = d.createRecovered(r, log)
 	}
 	if err = errors.Join(err, d.Close()); err == nil {

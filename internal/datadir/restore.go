@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -32,7 +31,7 @@ func Restore(backup io.Reader, dir, nodeID, addr string, log *zap.Logger) error 
 		return err
 	}
 	c := newCluster{
-		id: newClusterID(), nodeID: nodeID, addr: addr, endSessions: true,
+		id: node.NewRestoredID(), nodeID: nodeID, addr: addr, endSessions: true,
 		fillState: func(f *fsm.FSM) (term uint64, err error) {
 			if err := f.Snapshots().Import(backup); err != nil {
 				return 0, err
@@ -52,11 +51,6 @@ func Restore(backup io.Reader, dir, nodeID, addr string, log *zap.Logger) error 
 	}
 	return nil
 }
-
-// restoredPrefix is the prefix of the IDs of the clusters that Restore and Recover create.
-const restoredPrefix = "refounded-"
-
-func newClusterID() string { return restoredPrefix + rand.Text() }
 
 // newCluster is a cluster whose only server gets the state of an earlier cluster.
 type newCluster struct {

@@ -208,7 +208,7 @@ func (t *Tunnels) checkHello(hello *peerpb.Hello) error {
 	case node.IDOfServer(hello.From) == "" || node.IDOfServer(hello.From) == t.options.ID:
 		return status.Errorf(codes.FailedPrecondition, "node %q cannot accept a caller with the ID %q", t.options.ID, hello.From)
 	case clusterID != hello.ClusterId && clusterID != "" && hello.ClusterId != "":
-		return status.Errorf(codes.FailedPrecondition, "node %q belongs to cluster %q, not %q", t.options.ID, clusterID, hello.ClusterId)
+		return status.Errorf(codes.FailedPrecondition, "node %q %s %q, not %q", t.options.ID, node.BelongsToCluster, clusterID, hello.ClusterId)
 	case hello.To != t.localID(p) && (hello.To != "" || p != GossipStream && p != Call):
 		return status.Errorf(codes.FailedPrecondition, "this is node %q, not %q", t.localID(p), hello.To)
 	case p.isRaft() && (clusterID == "" || hello.ClusterId == ""):

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,15 +24,37 @@ type Operator struct {
 	tunnels *Tunnels
 	calls   *Calls
 
-	mu        sync.Mutex // guards addresses
+	mu        sync.Mutex // guards the fields below
+	clusterID string
 	addresses []string
 }
 
-// NewOperator returns an Operator that knows some addresses of a cluster. Options.ID is its name.
+// NewOperator returns an Operator that knows some addresses of a cluster. Options.ID is its name, and Options.ClusterID is not used.
 func NewOperator(options Options, addresses []string) *Operator {
-	t := NewTunnels(options)
-	t.Handle(Call, func(c *Conn) { _ = c.Close() }) // Dial requires a handler, but no node calls back
-	return &Operator{tunnels: t, calls: NewCalls(t), addresses: slices.Clone(addresses)}
+	o := &Operator{addresses: slices.Clone(addresses)}
+	options.ClusterID = func() string {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		return o.clusterID
+	}
+	o.tunnels = NewTunnels(options)
+	o.tunnels.Handle(Call, func(c *Conn) { _ = c.Close() }) // Dial requires a handler, but no node calls back
+	o.calls = NewCalls(o.tunnels)
+	return o
+}
+
+// ProbeAnyCluster returns the description of the node at an address, also if it belongs to another cluster with the same name.
+func (t *Tunnels) ProbeAnyCluster(ctx context.Context, addr string) (node.Info, error) {
+	o := NewOperator(t.options, nil)
+	defer func() { _ = o.Close() }() // only read
+	return o.calls.Probe(ctx, "", addr)
+}
+
+// SetCluster makes the nodes of all other clusters refuse new connections of o. The first ID that is not empty remains.
+func (o *Operator) SetCluster(id string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.clusterID = cmp.Or(o.clusterID, id)
 }
 
 // Close ends all calls.

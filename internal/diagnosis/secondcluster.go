@@ -1,0 +1,121 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/node"
+)
+
+const (
+	// secondClusterTime is how long a contact with another cluster counts. Nodes call their seeds every five seconds, plus the timeouts
+	// of seeds that are down.
+	secondClusterTime = time.Minute
+	// maxNewEntries is the number of log entries up to which a cluster counts as new. A forgotten node of an earlier cluster must not
+	// stop a cluster that is in use.
+	maxNewEntries = 1000
+)
+
+// OwnCluster describes a node and its cluster.
+type OwnCluster struct {
+	ID, NodeID  string
+	Servers     []node.Server
+	FormedAlone bool // the node has formed it without other nodes, and not from a backup or by a recovery
+	Applied     uint64
+}
+
+// OtherCluster describes a contact with a node of another cluster with the same name and secret. Unless one of the booleans is set,
+// the contact may be a recorded handshake, and only causes a finding.
+type OtherCluster struct {
+	ID, NodeID    string
+	CallsAsServer bool // its raft has called this node, whose node ID is thus in its configuration
+	Answered      bool // it has answered at the address of a seed or a server
+}
+
+// SecondCluster decides whether a node refuses clients because of another cluster. Clients could otherwise reach either cluster, and
+// the messages of one would have to be discarded. The zero value is ready for concurrent use.
+type SecondCluster struct {
+	mu       sync.Mutex // guards the fields below
+	finding  node.Finding
+	reaction reaction
+	time     time.Time // of the contact
+}
+
+// reaction is the effect of a contact with another cluster. A higher one takes precedence.
+type reaction int
+
+const (
+	reportOnly reaction = iota + 1
+	refuseDuringContact
+	refuseUntilRestart
+)
+
+// Record records a contact.
+func (s *SecondCluster) Record(own OwnCluster, other OtherCluster) {
+	r, reason, fix := selectReaction(own, other)
+	text := fmt.Sprintf("node %q of cluster %q and node %q of cluster %q have the same cluster name and secret; %s",
+		own.NodeID, own.ID, other.NodeID, other.ID, reason)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r >= s.reactionLocked() {
+		s.finding, s.reaction, s.time = node.Critical("SECOND_CLUSTER", own.NodeID, text, fix), r, time.Now()
+	}
+}
+
+func selectReaction(own OwnCluster, other OtherCluster) (r reaction, reason, fix string) {
+	const rejoin = "move their data directories away, and let them join the cluster that remains"
+	alone, restored := len(own.Servers) == 1, node.IsRestored(own.ID)
+	isServer := slices.ContainsFunc(own.Servers, func(s node.Server) bool { return s.ID == other.NodeID })
+	switch {
+	case node.IsRecoveredFrom(own.ID, other.ID):
+		return reportOnly, "a recovery has replaced the cluster of " + other.NodeID,
+			"check whether the old cluster has newer messages; stop the nodes of one cluster, " + rejoin
+	case node.IsRecoveredFrom(other.ID, own.ID) && (other.CallsAsServer || other.Answered && isServer):
+		return refuseDuringContact, "a recovery has replaced the cluster of " + own.NodeID,
+			fmt.Sprintf("stop the old nodes, %s; if the recovery was a mistake, stop the cluster of %s instead", rejoin, other.NodeID)
+	case restored && alone && (other.CallsAsServer || other.Answered):
+		return refuseDuringContact, own.NodeID + " was restored or recovered, but the other cluster runs",
+			fmt.Sprintf("to keep the other cluster, start %s with an empty data directory and let it join; otherwise stop all other nodes, %s",
+				own.NodeID, rejoin)
+	case own.FormedAlone && alone && other.CallsAsServer:
+		return refuseUntilRestart, fmt.Sprintf("%s has formed cluster %q on its own, but is a server of the other one", own.NodeID, own.ID),
+			"stop this node, move its data directory away, and start it with the addresses of the other nodes in Seeds and without BootstrapExpect"
+	case !restored && own.Applied <= maxNewEntries && other.CallsAsServer:
+		return refuseDuringContact, fmt.Sprintf("the cluster of %s has few log entries, and the other one has a server with that ID", own.NodeID),
+			fmt.Sprintf("keep the directory of %[1]s; if it has your data, stop the cluster of %[2]s, and follow the status of %[1]s; "+
+				"otherwise stop %[1]s", other.NodeID, own.NodeID)
+	}
+	return reportOnly, "clients may reach either cluster",
+		"delete nothing before you know which cluster has your data; stop the nodes of the other one, " + rejoin
+}
+
+// reactionLocked returns 0 if there was no recent contact.
+func (s *SecondCluster) reactionLocked() reaction {
+	if s.reaction != refuseUntilRestart && time.Since(s.time) >= secondClusterTime {
+		return 0
+	}
+	return s.reaction
+}
+
+// Findings returns SECOND_CLUSTER, or nothing.
+func (s *SecondCluster) Findings() []node.Finding {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.reactionLocked() == 0 {
+		return nil
+	}
+	return []node.Finding{s.finding}
+}
+
+// Refusal returns an error that wraps chaterr.ErrOtherCluster while the node must refuse clients.
+func (s *SecondCluster) Refusal() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.reactionLocked() <= reportOnly {
+		return nil
+	}
+	return fmt.Errorf("%w: %s: %s", chaterr.ErrOtherCluster, s.finding.Text, s.finding.Fix)
+}

@@ -1,0 +1,64 @@
+package chat_test
+
+import (
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/chattest"
+)
+
+// TestSecondCluster_Restored restores a backup in place of one of three nodes. That node serves no clients while the others run.
+func TestSecondCluster_Restored(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "restored")
+		c, backup := newBackup(t, 1)
+		n, other := c.Nodes[0], c.Nodes[1]
+		n.Stop()
+		must(chat.Restore(backup, chat.RestoreOptions{NodeID: n.Name, DataDir: dir, Advertise: n.Addr}))
+		n.Options.DataDir = dir
+		n.Restart()
+		time.Sleep(time.Second)
+		expectError(t, n.Err(), chat.ErrOtherCluster)
+		c.Until("the first cluster knows it", func() bool { return findingText(other, "SECOND_CLUSTER") != "" })
+		if s := mustGet(dialCluster(t, c, c.Nodes...).Status(t.Context())); !s.Ready || s.ClusterID != other.Status().ClusterID {
+			t.Errorf("the operator sees %+v", s)
+		}
+		other.Stop()
+		c.Nodes[2].Stop()
+		must(n.Ready(within(t, 2*time.Minute)))
+		mustGet(c.Dial(n).Login(t.Context(), "bob", chattest.Password))
+	})
+}
+
+// TestSecondCluster_FoundersWiped: the three founders of five nodes lose their disks, and form an empty cluster. It serves no clients,
+// and an operator who asks a node with the data does not get the status of the empty cluster.
+func TestSecondCluster_FoundersWiped(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		survivor := c.Add(func(*chat.Options) {})
+		c.Add(func(*chat.Options) {})
+		c.Until("five nodes vote", func() bool { return survivor.Status().Voters == 5 })
+		for _, n := range c.Nodes {
+			n.Kill()
+		}
+		for _, n := range c.Nodes[:3] {
+			n.Wipe()
+			n.Restart()
+		}
+		must(c.Nodes[0].Ready(within(t, time.Minute)))
+		survivor.Restart()
+		time.Sleep(5 * time.Second)
+		for _, n := range c.Nodes[:3] {
+			expectError(t, n.Err(), chat.ErrOtherCluster)
+		}
+		if s := mustGet(dialCluster(t, c, survivor).Status(t.Context())); s.NodeID != survivor.Name || survivor.Err() != nil {
+			t.Errorf("the operator sees %+v", s)
+		}
+	})
+}
