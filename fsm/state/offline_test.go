@@ -82,3 +82,14 @@ func TestRefound_FutureRecords(t *testing.T) {
 		t.Errorf("the erasure begins at message %d, %v, want 1", next, err)
 	}
 }
+
+// TestRefound_NewIDs: the new cluster does not assign the IDs that the old one has assigned after the backup.
+func TestRefound_NewIDs(t *testing.T) {
+	old, restored := newHarness(t), newHarness(t)
+	if err := restored.state.Refound(NewCluster{ID: "d", NowMS: restored.nowMS}); err != nil {
+		t.Fatal(err)
+	}
+	if a, b := old.addUser("alice").Account, restored.addUser("bob").Account; a == b {
+		t.Errorf("both clusters have assigned the ID %d", a)
+	}
+}
