@@ -139,7 +139,7 @@ func TestBackup_Restore(t *testing.T) {
 }
 
 // TestBackup_Acknowledged: a backup from any node contains all data that was acknowledged before, even if the
-// node does not know yet that it is committed. Without a leader, a backup contains the data that the node has.
+// node does not know yet that it is committed. Without a leader, a backup is refused.
 func TestBackup_Acknowledged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
@@ -172,9 +172,7 @@ func TestBackup_Acknowledged(t *testing.T) {
 		for _, n := range c.Nodes[1:] {
 			n.Stop()
 		}
-		if got := size(c.Nodes[0]); got < last {
-			t.Errorf("alone: the backup ends at entry %d", got)
-		}
+		expectError(t, c.Nodes[0].Cluster().Backup(t.Context(), new(bytes.Buffer)), client.ErrNoLeader)
 	})
 }
 

@@ -12,23 +12,34 @@ import (
 	"strconv"
 
 	"example.com/chat"
-	"example.com/chat/rpc/client"
 )
 
 // standardFile is the name of the standard output in --to, and of the standard input in the arguments of verify.
 const standardFile = "-"
 
-// writeBackup writes a backup to a temporary file, verifies it, and then gives it its name.
-func writeBackup(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) (err error) {
-	if _, err := os.Lstat(t.to); err == nil && t.to != standardFile {
-		return fmt.Errorf("%s already exists; choose another name, or delete it", t.to)
-	}
-	if t.to == standardFile {
-		return t.cluster.Backup(ctx, out)
-	}
+// writeBackup writes a backup. It fails afterwards if the backup may be from the wrong one of two clusters.
+func writeBackup(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
 	status, err := t.requestStatus(ctx)
-	if err != nil {
-		return err
+	switch {
+	case err != nil:
+	case status.Leader == "":
+		err = errors.New("no leader is known, so a backup could lack acknowledged messages; " +
+			"the command status shows the next step; to save the data of a node now, stop it and copy its data directory")
+	case t.to == standardFile:
+		err = t.cluster.Backup(ctx, out)
+	default:
+		err = writeBackupFile(ctx, t, out)
+	}
+	if err == nil && hasFinding(status.Findings, "SECOND_CLUSTER") {
+		return fmt.Errorf("the backup is from cluster %s, but a second cluster runs; the command status shows the next step", status.ClusterID)
+	}
+	return err
+}
+
+// writeBackupFile writes a backup to a temporary file, verifies it, and then gives it its name.
+func writeBackupFile(ctx context.Context, t *toolFlags, out io.Writer) (err error) {
+	if _, err := os.Lstat(t.to); err == nil {
+		return fmt.Errorf("%s already exists; choose another name, or delete it", t.to)
 	}
 	f, err := os.CreateTemp(filepath.Dir(t.to), filepath.Base(t.to)+".*.tmp") // only this user can read it, and no other process has its name
 	if errors.Is(err, fs.ErrNotExist) {
@@ -43,9 +54,6 @@ func writeBackup(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 		}
 	}()
 	err = errors.Join(t.cluster.Backup(ctx, f), f.Sync(), f.Close())
-	if err != nil && status.Leader == "" {
-		return client.ErrNoLeader // a node that has just started has no data before there is a leader
-	}
 	if err != nil {
 		return err
 	}
@@ -56,12 +64,8 @@ func writeBackup(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 	if err := os.Rename(f.Name(), t.to); err != nil {
 		return err
 	}
-	warning := ""
-	if status.Leader == "" {
-		warning = "; there is no leader, so the last acknowledged messages can be missing"
-	}
-	return t.print(out, map[string]any{"file": t.to, "cluster": v.ClusterID, "applied": v.Applied, "records": v.Records, "complete": warning == ""},
-		"%s contains cluster %s up to log entry %d; number of records: %d%s", t.to, v.ClusterID, v.Applied, v.Records, warning)
+	return t.print(out, map[string]any{"file": t.to, "cluster": v.ClusterID, "applied": v.Applied, "records": v.Records},
+		"%s contains cluster %s up to log entry %d; number of records: %d", t.to, v.ClusterID, v.Applied, v.Records)
 }
 
 func verifyData(_ context.Context, t *toolFlags, in io.Reader, out io.Writer) error {

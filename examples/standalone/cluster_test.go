@@ -219,7 +219,7 @@ func TestTools_Cluster(t *testing.T) {
 	if out, err := c.run("status", "--ready"); !errors.Is(err, errReported) || out != "" {
 		t.Errorf("status --ready without a majority: %v\n%s", err, out)
 	}
-	if out, err := c.run("backup", "--to", filepath.Join(dir, "last")); err != nil || !strings.Contains(out, "can be missing") {
+	if out, err := c.run("backup", "--to", filepath.Join(dir, "last")); err == nil || !strings.Contains(err.Error(), "copy its data") {
 		t.Errorf("backup without a majority: %v\n%s", err, out)
 	}
 

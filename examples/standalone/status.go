@@ -140,7 +140,7 @@ func printStatus(out io.Writer, s chat.Status) error {
 	for _, f := range s.Findings {
 		fmt.Fprintln(&b, describeFinding(f))
 	}
-	if !hasLeader && !slices.ContainsFunc(s.Findings, func(f chat.Finding) bool { return f.Code == "NO_QUORUM" }) {
+	if !hasLeader && !hasFinding(s.Findings, "NO_QUORUM") && !hasFinding(s.Findings, "SECOND_CLUSTER") {
 		fmt.Fprintln(&b, "next step: start the nodes that do not answer, and repeat the command after some seconds")
 	}
 	_, err := io.WriteString(out, b.String())
@@ -154,6 +154,10 @@ func describeFinding(f chat.Finding) string {
 		severity = "critical"
 	}
 	return fmt.Sprintf("%s %s\n  %s\n  next step: %s", severity, f.Code, f.Text, f.Fix)
+}
+
+func hasFinding(findings []chat.Finding, code string) bool {
+	return slices.ContainsFunc(findings, func(f chat.Finding) bool { return f.Code == code })
 }
 
 func hasCritical(findings []chat.Finding) bool {

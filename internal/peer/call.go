@@ -35,7 +35,8 @@ type Replica interface {
 	LeaderReadIndex(ctx context.Context) (uint64, error)
 	// Mark returns the hash that the state had at the mark in the entry with this index.
 	Mark(ctx context.Context, index uint64) (hash uint64, err error)
-	// Backup writes a snapshot of the node's state.
+	// SendSnapshot writes a snapshot of the node's state. Backup does so only if it has all acknowledged data.
+	SendSnapshot(ctx context.Context, w io.Writer) error
 	Backup(ctx context.Context, w io.Writer) error
 	// CurrentTerm returns raft's current term. It is read after the call began.
 	CurrentTerm() (uint64, error)
@@ -304,6 +305,10 @@ func (c *Calls) Mark(ctx context.Context, s node.Server, index uint64) (hash uin
 // Backup writes a snapshot of a node's state to w. The snapshot is complete if there is no error.
 // It contains checksums.
 func (c *Calls) Backup(ctx context.Context, id, addr string, w io.Writer) error {
+	return c.receiveBackup(ctx, id, addr, &peerpb.BackupRequest{}, w)
+}
+
+func (c *Calls) receiveBackup(ctx context.Context, id, addr string, req *peerpb.BackupRequest, w io.Writer) error {
 	pooled, err := c.acquireConn(id, addr)
 	if err != nil {
 		return err
@@ -311,7 +316,7 @@ func (c *Calls) Backup(ctx context.Context, id, addr string, w io.Writer) error 
 	defer c.releaseConn(pooled)
 	ctx, cancel := context.WithCancel(ctx) // ends the stream if w fails
 	defer cancel()
-	stream, err := peerpb.NewPeerServiceClient(pooled.conn).Backup(ctx, &peerpb.BackupRequest{})
+	stream, err := peerpb.NewPeerServiceClient(pooled.conn).Backup(ctx, req)
 	for err == nil {
 		var part *peerpb.BackupResponse
 		if part, err = stream.Recv(); err == nil {

@@ -47,8 +47,9 @@ func (f fakeReplica) Mark(ctx context.Context, index uint64) (uint64, error) {
 	return f.mark(ctx, index)
 }
 
-func (f fakeReplica) Backup(ctx context.Context, w io.Writer) error { return f.backup(ctx, w) }
-func (f fakeReplica) CurrentTerm() (uint64, error)                  { return f.term() }
+func (f fakeReplica) SendSnapshot(ctx context.Context, w io.Writer) error { return f.backup(ctx, w) }
+func (f fakeReplica) Backup(ctx context.Context, w io.Writer) error       { return f.backup(ctx, w) }
+func (f fakeReplica) CurrentTerm() (uint64, error)                        { return f.term() }
 
 type fakeMembership struct {
 	remove   func(ids []string, planOnly bool, by node.Request) ([]node.Step, error)

@@ -16,6 +16,7 @@ import (
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/peerpb"
 )
 
 // Operator calls the nodes of a cluster for a program that is not a node. It tries one address after the
@@ -212,7 +213,7 @@ func (o *Operator) Invoke(ctx context.Context, method string, req, resp any) err
 func (o *Operator) Backup(ctx context.Context, w io.Writer) error {
 	return o.tryNodes(ctx, func(addr string) (bool, error) {
 		watched := watchedWriter{w: w}
-		err := o.calls.Backup(ctx, "", addr, &watched)
+		err := o.calls.receiveBackup(ctx, "", addr, &peerpb.BackupRequest{Complete: true}, &watched)
 		return err == nil || watched.written, err // another node's backup would not continue this one
 	})
 }

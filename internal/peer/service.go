@@ -102,9 +102,13 @@ func (s *service) Mark(ctx context.Context, req *peerpb.MarkRequest) (*peerpb.Ma
 	return &peerpb.MarkResponse{Hash: hash}, grpcerr.ToStatus(err)
 }
 
-func (s *service) Backup(_ *peerpb.BackupRequest, stream grpc.ServerStreamingServer[peerpb.BackupResponse]) error {
+func (s *service) Backup(req *peerpb.BackupRequest, stream grpc.ServerStreamingServer[peerpb.BackupResponse]) error {
 	ctx := stream.Context()
-	err := s.replica.Backup(ctx, backupWriter{stream})
+	send := s.replica.SendSnapshot
+	if req.Complete {
+		send = s.replica.Backup
+	}
+	err := send(ctx, backupWriter{stream})
 	s.audit.Info("sent a backup", zap.Stringer("to", remoteAddr(ctx)), zap.String("address", callerSource(ctx)), zap.Error(err))
 	return grpcerr.ToStatus(err)
 }

@@ -1,8 +1,10 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -14,14 +16,34 @@ import (
 const (
 	// maxBackups is the number of backups that can run at the same time.
 	maxBackups = 2
-	// leaderTimeout is how long a backup waits for a leader before it continues without one.
+	// leaderTimeout is how long SendSnapshot waits for a leader before it continues without one.
 	leaderTimeout = 2 * time.Second
 )
 
-// Backup writes a snapshot to w, in the format that fsm.Snapshots.Import reads. It contains everything that was
-// acknowledged before the call. If no leader answers, it contains what this node has applied. The node serves requests
-// meanwhile. Backup returns chaterr.ErrOverloaded if maxBackups others are running.
+// Backup writes a snapshot to w, in the format that fsm.Snapshots.Import reads. It contains everything that was acknowledged before
+// the call. Backup fails with chaterr.ErrNoLeader if no leader confirms that, and with chaterr.ErrOverloaded if maxBackups others
+// are running.
 func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
+	leaderCtx, cancel := context.WithTimeout(ctx, r.options.ProposeTimeout)
+	defer cancel()
+	if err := r.Linearizable(leaderCtx); err != nil {
+		return cmp.Or(r.Err(), context.Cause(ctx), errBackupUnconfirmed)
+	}
+	return r.writeSnapshot(ctx, w, r.Applied())
+}
+
+var errBackupUnconfirmed = fmt.Errorf("%w, so the backup could lack acknowledged data", chaterr.ErrNoLeader)
+
+// SendSnapshot is Backup for a node that repairs its state. Without a leader, it sends a snapshot that may be old.
+func (r *Replica) SendSnapshot(ctx context.Context, w io.Writer) error {
+	leaderCtx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	_ = r.Linearizable(leaderCtx) // the receiver checks the index
+	return r.writeSnapshot(ctx, w, 0)
+}
+
+// writeSnapshot writes a snapshot that contains at least the entry minIndex.
+func (r *Replica) writeSnapshot(ctx context.Context, w io.Writer, minIndex uint64) error {
 	if err := r.Err(); err != nil {
 		return err
 	}
@@ -31,14 +53,16 @@ func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
 	default:
 		return chaterr.ErrOverloaded
 	}
-	leaderCtx, cancel := context.WithTimeout(ctx, leaderTimeout)
-	_ = r.Linearizable(leaderCtx) // without a leader, the backup contains what this node has applied
-	cancel()
 	run := r.raft.Load()
 	if run == nil {
 		return chaterr.ErrClosed
 	}
-	if err := r.awaitFuture(run, run.Snapshot()); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+	if err := r.awaitFuture(run, run.Snapshot()); errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		// After a restart, raft takes no snapshot until a leader has sent it the commit index.
+		if newest, ok := r.options.FSM.Snapshots().Newest(); !ok || newest.Index < minIndex {
+			return errBackupUnconfirmed
+		}
+	} else if err != nil {
 		return err
 	}
 	if err := r.options.FSM.WriteBackup(contextWriter{ctx, w}); err != nil {

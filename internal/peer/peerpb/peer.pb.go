@@ -575,7 +575,9 @@ func (x *MarkResponse) GetHash() uint64 {
 }
 
 type BackupRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The call fails unless a leader confirms that the snapshot has all acknowledged data.
+	Complete      bool `protobuf:"varint,1,opt,name=complete,proto3" json:"complete,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -608,6 +610,13 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
 	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *BackupRequest) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
 }
 
 type BackupResponse struct {
@@ -2172,8 +2181,9 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1b\n" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\"\"\n" +
 	"\fMarkResponse\x12\x12\n" +
-	"\x04hash\x18\x01 \x01(\x06R\x04hash\"\x0f\n" +
-	"\rBackupRequest\"$\n" +
+	"\x04hash\x18\x01 \x01(\x06R\x04hash\"+\n" +
+	"\rBackupRequest\x12\x1a\n" +
+	"\bcomplete\x18\x01 \x01(\bR\bcomplete\"$\n" +
 	"\x0eBackupResponse\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"1\n" +
 	"\x12CurrentTermRequest\x12\x1b\n" +
