@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 )
 
@@ -88,6 +89,11 @@ func TestDiagnose(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			return n
 		}, "WAITING_FOR_NODES SECRETS_DIFFER", "n4 has another cluster secret"},
+		"the old secret remains": {3, func(_ *testing.T, c *chattest.Cluster) *chattest.Node {
+			c.Add(func(o *chat.Options) { o.OldClusterSecret = bytes.Repeat([]byte("t"), 32) })
+			c.WaitStable()
+			return c.Leader()
+		}, "OLD_SECRET_ACCEPTED n4", "old cluster secret"},
 		"another retention": {3, func(_ *testing.T, c *chattest.Cluster) *chattest.Node {
 			c.Add(func(o *chat.Options) { o.Retention, o.ReadReplica = time.Hour, true })
 			c.WaitStable()
@@ -169,6 +175,19 @@ func TestDiagnose_Operator(t *testing.T) {
 		want, ownErr := leader.Cluster().Diagnose(t.Context())
 		if err != nil || ownErr != nil || len(got) != 1 || !slices.Equal(got, want) {
 			t.Errorf("got %+v, %v, want %+v, %v", got, err, want, ownErr)
+		}
+	})
+}
+
+// TestGetCluster_JustStopped: the servers and the tolerance agree with the findings, before the leader has noticed the failure.
+func TestGetCluster_JustStopped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		leader := c.Leader()
+		c.Others(leader)[0].Stop()
+		r := mustGet(leader.Cluster().Admin().GetCluster(t.Context(), &adminpb.GetClusterRequest{}))
+		if r.FailuresTolerated != 0 || !slices.ContainsFunc(r.Servers, func(s *adminpb.Server) bool { return !s.Alive }) {
+			t.Errorf("got %v", r)
 		}
 	})
 }

@@ -142,6 +142,13 @@ func TestOperator_MajorityWiped(t *testing.T) {
 				t.Errorf("%s: %+v", n.Name, s)
 			}
 		}
+		for _, n := range c.Nodes {
+			for _, f := range [][]chat.Finding{mustGet(n.Cluster().Status(t.Context())).Findings, mustGet(n.Cluster().Diagnose(t.Context()))} {
+				if len(f) == 0 || f[0].Code != "NO_QUORUM" || !strings.Contains(f[0].Fix, "only copies") {
+					t.Errorf("%s reports %+v", n.Name, f)
+				}
+			}
+		}
 	})
 }
 

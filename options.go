@@ -3,6 +3,7 @@ package chat
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -441,7 +442,7 @@ const (
 	// Standby: the server has all data and serves clients. It replaces a voter that fails or is removed.
 	Standby
 	// Replica: the server has all data and serves clients, and never becomes a voter; see Options.ReadReplica. Only the
-	// leader knows it: in the status of other nodes, the server is on standby.
+	// leader and the server know it: in the status of other nodes, the server is on standby.
 	Replica
 )
 
@@ -619,9 +620,11 @@ func (o Options) validate() error {
 
 // shared returns the names and values of the options that should be the same on all nodes and can be compared.
 func (o Options) shared() string {
-	return fmt.Sprintf("Authenticator=%t UserExists=%t PublicDirectory=%t Heartbeat=%v Retention=%v MaxVoters=%d StableFor=%v Sinks=[%s]",
+	return fmt.Sprintf("Authenticator=%t UserExists=%t PublicDirectory=%t Heartbeat=%v Retention=%v MaxVoters=%d StableFor=%v Sinks=[%s] "+
+		"Limits=%s ReservedNames=hash:%.4x",
 		o.Authenticator != nil, o.UserExists != nil, o.PublicDirectory, o.Heartbeat, o.Retention, o.MaxVoters, o.StableFor,
-		strings.Join(slices.Sorted(maps.Keys(o.Sinks)), ","))
+		strings.Join(slices.Sorted(maps.Keys(o.Sinks)), ","), strings.ReplaceAll(fmt.Sprintf("%+v", o.Limits), " ", ","),
+		sha256.Sum256(fmt.Append(nil, slices.Sorted(slices.Values(o.ReservedNames)))))
 }
 
 func (o Options) openDataDir() (*datadir.Dir, error) {

@@ -43,6 +43,17 @@ func (f *FSM) Repair() error {
 	return f.snapshots.prune(1)
 }
 
+// DivergedDir returns the directory with the state that Repair has kept. It is empty if there is none.
+func (f *FSM) DivergedDir() string {
+	names, _ := f.fs.SortedNames(f.options.Dir) // other operations report a disk that fails
+	for _, name := range names {
+		if strings.HasPrefix(name, divergedDirPrefix) {
+			return filepath.Join(f.options.Dir, name)
+		}
+	}
+	return ""
+}
+
 func removeDivergedDirs(fs files.FS, dir string) error {
 	names, err := fs.SortedNames(dir)
 	for _, name := range names {

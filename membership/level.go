@@ -44,7 +44,7 @@ func (m *Membership) raiseLevel(servers []node.Server, version uint64) {
 		m.log.Info("cannot raise the feature level of the cluster", zap.Uint32("to", level), zap.Error(err))
 		return
 	}
-	m.log.Info("raised the feature level of the cluster", zap.Uint32("level", level))
+	m.audit.Info("raised the feature level of the cluster", zap.Uint32("level", level))
 }
 
 // isAlive reports whether gossip considers a node alive.

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -22,29 +23,45 @@ type Status struct {
 // ServerStatus describes one server.
 type ServerStatus struct {
 	node.Server
-	ReadReplica bool // it never becomes a voter; known only on the leader
+	ReadReplica bool // it never becomes a voter; known only on the leader and on the server itself
 	Leaving     bool // an operator removes it
 	Alive       bool // it answers the leader; on other nodes, gossip considers it alive
 	LastAnswer  time.Time
 	Lag         uint64        // number of entries that it has not applied; known only on the leader
+	LostData    bool          // its node runs with another data directory
 	Unreachable string        // why gossip cannot connect to it; may be empty
 	ClockError  time.Duration // how far its wall clock is ahead; known only on the leader
 }
 
 // Status returns the current status. It does not block.
-func (m *Membership) Status() Status { return m.StatusWith(m.isAlive) }
+func (m *Membership) Status() Status { return m.StatusWith(m.isServerAlive) }
+
+// isServerAlive reports whether gossip sees a server, and not only a node with its node ID.
+func (m *Membership) isServerAlive(s node.Server) bool {
+	return slices.ContainsFunc(m.Alive(), func(n node.Info) bool { return cmp.Or(n.ServerID, n.ID) == s.ServerID })
+}
+
+// hasLostData reports whether gossip sees a node with the ID and the address of a server, but with another data directory.
+func (m *Membership) hasLostData(s node.Server) bool {
+	return slices.ContainsFunc(m.Alive(), func(n node.Info) bool {
+		return n.ID == s.ID && n.Address == s.Address && cmp.Or(n.ServerID, n.ID) != s.ServerID
+	})
+}
 
 // StatusWith returns the status for a caller who knows which other nodes answer. The leader knows it itself.
-func (m *Membership) StatusWith(isAlive func(id string) bool) (s Status) {
+func (m *Membership) StatusWith(isAlive func(node.Server) bool) (s Status) {
 	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
 	m.mu.Lock()
 	contacts, removals, waitsFor, removed, duplicates := m.contacts, m.removals, m.waitsFor, m.removed, m.recentDuplicatesLocked()
 	m.mu.Unlock()
 	applied, now := m.options.Raft.Applied(), time.Now()
 	for _, server := range servers {
+		isSelf := server.ServerID == m.options.Self.ServerID
 		status := ServerStatus{
-			Server: server, Alive: server.ServerID == m.options.Self.ServerID || isAlive(server.ID), Unreachable: m.gossipError(server.Address),
+			Server: server, ReadReplica: isSelf && m.options.Self.ReadReplica, Unreachable: m.gossipError(server.Address),
+			LostData: m.hasLostData(server),
 		}
+		status.Alive = isSelf || isAlive(server) && !status.LostData
 		if c, ok := contacts[server.ServerID]; ok {
 			status.Alive, status.LastAnswer, status.ReadReplica = c.unanswered < silentAfter, c.lastAnswer, c.info.ReadReplica
 			status.Lag, status.ClockError = max(applied, c.info.Applied)-c.info.Applied, c.clockError
@@ -118,23 +135,38 @@ func findFullDisks(servers []node.Server, contacts map[string]contact) []node.Fi
 
 // findServerProblems returns the findings about servers that do not answer, and about the number and the machines of the voters.
 func findServerProblems(s Status, now time.Time) (findings []node.Finding) {
-	var silent []string
+	var silent, emptied, standby []string
 	for _, server := range s.Servers {
 		if server.Voter && !server.Alive {
 			silent = append(silent, server.ID)
+			if server.LostData {
+				emptied = append(emptied, server.ID)
+			}
+		}
+		if !server.Voter && !server.ReadReplica && !server.Leaving {
+			standby = append(standby, server.ID)
 		}
 	}
 	answering := s.Voters - len(silent)
 	start := "start " + strings.Join(silent, " or ")
 	switch {
 	case s.Voters == 0:
+	case s.Voters-len(emptied) <= s.Voters/2:
+		findings = append(findings, node.Critical("NO_QUORUM", "",
+			fmt.Sprintf("the data directory of %s was replaced, and the other voters are no majority", strings.Join(emptied, " and ")),
+			"keep the directories of the other servers, which have the only copies; unless the replaced directories still exist, "+
+				"stop all nodes, and recover the cluster from the server with the most log entries"))
 	case s.FailuresTolerated < 0:
 		findings = append(findings, node.Critical("NO_QUORUM", "",
 			fmt.Sprintf("%d of %d voters answer, and %d are necessary: nothing can be changed", answering, s.Voters, s.Voters/2+1),
-			start+", or repair the network; if their disks are lost, recover the cluster from one node"))
+			start+", or repair the network; if other servers have replaced them, ask those; "+
+				"if their disks are lost, recover the cluster from one node"))
 	case s.FailuresTolerated == 0 && len(silent) > 0:
 		findings = append(findings, node.Critical("NO_FAILURE_TOLERATED", "",
 			fmt.Sprintf("%d of %d voters answer: the next failure stops all changes", answering, s.Voters), start+", or a new node"))
+	case s.Voters == 2 && len(standby) > 0:
+		findings = append(findings, node.Warning("TWO_VOTERS", "", "2 voters tolerate no failure",
+			fmt.Sprintf("stop no node until %s is a voter; if it is down, start it, or keep a removed server", standby[0])))
 	case s.Voters == 2:
 		findings = append(findings, node.Warning("TWO_VOTERS", "", "2 voters tolerate no failure", "start a third node"))
 	}
@@ -197,6 +229,10 @@ const lagTime = 5 * time.Minute
 // Only the leader knows them.
 func (m *Membership) findDifferences(s Status, contacts map[string]contact, now time.Time) (findings []node.Finding) {
 	level, self := m.options.Raft.Level(), m.options.Self
+	highest := self.Level
+	for _, c := range contacts {
+		highest = max(highest, c.info.Level)
+	}
 	for _, server := range s.Servers {
 		c, ok := contacts[server.ServerID]
 		if !ok || c.info.ID == "" || !server.Alive {
@@ -207,7 +243,7 @@ func (m *Membership) findDifferences(s Status, contacts map[string]contact, now 
 				fmt.Sprintf("%s is %d log entries behind the leader, and does not catch up", server.ID, server.Lag),
 				fmt.Sprintf("check the processor, the disk and the network of %s", server.ID)))
 		}
-		if level < self.Level && c.info.Level <= level {
+		if level < highest && c.info.Level <= level {
 			findings = append(findings, node.Warning("LEVEL_HELD", server.ID,
 				fmt.Sprintf("the cluster stays at feature level %d, because %s supports no higher one", level, server.ID), "upgrade "+server.ID))
 		}

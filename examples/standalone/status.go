@@ -164,12 +164,19 @@ func hasCritical(findings []chat.Finding) bool {
 	return slices.ContainsFunc(findings, func(f chat.Finding) bool { return f.Critical })
 }
 
-// diagnoseCluster prints all problems of the cluster, one JSON object per line with --json. It returns an error if one is critical.
+// diagnoseCluster prints all problems of the cluster, one JSON object per line with --json. It returns an error if one is critical,
+// or if there is no leader.
 func diagnoseCluster(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
 	findings, err := t.cluster.Diagnose(ctx)
 	for _, f := range findings {
 		if err := t.print(out, findingObject(f), "%s", describeFinding(f)); err != nil {
 			return err
+		}
+	}
+	if err == nil && !hasCritical(findings) {
+		var s chat.Status
+		if s, err = t.requestStatus(ctx); err == nil && s.Leader == "" {
+			err = client.ErrNoLeader
 		}
 	}
 	switch {

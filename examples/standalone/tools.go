@@ -302,14 +302,16 @@ func (t *toolFlags) requestStatus(ctx context.Context) (chat.Status, error) {
 	}
 }
 
-// callServers sets Alive for those servers that accept a connection. Without a leader, a node knows only from gossip
+// callServers clears Alive for those servers that accept no connection. Without a leader, a node knows only from gossip
 // which servers answer, with a delay of some seconds.
 func (t *toolFlags) callServers(ctx context.Context, servers []chat.Server) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	var calls sync.WaitGroup
 	for i := range servers {
-		calls.Go(func() { servers[i].Alive = config.CheckServers(ctx, []string{servers[i].Address}, t.tls) == nil })
+		calls.Go(func() {
+			servers[i].Alive = servers[i].Alive && config.CheckServers(ctx, []string{servers[i].Address}, t.tls) == nil
+		})
 	}
 	calls.Wait()
 }

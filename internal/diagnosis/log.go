@@ -14,7 +14,7 @@ const logDelay = 10 * time.Second
 
 var longLogDelays = map[string]time.Duration{
 	"WAITING_FOR_NODES": time.Minute, "NO_FAILURE_TOLERATED": time.Minute, "TWO_VOTERS": time.Minute, "CHANGE_WAITS": time.Minute,
-	"LEVEL_HELD": time.Hour, "OPTIONS_DIFFER": time.Hour, "SINK_MISSING": 5 * time.Minute,
+	"OLD_SECRET_ACCEPTED": time.Hour, "LEVEL_HELD": time.Hour, "OPTIONS_DIFFER": time.Hour, "SINK_MISSING": 5 * time.Minute,
 }
 
 // Log writes one line when a finding appears, and one when it ends.

@@ -86,7 +86,9 @@ func Collect(ctx context.Context, known []node.Finding, servers []node.Server, d
 		}
 	}
 	for _, f := range all {
-		if !answered[f.Node] && failedConnections[f.Node] == len(answered) {
+		if f.Code == addressWrong && strings.Contains(f.Text, node.SecretsDiffer) {
+			f = node.Warning("SECRETS_DIFFER", "", f.Text, "give all nodes the same secret, and restart those that had another one")
+		} else if !answered[f.Node] && failedConnections[f.Node] == len(answered) {
 			if slices.ContainsFunc(known, namesSilentVoters) {
 				continue
 			}

@@ -145,7 +145,12 @@ func (r *Replica) Audit() state.Audit { return r.options.FSM.Audit() }
 
 // DisputedMark returns the index of the last mark at which no hash had a majority, if this node has verified it as the
 // leader. The cluster then cannot know which states are right. It is 0 if there is no such mark.
-func (r *Replica) DisputedMark() uint64 { return r.disputedMark.Load() }
+func (r *Replica) DisputedMark() uint64 {
+	if mark := r.disputedMark.Load(); mark > r.Audit().Verified { // a later leader may have verified the state
+		return mark
+	}
+	return 0
+}
 
 // Level returns the cluster's feature level.
 func (r *Replica) Level() uint32 { return r.options.FSM.Audit().Level }
