@@ -227,7 +227,7 @@ type Options struct {
 	// A message expires when the clocks of a majority of the voters say so. A cluster with one voter has to trust its clock.
 	Retention time.Duration
 
-	// MaxVoters is the largest number of voters. It must be odd; 0 means 5. The cluster has 1, 2, 3 or 5 voters, as many as
+	// MaxVoters is the largest number of voters. It must be odd; 0 means 5. The cluster has 2 voters or an odd number, as many as
 	// its servers and MaxVoters allow. Other servers are on standby: they have all data and serve clients, and replace
 	// a voter that has not answered for a minute. It may change at a restart. As long as the nodes disagree, the highest
 	// value applies.

@@ -132,7 +132,7 @@ func toleratedFailures(servers []serverState) int {
 }
 
 // planChange returns the next change that the leader makes, or ok = false if there is none. leader is the server ID of the
-// leader. A cluster has 1, 2, 3 or 5 voters. Other servers are on standby, and replace voters that fail or leave. Each change
+// leader. A cluster has neededVoters voters. Other servers are on standby, and replace voters that fail or leave. Each change
 // is safe on its own: the number of further failures that the cluster tolerates never falls below the smaller of its values
 // before the first and after the last change.
 //
@@ -147,8 +147,12 @@ func planChange(servers []serverState, leader string, maxVoters int) (next serve
 	lastingVoters := countServers(servers, func(s serverState) bool { return s.Voter && s.lasting() })
 	standby, hasStandby := findState(servers, func(s serverState) bool { return !s.Voter && s.Ready && s.lasting() })
 
-	// Servers that have failed come first, because the cluster then tolerates one more failure.
-	if s, found := findState(servers, func(s serverState) bool { return s.Leaving && s.Silence > 0 }); found {
+	// Servers that have failed come first, because the cluster then tolerates one more failure. A needed voter without a replacement
+	// gets the time for a restart: its removal from an odd number of voters gains nothing, and it could not return.
+	mayRestart := func(s serverState) bool {
+		return s.Voter && voters <= needed && voters%2 == 1 && !hasStandby && s.Silence < replaceVoterAfter
+	}
+	if s, found := findState(servers, func(s serverState) bool { return s.Leaving && s.Silence > 0 && !mayRestart(s) }); found {
 		return serverChange{removeServer, s}, nil, true
 	}
 	failed, found := findState(servers, func(s serverState) bool { return s.Voter && s.Silence >= replaceVoterAfter })

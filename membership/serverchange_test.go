@@ -156,3 +156,17 @@ func TestPlanSteps_OtherRemovalWaits(t *testing.T) {
 		t.Errorf("remove c: %v", err)
 	}
 }
+
+// TestPlanChange_LeavingVoterRestarts: c stays during a restart, because its replacement d is down.
+func TestPlanChange_LeavingVoterRestarts(t *testing.T) {
+	server := func(id string) node.Server { return node.Server{ID: id, ServerID: id, Voter: id < "d"} }
+	for silence, want := range map[time.Duration]bool{4 * time.Second: false, replaceVoterAfter: true} {
+		servers := []serverState{
+			{Server: server("a"), Answers: true, Ready: true}, {Server: server("b"), Answers: true, Ready: true},
+			{Server: server("c"), Silence: silence, Leaving: true}, {Server: server("d"), Silence: time.Hour},
+		}
+		if _, _, got := planChange(servers, "a", 5); got != want {
+			t.Errorf("after %v: removed is %t, want %t", silence, got, want)
+		}
+	}
+}

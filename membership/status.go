@@ -88,6 +88,9 @@ func (m *Membership) StatusWith(isAlive func(node.Server) bool) (s Status) {
 	}
 	s.Findings = slices.Concat(s.Findings, duplicates, m.findOtherSecrets(), findFullDisks(servers, contacts),
 		findServerProblems(s, now), m.findDifferences(s, contacts, now))
+	if staying := slices.DeleteFunc(slices.Clone(waitsFor), func(s serverState) bool { return s.Leaving }); len(staying) > 0 {
+		waitsFor = staying
+	}
 	for _, server := range s.Servers {
 		if server.Leaving && len(waitsFor) > 0 {
 			s.Findings = append(s.Findings, node.Warning("CHANGE_WAITS", server.ID,
