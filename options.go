@@ -206,8 +206,8 @@ type Options struct {
 
 	// MinFreeDisk is the free disk space in bytes that a node needs for new data. While a majority of the voters does not have
 	// it, messages and other new data fail with client.ErrNoSpace. Reads, logins and deletions continue. 0 means a tenth of
-	// the file system, but at most 4 GiB, and a negative value means no limit. It may differ between nodes and may change
-	// at a restart.
+	// the file system, from 64 MiB to 4 GiB, but at most half of it. A negative value means no limit. It may differ between
+	// nodes and may change at a restart.
 	MinFreeDisk int64
 
 	// ProposeTimeout is the longest time that a call waits until its change is committed. Then it fails with

@@ -10,6 +10,9 @@ const (
 	diskSpaceInterval = time.Second
 	// maxMinFreeDisk is the largest default of Options.MinFreeDisk.
 	maxMinFreeDisk = 4 << 30
+	// leastMinFreeDisk is the smallest default, unless it is more than half of the disk. The log and the state each write up to 18 MiB
+	// at once, and a node needs 16 MiB to start.
+	leastMinFreeDisk = 64 << 20
 )
 
 // LowDisk reports whether this node has little free disk space.
@@ -53,7 +56,7 @@ func isLow(free, total uint64, minFree int64, wasLow bool) bool {
 		return false
 	}
 	if minFree == 0 {
-		minFree = int64(min(total/10, maxMinFreeDisk))
+		minFree = int64(min(max(total/10, min(leastMinFreeDisk, total/2)), maxMinFreeDisk))
 	}
 	if wasLow {
 		minFree += minFree / 8

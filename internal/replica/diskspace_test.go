@@ -17,6 +17,8 @@ func TestIsLow(t *testing.T) {
 		{free: 4*gib - 1, total: 1000 * gib, want: true},
 		{free: 9 * gib / 2, total: 1000 * gib, wasLow: true},
 		{free: 9*gib/2 - 1, total: 1000 * gib, wasLow: true, want: true},
+		{free: 63 << 20, total: 150 << 20, want: true},
+		{free: 32 << 20, total: 64 << 20},
 		{free: 100, total: 1000, minFree: 100},
 		{free: 99, total: 1000, minFree: 100, want: true},
 		{free: 0, total: 1000, minFree: -1},
