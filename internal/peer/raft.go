@@ -170,6 +170,9 @@ func (r *RaftTransport) logFailures(id raft.ServerID, err error) {
 		delete(r.failures, id)
 		return
 	}
+	if r.unreachable[id] != nil { // no heartbeat has succeeded since the last failure
+		return
+	}
 	if period == nil || now.Sub(period.last) > maxFailureGap {
 		period = &failurePeriod{first: now}
 		r.failures[id] = period

@@ -493,5 +493,11 @@ func TestRaft_LogsFailures(t *testing.T) {
 				t.Errorf("after %v and %v: %d lines, want %d", tt.after, tt.err, logs.Len(), tt.lines)
 			}
 		}
+		r.unreachable = map[raft.ServerID]chan struct{}{"b/1": make(chan struct{})}
+		r.logFailures("b/1", net.ErrClosed)
+		time.Sleep(failureLogDelay)
+		if r.logFailures("b/1", net.ErrClosed); logs.Len() != 2 {
+			t.Error("logged a server that answers no heartbeats either")
+		}
 	})
 }

@@ -68,7 +68,7 @@ type Options struct {
 	TLS *tls.Config
 	// Dial opens a network connection to an address. nil uses TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Logger receives refused tunnels, at most one per second, and panics in PeerService.
+	// Logger receives refused tunnels, one per minute after the first three, and panics in PeerService.
 	Logger *zap.Logger
 	// Audit receives a line for each backup that was sent. nil disables them.
 	Audit *zap.Logger
@@ -101,7 +101,7 @@ func NewTunnels(o Options) *Tunnels {
 		o.Audit = zap.NewNop()
 	}
 	return &Tunnels{
-		options: o, handshakeKeys: o.handshakeKeys(), refusalLog: rate.Sometimes{Interval: time.Second},
+		options: o, handshakeKeys: o.handshakeKeys(), refusalLog: rate.Sometimes{First: 3, Interval: time.Minute},
 		handlers: map[Purpose]func(*Conn){}, openConns: map[*Conn]struct{}{}, pool: map[poolKey]*pooledConn{},
 	}
 }
