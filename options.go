@@ -73,6 +73,8 @@ type Options struct {
 	// must be random. All nodes must agree; OldClusterSecret describes how to change it. The secret does not encrypt
 	// the traffic between nodes, and does not protect it from changes on the way: between machines, use PeerTLS as well.
 	//
+	// The tools of examples/standalone use the first line of their file without its line break, so use bytes.TrimSpace for such a file.
+	//
 	// If it is empty, nodes identify themselves by certificates; see PeerTLS. A node with neither ClusterSecret nor
 	// PeerTLS accepts no other nodes, not even from its own machine. It needs BootstrapExpect 1.
 	ClusterSecret []byte
@@ -514,9 +516,10 @@ type Recovery struct {
 	// Unreachable are the IDs of the servers in Removed whose machines have not answered. The machines of the others have
 	// refused the connection, so no server runs at their addresses.
 	Unreachable []string
-	Applied     uint64 // index of the last log entry that the state contains before the recovery
-	LastEntry   uint64 // index of the last log entry that the state contains afterwards
-	OldDataDir  string // path to which Recover moves the old data directory
+	Applied     uint64    // index of the last log entry that the state contains before the recovery
+	LastEntry   uint64    // index of the last log entry that the state contains afterwards
+	LastTime    time.Time // time of the last change that the node has received
+	OldDataDir  string    // path to which Recover moves the old data directory
 }
 
 // Replayed is the result of Replay. If two nodes of a cluster have applied the same log entries, they have the same Hash

@@ -81,6 +81,7 @@ func CopyDir(from, to string) error {
 type CheckResult struct {
 	Clusters  []string // IDs in the state and in the snapshots
 	Applied   uint64   // last entry that the state contains; 0 if there is no state
+	TimeMS    int64    // time of the state, in milliseconds since 1970
 	Records   int      // number of records in the state
 	Snapshots int
 	// Snapshot is the index of the newest snapshot, and Configuration is the raft configuration in it.
@@ -104,6 +105,7 @@ func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult)
 				continue
 			}
 			result.Clusters, result.Applied, result.Records = append(result.Clusters, st.ClusterID()), st.Applied(), records
+			result.TimeMS = st.TimeMS()
 		}
 	}
 	snapshots, err := os.ReadDir(filepath.Join(dir, "snapshots")) // sorted by name

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 	"syscall"
 
 	"example.com/chat"
@@ -26,6 +27,12 @@ var advice = []struct {
 	{client.ErrOperationFromFuture, clockAdvice},
 	{chat.ErrCorrupt, "use another backup; to repair a node, move its data directory away and start it with --join"},
 }
+
+// flagNames replaces the options of package chat in its advice by the flags of this program.
+var flagNames = strings.NewReplacer(
+	"in Seeds and without BootstrapExpect", "in --join", "in Seeds", "in --join", "set Advertise", "set --host",
+	"set Options.ClientAddress", "set --proxies", "with Retention", "with admin update-settings --retention",
+)
 
 // withAdvice adds advice to an error if there is some for its cause.
 func withAdvice(err error) error {

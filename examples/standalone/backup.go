@@ -14,7 +14,7 @@ import (
 	"example.com/chat"
 )
 
-// standardFile is the name of the standard output in --to, and of the standard input in the arguments of verify.
+// standardFile is the name of the standard output in --to, and of the standard input in --from and in the arguments of verify.
 const standardFile = "-"
 
 // writeBackup writes a backup. It fails afterwards if the backup may be from the wrong one of two clusters.
@@ -104,17 +104,22 @@ func copyToFile(name string, in io.Reader) error {
 	return errors.Join(err, f.Close())
 }
 
-func restoreBackup(_ context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
-	f, err := os.Open(t.from)
-	if err != nil {
-		return err
+func restoreBackup(_ context.Context, t *toolFlags, in io.Reader, out io.Writer) error {
+	if t.from != standardFile {
+		f, err := os.Open(t.from)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = f.Close() }()
+		in = f
 	}
-	defer func() { _ = f.Close() }()
 	o := chat.RestoreOptions{NodeID: t.id, DataDir: t.dataDir, Advertise: net.JoinHostPort(t.host, strconv.Itoa(t.port))}
-	if err := chat.Restore(f, o); err != nil {
+	if err := chat.Restore(in, o); err != nil {
 		return err
 	}
 	return t.print(out, map[string]any{"node": t.id, "address": o.Advertise, "data_dir": t.dataDir},
-		"%s now contains node %s of a new cluster. Start it with\n  standalone --id %s --host %s --port %d --data-dir %s\nand other nodes with --join %s. All users must log in again.",
+		"%s now contains node %s of a new cluster. Stop all old nodes. Start it with\n  standalone --id %s --host %s --port %d --data-dir %s\n"+
+			"and other nodes with empty directories and --join %s.\n"+
+			"All users must log in again. Repeat the erasures, deletions and bans since the backup.",
 		t.dataDir, t.id, t.id, t.host, t.port, t.dataDir, o.Advertise)
 }

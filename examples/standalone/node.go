@@ -185,7 +185,7 @@ func reportState(ctx context.Context, node *chat.Node, dataDir string, out io.Wr
 			_, _ = fmt.Fprintf(out, "%s is ready; the leader is %s\n", s.NodeID, s.Leader)
 		case !s.Ready && !ready && s.Detail != detail && time.Since(reported) > notReadyTime:
 			detail, reported = s.Detail, time.Now()
-			_, _ = fmt.Fprintf(out, "%s is not ready: %s\n", s.NodeID, detail)
+			_, _ = fmt.Fprintf(out, "%s is not ready: %s\n", s.NodeID, flagNames.Replace(detail))
 		}
 	}
 }

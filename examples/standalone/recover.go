@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"example.com/chat"
 )
@@ -27,7 +28,8 @@ func recoverNode(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 	}
 	return t.print(out, map[string]any{"done": true, "node": r.NodeID, "cluster": r.NewClusterID, "old_data_dir": r.OldDataDir},
 		"%s is the only node of the new cluster %s; the old directory is %s\n"+
-			"start this node as before, and the other nodes with empty directories and --join", r.NodeID, r.NewClusterID, r.OldDataDir)
+			"start this node as before, and the other nodes with empty directories and --join\n"+
+			"delete the old directory when the cluster works, because later deletions do not reach it", r.NodeID, r.NewClusterID, r.OldDataDir)
 }
 
 func printRecoveryPlan(t *toolFlags, r chat.Recovery, out io.Writer) error {
@@ -42,16 +44,24 @@ func printRecoveryPlan(t *toolFlags, r chat.Recovery, out io.Writer) error {
 		text += fmt.Sprintf("  %s %s at %s %s\n", s.Role, s.ID, s.Address, reason)
 	}
 	text += fmt.Sprintf("  the new cluster has all log entries of this node, %d, including unacknowledged ones\n", r.LastEntry)
-	text += "  acknowledged messages that this node has not received are lost\n"
+	text += fmt.Sprintf("  its last change is from %s; later messages, deletions, bans, logouts and passwords are lost\n",
+		r.LastTime.UTC().Format(time.RFC3339))
+	text += "  it does not know servers that were added later; if the cluster runs on such servers, do not recover\n"
+	text += "  if several nodes have data, recover only the one with the most log entries\n"
 	text += fmt.Sprintf("nothing was done; if %s can never run again, execute this command:\n%s recover --data-dir %s --lost %s",
 		strings.Join(ids, " and "), shellCommand(os.Args[0]), shellCommand(t.dataDir), strings.Join(ids, ","))
-	return t.print(out, map[string]any{"done": false, "node": r.NodeID, "last_entry": r.LastEntry, "removed": ids, "unreachable": append([]string{}, r.Unreachable...)}, "%s", text)
+	return t.print(out, map[string]any{"done": false, "node": r.NodeID, "last_entry": r.LastEntry, "last_time": r.LastTime,
+		"removed": ids, "unreachable": append([]string{}, r.Unreachable...)}, "%s", text)
 }
 
 func replayLog(_ context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
 	r, err := chat.Replay(t.dataDir)
 	if err != nil {
 		return err
+	}
+	if r.From == r.To {
+		return errors.New("nothing was tested, because the state contains all log entries; " +
+			"send some messages, end a follower with kill -9, and copy its directory before you start it again")
 	}
 	hash, records := fmt.Sprintf("%016x", r.Hash), fmt.Sprintf("%x", r.Content)
 	return t.print(out, map[string]any{"first_entry": r.From + 1, "last_entry": r.To, "level": r.Level, "hash": hash, "records": records},

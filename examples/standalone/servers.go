@@ -65,6 +65,9 @@ type stepObject struct {
 // remove prints the steps of a removal. With --yes, it executes them, and prints each when it is completed.
 func (t *toolFlags) remove(ctx context.Context, ids []string, out io.Writer) error {
 	steps, err := t.cluster.PlanRemoval(ctx, ids...)
+	if errors.Is(err, chat.ErrNoSuchServer) {
+		return fmt.Errorf("%w; it was removed already, or its name is wrong", err)
+	}
 	if err != nil {
 		return err
 	}
@@ -90,7 +93,8 @@ func (t *toolFlags) remove(ctx context.Context, ids []string, out io.Writer) err
 			case err != nil:
 				return err
 			}
-			return t.print(out, map[string]any{"done": true}, "done; stop the nodes that still run, and delete their data directories")
+			return t.print(out, map[string]any{"done": true}, "done; stop the nodes that still run, and delete their data directories\n"+
+				"disable their automatic restart first: with empty directories, they can form a second cluster")
 		case <-time.After(stepInterval):
 			t.reportProgress(ctx, steps, reported, out)
 		}

@@ -120,7 +120,7 @@ func printStatus(out io.Writer, s chat.Status) error {
 	fmt.Fprintf(&b, "cluster %s, feature level %d, leader %s\n", cmp.Or(s.ClusterID, "unknown"), s.Level, cmp.Or(s.Leader, "unknown"))
 	fmt.Fprintf(&b, "the cluster %s\n", describeTolerance(s.FailuresTolerated))
 	if !hasLeader {
-		fmt.Fprintf(&b, "%s answers, but is not ready: %s\n", s.NodeID, s.Detail)
+		fmt.Fprintf(&b, "%s answers, but is not ready: %s\n", s.NodeID, flagNames.Replace(s.Detail))
 	}
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for i, v := range toServerObjects(s) {
@@ -153,7 +153,7 @@ func describeFinding(f chat.Finding) string {
 	if f.Critical {
 		severity = "critical"
 	}
-	return fmt.Sprintf("%s %s\n  %s\n  next step: %s", severity, f.Code, f.Text, f.Fix)
+	return fmt.Sprintf("%s %s\n  %s\n  next step: %s", severity, f.Code, f.Text, flagNames.Replace(f.Fix))
 }
 
 func hasFinding(findings []chat.Finding, code string) bool {

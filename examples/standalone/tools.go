@@ -156,7 +156,7 @@ func newToolFlags(selected tool) *toolFlags {
 	t := &toolFlags{FlagSet: flag.NewFlagSet(selected.name, flag.ContinueOnError), tool: selected}
 	t.SetOutput(io.Discard)
 	all := flag.NewFlagSet("", flag.ContinueOnError)
-	all.StringVar(&t.from, "from", "", "the backup `file`")
+	all.StringVar(&t.from, "from", "", "the backup `file`, or - for the standard input")
 	all.StringVar(&t.to, "to", "", "the new backup `file`, or - for the standard output")
 	all.StringVar(&t.id, "id", "", "the `name` of the node")
 	all.StringVar(&t.host, "host", "localhost", "the `host` name or IP address of the node")
@@ -278,7 +278,7 @@ func (t *toolFlags) connect(ctx context.Context) (*chat.Cluster, error) {
 	}
 	c, err := chat.DialCluster(ctx, chat.DialOptions{Addresses: t.servers, ClusterSecret: secrets.current, OldClusterSecret: secrets.old, PeerTLS: t.tls})
 	if err != nil {
-		return nil, fmt.Errorf("%w; check that --secret-file is the file of the nodes", err)
+		return nil, fmt.Errorf("%w; check that --secret-file is the file of the nodes, and that they use it without its line break", err)
 	}
 	return c, nil
 }

@@ -117,6 +117,9 @@ func TestTools(t *testing.T) {
 		t.Errorf("left behind: %q, %v", left, err)
 	}
 	want(1, "already exists", "backup", "--servers", addr, "--to", backup, "--secret-file", filepath.Join(dir, secretName))
+	if _, err := c.CreateRoom(t.Context(), "later"); err != nil { // an entry for replay
+		t.Fatal(err)
+	}
 	want(1, "in use", "verify", data)
 	want(1, "in use", "recover", "--data-dir", data)
 	if err := running.Process.Kill(); err != nil {
@@ -131,7 +134,7 @@ func TestTools(t *testing.T) {
 		t.Fatal(err)
 	}
 	want(0, `"last_entry":`, "replay", "--data-dir", copied, "--json")
-	want(0, "applied log entries", "replay", "--data-dir", copied)
+	want(1, "nothing was tested", "replay", "--data-dir", copied)
 	want(1, "start it as before", "recover", "--data-dir", data)
 
 	found := func(what string) {

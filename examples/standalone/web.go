@@ -41,6 +41,8 @@ func newWebHandler(node *chat.Node, scheme, addr, pushKey string, origins []stri
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if s := node.Status(); !s.Ready {
 			http.Error(w, s.Detail, http.StatusServiceUnavailable)
+		} else if awaitsVote(s) {
+			http.Error(w, "the node is not a voter yet", http.StatusServiceUnavailable)
 		}
 	})
 	mux.HandleFunc("GET /session.json", func(w http.ResponseWriter, r *http.Request) {
@@ -114,4 +116,10 @@ func writeJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	_ = json.NewEncoder(w).Encode(v) // fails if the client has disconnected
+}
+
+// awaitsVote reports whether the cluster needs the node as its next voter. Until then, a script must not stop another node.
+func awaitsVote(s chat.Status) bool {
+	return s.Voters%2 == 0 && s.Voters < 5 && // the default of MaxVoters
+		slices.ContainsFunc(s.Servers, func(v chat.Server) bool { return v.ID == s.NodeID && v.Role == chat.Standby && !v.Leaving })
 }

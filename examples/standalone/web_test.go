@@ -18,6 +18,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
+	"example.com/chat"
 	"example.com/chat/rpc/client"
 )
 
@@ -304,4 +305,17 @@ func checkWebTLS(t *testing.T, addr, caFile string) (status int, text string) {
 		t.Errorf("%s: %s, %s", addr, res.Proto, tls.VersionName(res.TLS.Version))
 	}
 	return res.StatusCode, string(body)
+}
+
+// TestAwaitsVote: a node with a new disk is not ready while the loss of another disk would cost the majority.
+func TestAwaitsVote(t *testing.T) {
+	for _, tt := range []struct {
+		voters int
+		role   chat.ServerRole
+		want   bool
+	}{{2, chat.Standby, true}, {4, chat.Standby, true}, {3, chat.Standby, false}, {2, chat.Voter, false}, {2, chat.Replica, false}} {
+		if got := awaitsVote(chat.Status{NodeID: "a", Voters: tt.voters, Servers: []chat.Server{{ID: "a", Role: tt.role}}}); got != tt.want {
+			t.Errorf("%+v: got %t", tt, got)
+		}
+	}
 }

@@ -126,7 +126,7 @@ func TestOpen_OldLog(t *testing.T) {
 	_, verifyErr := Verify(path, zap.NewNop())
 	_, replayErr := Replay(path, zap.NewNop())
 	for name, err := range map[string]error{"Open": openErr, "Verify": verifyErr, "Replay": replayErr} {
-		if !errors.Is(err, chaterr.ErrInvalid) || !strings.Contains(err.Error(), "empty data directory") || !strings.Contains(err.Error(), "MoveLog") {
+		if !errors.Is(err, chaterr.ErrInvalid) || !strings.Contains(err.Error(), "empty data directory") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -37,8 +37,8 @@ type identity struct {
 const pebbleStore = "pebble"
 
 // errOldLog is the error for a directory with log entries in raft.db.
-var errOldLog = fmt.Errorf("%w: this version cannot read log entries in raft.db: either start the node with an empty data directory while the other nodes "+
-	"run, or move the entries with MoveLog of the previous version", chaterr.ErrInvalid)
+var errOldLog = fmt.Errorf("%w: this version cannot read log entries in raft.db: "+
+	"start the node with an empty data directory while the other nodes run", chaterr.ErrInvalid)
 
 type serverEntry struct {
 	ID       string `json:"id"`

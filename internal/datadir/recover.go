@@ -33,6 +33,7 @@ type Recovery struct {
 	Unreachable     []string      // IDs of those that have not refused a connection, so that they may still run
 	Applied         uint64        // last log entry that the state contains before
 	Last            uint64        // last log entry that the state contains afterwards
+	LastTime        time.Time     // of the last entry with commands
 	Aside           string        // new path of the old data directory
 }
 
@@ -136,6 +137,7 @@ func (d *Dir) planRecovery(log *zap.Logger) (r Recovery, err error) {
 		return r, err
 	}
 	r.Applied, r.Last = checked.Applied, max(lastEntry, checked.Snapshot, checked.Applied)
+	r.LastTime = time.UnixMilli(max(d.LastEntryTimeMS(), checked.TimeMS))
 	r.Aside = unusedName(d.path + asideSuffix)
 	return r, nil
 }
@@ -188,7 +190,8 @@ func (r *Recovery) checkServers(ctx context.Context, named []string) error {
 	for i, s := range r.Lost {
 		switch {
 		case results[i] == nil:
-			return fmt.Errorf("%w: the address %s of server %q accepts connections; a server that runs may have acknowledged changes that this node does not have",
+			return fmt.Errorf("%w: the address %s of server %q accepts connections; a server that runs may have acknowledged changes that this node does not have; "+
+				"if the majority is lost for good, stop all nodes, also those with empty directories",
 				chaterr.ErrQuorumAlive, s.Address, s.ID)
 		case !errors.Is(results[i], syscall.ECONNREFUSED):
 			r.Unreachable = append(r.Unreachable, s.ID)

@@ -54,6 +54,7 @@ spec:
             - {name: CHAT_HOST, value: $(CHAT_ID).chat-nodes}
             - {name: CHAT_SECRET_FILE, value: /secret/cluster}
             - {name: CHAT_ORIGINS, value: http://chat:8443} # add the origin of your Ingress, such as https://chat.example
+            # - {name: CHAT_PROXIES, value: 10.0.0.0/24} # the addresses of your Ingress
             - {name: CHAT_SERVERS, value: "localhost:8443"} # for kubectl exec chat-0 -- /standalone status
           ports: [{name: chat, containerPort: 8443}, {name: metrics, containerPort: 9100}]
           startupProbe: {httpGet: {path: /livez, port: chat}, periodSeconds: 5, failureThreshold: 720} # one hour
