@@ -16,6 +16,8 @@ import (
 const (
 	// maxBackups is the number of backups that can run at the same time.
 	maxBackups = 2
+	// backupSpace is the disk space in bytes for the flush before a backup. A flush that fails stops the node.
+	backupSpace = 20 << 20
 	// leaderTimeout is how long SendSnapshot waits for a leader before it continues without one.
 	leaderTimeout = 2 * time.Second
 )
@@ -24,6 +26,11 @@ const (
 // the call. Backup fails with chaterr.ErrNoLeader if no leader confirms that, and with chaterr.ErrOverloaded if maxBackups others
 // are running.
 func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
+	if r.LowDisk() {
+		if free, total := r.options.Dir.Space(); total > 0 && free < backupSpace {
+			return fmt.Errorf("%w: a backup needs %d MiB on the node; free some space there", chaterr.ErrNoSpace, backupSpace>>20)
+		}
+	}
 	leaderCtx, cancel := context.WithTimeout(ctx, r.options.ProposeTimeout)
 	defer cancel()
 	if err := r.Linearizable(leaderCtx); err != nil {
