@@ -83,13 +83,18 @@ func TestRefound_FutureRecords(t *testing.T) {
 	}
 }
 
-// TestRefound_NewIDs: the new cluster does not assign the IDs that the old one has assigned after the backup.
+// TestRefound_NewIDs: a new cluster assigns neither the IDs of the old one nor those of an earlier restore of the same backup.
 func TestRefound_NewIDs(t *testing.T) {
-	old, restored := newHarness(t), newHarness(t)
-	if err := restored.state.Refound(NewCluster{ID: "d", NowMS: restored.nowMS}); err != nil {
-		t.Fatal(err)
-	}
-	if a, b := old.addUser("alice").Account, restored.addUser("bob").Account; a == b {
-		t.Errorf("both clusters have assigned the ID %d", a)
+	used := map[uint64]bool{newHarness(t).addUser("alice").Account: true}
+	for i := range int64(2) {
+		h := newHarness(t)
+		if err := h.state.Refound(NewCluster{ID: "d", NowMS: h.nowMS + i*time.Minute.Milliseconds()}); err != nil {
+			t.Fatal(err)
+		}
+		id := h.addUser("bob").Account
+		if used[id] {
+			t.Errorf("two clusters have assigned the ID %d", id)
+		}
+		used[id] = true
 	}
 }
