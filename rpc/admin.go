@@ -133,7 +133,8 @@ func (s adminService) DeleteMessages(ctx context.Context, r *adminpb.DeleteMessa
 	if err := checkSeqs(r.Seqs, state.MaxDelete); err != nil {
 		return nil, err
 	}
-	return &adminpb.DeleteMessagesResponse{}, s.proposeChange(ctx, r, &state.AdminDeleteMessages{Room: room, Seqs: r.Seqs})
+	change := &state.AdminDeleteMessages{Room: room, Seqs: r.Seqs, EraseDeletedSenders: r.EraseDeletedSenders}
+	return &adminpb.DeleteMessagesResponse{}, s.proposeChange(ctx, r, change)
 }
 
 // maxReportsPerPage limits the size of a response. A report can have 70 KiB.

@@ -141,7 +141,11 @@ func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.proposeCommand(ctx, r.OperationId, &state.JoinRoom{Room: id}); err != nil {
+	_, err = s.proposeCommand(ctx, r.OperationId, &state.JoinRoom{Room: id})
+	if err == chaterr.ErrNotAllowed {
+		err = fmt.Errorf("%w: you are banned, or need an invitation from a current member; ask a moderator", err)
+	}
+	if err != nil {
 		return nil, err
 	}
 	room, err := s.readChangedRoom(ctx, id)

@@ -57,7 +57,7 @@ var adminCommands = []adminCommand{
 	{"list-members", "ROOM [--role ROLE]", "list the members of a room", listRoomMembers},
 	{"set-role", "ROOM NAME ROLE [--yes]", "add, remove, ban, silence or promote a user in a room", setRole},
 	{"delete-room", "ROOM [--yes]", "delete a room with its messages", deleteRoom},
-	{"delete-messages", "MESSAGE... [--yes]", "delete messages of one room for everybody", deleteMessages},
+	{"delete-messages", "MESSAGE... [--erase] [--yes]", "delete messages of one room for everybody", deleteMessages},
 	{"list-reports", "[--resolved]", "list the open reports of the last 30 days", listReports},
 	{"resolve-report", "REPORT [--resolution TEXT]", "mark a report as resolved", resolveReport},
 	{"get-settings", "", "show the settings of the cluster", getSettings},
@@ -136,7 +136,7 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 	s.StringVar(&f.resolution, "resolution", "", "a `text` for other operators")
 	s.BoolVar(&f.password, "password", false, "ask for a new password, or read it from the standard input")
 	s.BoolVar(&f.endSessions, "end-sessions", false, "end all sessions of the account, which revokes the tokens of a bot")
-	s.BoolVar(&f.erase, "erase", false, "also delete all messages and reactions of the account")
+	s.BoolVar(&f.erase, "erase", false, "also delete all messages and reactions of the account,\nor of senders whose accounts are deleted")
 	s.BoolVar(&f.resolved, "resolved", false, "list the resolved reports instead")
 	s.BoolVar(&f.settings.ResetRetention, "reset-retention", false, "use the retention time in the options of the nodes again")
 	addSwitch(&f.operator, "operator", "let the user manage all accounts, rooms and settings")

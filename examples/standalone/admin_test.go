@@ -133,6 +133,7 @@ func (t *adminTest) checkRooms(alice, bot *client.Client) {
 	message := t.want("list-reports", `(?s)by alice in #lobby: rude.*> (\S+) echo: spam line`)
 	t.want("list-reports", `:1 echo.*\n  > \S+:2 echo.*\n.*:3 echo`)
 	t.want("delete-messages "+message, "nothing was done")
+	t.want("delete-messages --erase "+message, "accounts are deleted.*\nnothing was done")
 	t.want("delete-messages lobby:1 --yes", "wrong usage: .*neither the ID")
 	t.want("delete-messages r1:1 r2:1 --yes", "wrong usage: .*several rooms")
 	report := t.want("list-reports --json", `^{"report":{"id":"(\d+)".*"message_deleted":false`)

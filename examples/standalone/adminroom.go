@@ -138,14 +138,18 @@ func deleteMessages(ctx context.Context, a *adminCall) error {
 		}
 		place, seqs = id[:i], append(seqs, seq)
 	}
+	action := "delete " + strings.Join(a.arguments, " ") + " for everybody"
+	if a.erase {
+		action += ", and all messages and reactions of senders whose accounts are deleted"
+	}
 	room, err := findRoomID(ctx, a, place)
 	if err == nil {
-		err = a.confirm("delete " + strings.Join(a.arguments, " ") + " for everybody")
+		err = a.confirm(action)
 	}
 	if err != nil {
 		return err
 	}
-	return a.printDone(a.api.DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{RoomId: room, Seqs: seqs}))
+	return a.printDone(a.api.DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{RoomId: room, Seqs: seqs, EraseDeletedSenders: a.erase}))
 }
 
 func listReports(ctx context.Context, a *adminCall) error {

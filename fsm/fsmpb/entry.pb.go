@@ -3913,11 +3913,13 @@ func (x *AdminDeleteRoom) GetRoom() uint64 {
 
 // AdminDeleteMessages is DeleteMessages for any messages.
 type AdminDeleteMessages struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
-	Seqs          []uint64               `protobuf:"varint,2,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seqs  []uint64               `protobuf:"varint,2,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
+	// Whether the senders are erased if their accounts are deleted. This field needs level 7.
+	EraseDeletedSenders bool `protobuf:"varint,3,opt,name=erase_deleted_senders,json=eraseDeletedSenders,proto3" json:"erase_deleted_senders,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *AdminDeleteMessages) Reset() {
@@ -3962,6 +3964,13 @@ func (x *AdminDeleteMessages) GetSeqs() []uint64 {
 		return x.Seqs
 	}
 	return nil
+}
+
+func (x *AdminDeleteMessages) GetEraseDeletedSenders() bool {
+	if x != nil {
+		return x.EraseDeletedSenders
+	}
+	return false
 }
 
 // AdminResolveReport marks a report as resolved.
@@ -4526,10 +4535,11 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
 	"\x04role\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x04role\"%\n" +
 	"\x0fAdminDeleteRoom\x12\x12\n" +
-	"\x04room\x18\x01 \x01(\x04R\x04room\"=\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\"q\n" +
 	"\x13AdminDeleteMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
-	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\"L\n" +
+	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\x122\n" +
+	"\x15erase_deleted_senders\x18\x03 \x01(\bR\x13eraseDeletedSenders\"L\n" +
 	"\x12AdminResolveReport\x12\x16\n" +
 	"\x06report\x18\x01 \x01(\x04R\x06report\x12\x1e\n" +
 	"\n" +

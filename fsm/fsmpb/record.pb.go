@@ -413,11 +413,13 @@ type Account struct {
 	HideReadMarkers   bool   `protobuf:"varint,11,opt,name=hide_read_markers,json=hideReadMarkers,proto3" json:"hide_read_markers,omitempty"`
 	RefuseNewContacts bool   `protobuf:"varint,12,opt,name=refuse_new_contacts,json=refuseNewContacts,proto3" json:"refuse_new_contacts,omitempty"`
 	// This field and those after it need level 6.
-	Kind          AccountKind `protobuf:"varint,13,opt,name=kind,proto3,enum=chat.fsm.v1.AccountKind" json:"kind,omitempty"`
-	Operator      bool        `protobuf:"varint,14,opt,name=operator,proto3" json:"operator,omitempty"`
-	Disabled      bool        `protobuf:"varint,15,opt,name=disabled,proto3" json:"disabled,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Kind     AccountKind `protobuf:"varint,13,opt,name=kind,proto3,enum=chat.fsm.v1.AccountKind" json:"kind,omitempty"`
+	Operator bool        `protobuf:"varint,14,opt,name=operator,proto3" json:"operator,omitempty"`
+	Disabled bool        `protobuf:"varint,15,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	// How often another account has made this one follow a thread. Below level 7, follows counts that, too.
+	FollowsByOthers uint64 `protobuf:"varint,16,opt,name=follows_by_others,json=followsByOthers,proto3" json:"follows_by_others,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Account) Reset() {
@@ -553,6 +555,13 @@ func (x *Account) GetDisabled() bool {
 		return x.Disabled
 	}
 	return false
+}
+
+func (x *Account) GetFollowsByOthers() uint64 {
+	if x != nil {
+		return x.FollowsByOthers
+	}
+	return 0
 }
 
 // Profile contains data of an account that sending a message does not need.
@@ -2629,7 +2638,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\rR\acommand\x12%\n" +
 	"\x04kind\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\x12\x12\n" +
-	"\x04hash\x18\x04 \x01(\fR\x04hash\"\x80\x04\n" +
+	"\x04hash\x18\x04 \x01(\fR\x04hash\"\xac\x04\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12)\n" +
@@ -2646,7 +2655,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x13refuse_new_contacts\x18\f \x01(\bR\x11refuseNewContacts\x12,\n" +
 	"\x04kind\x18\r \x01(\x0e2\x18.chat.fsm.v1.AccountKindR\x04kind\x12\x1a\n" +
 	"\boperator\x18\x0e \x01(\bR\boperator\x12\x1a\n" +
-	"\bdisabled\x18\x0f \x01(\bR\bdisabled\"\xa8\x02\n" +
+	"\bdisabled\x18\x0f \x01(\bR\bdisabled\x12*\n" +
+	"\x11follows_by_others\x18\x10 \x01(\x04R\x0ffollowsByOthers\"\xa8\x02\n" +
 	"\aProfile\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +

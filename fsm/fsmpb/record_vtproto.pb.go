@@ -48,6 +48,13 @@ func (m *Account) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.FollowsByOthers != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FollowsByOthers))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x80
+	}
 	if m.Disabled {
 		i--
 		if m.Disabled {
@@ -911,6 +918,9 @@ func (m *Account) SizeVT() (n int) {
 	if m.Disabled {
 		n += 2
 	}
+	if m.FollowsByOthers != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.FollowsByOthers))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1559,6 +1569,25 @@ func (m *Account) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Disabled = bool(v != 0)
+		case 16:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FollowsByOthers", wireType)
+			}
+			m.FollowsByOthers = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.FollowsByOthers |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

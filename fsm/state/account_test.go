@@ -126,3 +126,22 @@ func TestDeleteAccount_HiddenReadMarker(t *testing.T) {
 		t.Errorf("got %+v, %v, want alice without a marker", first, err)
 	}
 }
+
+// TestDeleteAccount_EraseLater: an operator erases a deleted account through one of its messages. The next owner of the name keeps
+// its data.
+func TestDeleteAccount_EraseLater(t *testing.T) {
+	h := newHarness(t)
+	eve := h.addUser("eve")
+	room := h.mustApply(eve, &CreateRoom{Name: "lobby"}).Room
+	h.mustApply(eve, &SendMessage{Target: ToRoom(room), Text: "spam"})
+	h.mustApply(eve, &DeleteAccount{PasswordVersion: 1})
+	next := h.addUser("eve")
+	h.mustApply(next, &JoinRoom{Room: room})
+	h.mustApply(next, &SendMessage{Target: ToRoom(room), Text: "hello"})
+	for _, want := range [][]uint64{nil, {eve.Account}} {
+		h.mustApply(Actor{}, &AdminDeleteMessages{Room: room, Seqs: []uint64{1, 2}, EraseDeletedSenders: want != nil})
+		if got, err := h.newView().ErasedAccounts(); err != nil || !slices.Equal(got, want) {
+			t.Errorf("the erased accounts are %v, %v, want %v", got, err, want)
+		}
+	}
+}

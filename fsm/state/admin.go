@@ -128,12 +128,15 @@ func (t *tx) adminDeleteRoom(c *AdminDeleteRoom) *Result {
 	return t.removeRoom(c.Room, rec)
 }
 
-// adminDeleteMessages deletes any messages.
+// adminDeleteMessages deletes any messages. It can also erase their deleted senders, which have no name for adminDeleteAccount.
 func (t *tx) adminDeleteMessages(c *AdminDeleteMessages) *Result {
 	return t.deleteEach(c.Room, c.Seqs, func(seq uint64) (*openedMessage, *Result) {
 		m := t.loadMessage(c.Room, seq)
 		if m == nil || !isManaged(m.parent) {
 			return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+		}
+		if c.EraseDeletedSenders && t.activeAccount(m.Sender) == nil {
+			t.set(key(keyList, 0, listErasedAccounts, m.Sender), nil)
 		}
 		return m, nil
 	})

@@ -65,10 +65,10 @@ func TestCommandKinds_NewFieldHasLevel(t *testing.T) {
 // TestRequiredLevel: a command needs the level of the newest field that it uses, not of all fields that it has.
 func TestRequiredLevel(t *testing.T) {
 	k := commandKinds[fsmpb.Kind_KIND_HIDE_MESSAGES]
-	k.fields = map[protoreflect.FullName]uint32{"chat.fsm.v1.HideMessages.seqs": 7}
+	k.fields = map[protoreflect.FullName]uint32{"chat.fsm.v1.HideMessages.seqs": 99}
 	t.Cleanup(func() { k.fields = nil })
-	if got := CurrentLevel(); got != 7 {
-		t.Errorf("this binary supports level %d, and its newest field has level 7", got)
+	if got := CurrentLevel(); got != 99 {
+		t.Errorf("this binary supports level %d, and its newest field has level 99", got)
 	}
 	for name, tt := range map[string]struct {
 		payload proto.Message
@@ -77,7 +77,7 @@ func TestRequiredLevel(t *testing.T) {
 		"a command of level 1":    {&SendMessage{Text: "x"}, 1},
 		"a command of level 2":    {&MarkState{}, 2},
 		"a new field, not set":    {&HideMessages{Room: 1}, 1},
-		"a new field that is set": {&HideMessages{Room: 1, Seqs: []uint64{1}}, 7},
+		"a new field that is set": {&HideMessages{Room: 1, Seqs: []uint64{1}}, 99},
 	} {
 		c, err := NewCommand(Actor{}, nil, tt.payload)
 		if err != nil {

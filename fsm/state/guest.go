@@ -61,11 +61,6 @@ func (t *tx) unlistGuest(account uint64, a *fsmpb.Account) {
 
 func (r *reader) isGuest(account uint64) bool { return kindOf(r.account(account)) == Guest }
 
-// admitsGuest reports whether a guest may join a room. m is its Member record, or nil.
-func admitsGuest(rec *fsmpb.Room, m *fsmpb.Member) bool {
-	return rec.Rules.GetGuestsAllowed() || m.GetRole() == RoleInvited
-}
-
 // IsGuest reports whether an account is that of a guest.
 func (v *View) IsGuest(account uint64) (bool, error) { return v.isGuest(account), v.err }
 

@@ -64,6 +64,7 @@ type modelRoom struct {
 
 type modelMember struct {
 	role     Role
+	inviter  uint64
 	silenced bool // it was a reader when it left
 	read     uint64
 	hidden   map[uint64]bool
@@ -92,7 +93,7 @@ func (r *modelRoom) setRole(account uint64, role Role) {
 	}
 	rank := func(a uint64) Role {
 		switch role, account := r.members[a].role, r.accounts[a]; {
-		case role < RoleReader, !account.disabled && (role == RoleModerator || account.kind == Person):
+		case role < RoleReader, !account.disabled && (role == RoleModerator && account.kind != Guest || account.kind == Person):
 			return role
 		case account.kind == Guest:
 			return RoleNone
@@ -120,6 +121,10 @@ func (r *modelRoom) becomesOwner(account uint64) bool {
 		}
 	}
 	return r.accounts[account].kind != Guest
+}
+
+func (r *modelRoom) hasValidInvitation(account uint64) bool {
+	return r.role(account) == RoleInvited && r.role(r.members[account].inviter) >= RoleReader
 }
 
 func (r *modelRoom) memberCount() (n int) {
@@ -451,8 +456,9 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 	role, last := room.role(account), uint64(len(room.messages))
 	switch payload.(type) {
 	case *JoinRoom:
+		isOpen := room.kind == PublicRoom && (m.accounts[account].kind != Guest || room.rules.GetGuestsAllowed())
 		switch {
-		case role == RoleBanned, m.accounts[account].kind == Guest && role == RoleNone && !room.rules.GetGuestsAllowed():
+		case role == RoleBanned, role <= RoleInvited && !isOpen && !room.hasValidInvitation(account):
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		case role <= RoleInvited:
 			role = RoleMember
@@ -531,7 +537,7 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 			member.hidden[seq] = true
 		}
 	case *MarkRead:
-		if p.Seq == 0 || p.Seq > last {
+		if p.Seq < min(1, last) || p.Seq > last {
 			return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 		}
 		if member.role == RoleNone { // it does not follow the thread
@@ -637,6 +643,9 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 		}
 		msg.revision++
 	case *React:
+		if !p.Remove && m.accounts[msg.sender].blocks[account] {
+			return fsmpb.Reason_REASON_NOT_ACCEPTED
+		}
 		accounts := msg.reactions[p.Key]
 		if i := slices.Index(accounts, account); i >= 0 && p.Remove {
 			accounts = slices.Delete(accounts, i, i+1)
@@ -671,6 +680,9 @@ func (m *model) setRole(room *modelRoom, actor uint64, p *SetRole) fsmpb.Reason 
 	}
 	mine, old := room.role(actor), room.role(account)
 	wasSilenced := room.members[account] != nil && room.members[account].silenced
+	if p.Role == RoleInvited && old == RoleInvited && !room.hasValidInvitation(account) {
+		old = RoleNone
+	}
 	allowed := false
 	switch {
 	case old == p.Role || p.Role == RoleInvited && old > RoleInvited:
@@ -689,13 +701,14 @@ func (m *model) setRole(room *modelRoom, actor uint64, p *SetRole) fsmpb.Reason 
 	if !allowed {
 		return fsmpb.Reason_REASON_NOT_ALLOWED
 	}
-	if p.Role == RoleInvited && !m.acceptsContact(account, actor) {
+	if (p.Role == RoleInvited || room.members[account] == nil) && !m.acceptsContact(account, actor) {
 		return fsmpb.Reason_REASON_NOT_ACCEPTED
 	}
 	if p.Role == RoleOwner {
 		room.members[actor].role = RoleModerator
 	}
 	room.setRole(account, p.Role)
+	room.members[account].inviter = actor
 	return 0
 }
 

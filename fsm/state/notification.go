@@ -37,6 +37,7 @@ func (t *tx) updateNotificationSettings(c *UpdateNotificationSettings) *Result {
 		t.recordSettings(&a)
 		t.putMember(&a)
 	}
+	t.confirmFollow(&a)
 	return &Result{Room: c.Room}
 }
 

@@ -51,10 +51,15 @@ func (t *tx) setRole(c *SetRole) *Result {
 		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
 	}
 	m := t.member(account, c.Room)
+	// The first Member record is a contact, also for a ban: it is permanent, and each subscription of the account reads it.
+	isContact := c.Role == RoleInvited || m == nil && t.batch.meta.Level >= abuseLevel
 	if m == nil {
 		m = &fsmpb.Member{Left: true}
 	}
 	old := roleOf(rec, account, m)
+	if c.Role == RoleInvited && t.hasLostInviter(c.Room, m) {
+		old = RoleNone // the new invitation replaces it
+	}
 	switch {
 	case old == c.Role || c.Role == RoleInvited && old > RoleInvited:
 		return &Result{Room: c.Room}
@@ -62,7 +67,7 @@ func (t *tx) setRole(c *SetRole) *Result {
 		c.Role == RoleInvited && t.isGuest(t.account),
 		m.Left && m.Role == RoleReader && roleOf(rec, t.account, actor) < RoleModerator: // it would no longer be silenced
 		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
-	case c.Role == RoleInvited && !t.acceptsContact(account):
+	case isContact && !t.acceptsContact(account):
 		return newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
 	}
 	return t.changeRole(c.Room, rec, account, m, c.Role)
@@ -85,7 +90,9 @@ func (t *tx) changeRole(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.M
 	default:
 		if m.Inviter = 0; role == RoleInvited {
 			m.Inviter = t.account
-			t.limitInvitations(account)
+			if m.Role != RoleInvited {
+				t.limitInvitations(account)
+			}
 		}
 		t.storeRole(room, account, m, role)
 		t.putRoom(room, rec, t.updateMember(room, rec, account, m))
@@ -148,7 +155,8 @@ const maxOwnerCandidates = 1000
 // members are guests.
 func (t *tx) nextOwner(room, leaving uint64) (next uint64) {
 	t.scanPrefix(key(keyRole, room, uint64(RoleModerator)), func(k, _ []byte) bool {
-		if a := keyNumber(k, 2); a != leaving && !t.activeAccount(a).GetDisabled() {
+		a := keyNumber(k, 2)
+		if rec := t.activeAccount(a); a != leaving && !rec.GetDisabled() && (kindOf(rec) != Guest || t.batch.meta.Level < abuseLevel) {
 			next = a
 		}
 		return next == 0
@@ -202,6 +210,12 @@ func (t *tx) limitInvitations(account uint64) {
 		}
 	}
 	t.endInvitation(account, oldest[most].room)
+}
+
+// hasLostInviter reports whether m is an invitation from an account that is no longer a member. Such an invitation gives no
+// access, because a removed member could otherwise return with a second account.
+func (t *tx) hasLostInviter(room uint64, m *fsmpb.Member) bool {
+	return t.batch.meta.Level >= abuseLevel && m.GetRole() == RoleInvited && t.member(m.Inviter, room).GetLeft()
 }
 
 // invitations returns the rooms to which an account has an open invitation.

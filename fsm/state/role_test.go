@@ -79,3 +79,18 @@ func TestRaiseLevel_Owners(t *testing.T) {
 	h.mustApply(alice, &SetRole{Room: hers, Name: "bob", Role: RoleModerator})
 	checkOrder(t, h.eventsSince(bob.Account, Position{}, 10))
 }
+
+// TestNextOwner_GuestModerator: a guest does not inherit a room, also as a moderator.
+func TestNextOwner_GuestModerator(t *testing.T) {
+	h := newHarness(t)
+	alice, bob := h.addUser("alice"), h.addUser("bob")
+	h.mustApply(Actor{}, &AdminUpdateSettings{Settings: &Settings{GuestsAllowed: new(true)}})
+	h.mustApply(Actor{}, &CreateGuest{Name: "guest", TokenHash: tokenHash("guest")})
+	room := h.mustApply(alice, &CreateRoom{Name: "lobby"}).Room
+	h.mustApply(Actor{}, &AdminSetRole{Room: room, Name: "guest", Role: RoleModerator})
+	h.mustApply(bob, &JoinRoom{Room: room})
+	h.mustApply(alice, &LeaveRoom{Room: room})
+	if got := h.newView().room(room).Owner; got != bob.Account {
+		t.Errorf("the owner is account %d, want %d", got, bob.Account)
+	}
+}

@@ -173,13 +173,18 @@ func (t *tx) joinRoom(c *JoinRoom) *Result {
 		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
 	case m != nil && !m.Left:
 		return &Result{Room: c.Room}
-	case m.GetRole() == RoleBanned, t.isGuest(t.account) && !admitsGuest(rec, m):
+	case m.GetRole() == RoleBanned, t.needsInvitation(rec) && (m.GetRole() != RoleInvited || t.hasLostInviter(c.Room, m)):
 		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
 	case !t.incrementRoomCount(t.account):
 		return newRefusal(fsmpb.Reason_REASON_LIMIT)
 	}
 	t.addMember(c.Room, rec, t.account, m)
 	return &Result{Room: c.Room}
+}
+
+// needsInvitation reports whether the actor can join a room only with an invitation.
+func (t *tx) needsInvitation(rec *fsmpb.Room) bool {
+	return rec.Kind == PrivateRoom || t.isGuest(t.account) && !rec.Rules.GetGuestsAllowed()
 }
 
 // leaveRoom ends the actor's membership, or declines an invitation. Users cannot leave direct rooms.

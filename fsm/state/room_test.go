@@ -128,3 +128,44 @@ func TestView_Rooms(t *testing.T) {
 		t.Errorf("public rooms after a: %+v", public)
 	}
 }
+
+// TestJoinRoom_HiddenHistory: a stranger cannot read the hidden history of an empty room by becoming its owner.
+func TestJoinRoom_HiddenHistory(t *testing.T) {
+	h := newHarness(t)
+	alice, eve := h.addUser("alice"), h.addUser("eve")
+	room := h.mustApply(alice, &CreateRoom{Name: "lobby", Rules: &Rules{HideHistory: true}}).Room
+	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "secret"})
+	h.mustApply(alice, &LeaveRoom{Room: room})
+	h.mustApply(eve, &JoinRoom{Room: room})
+	h.checkRefused(eve, nil, &UpdateRoom{Room: room, Rules: &Rules{}}, chaterr.ErrNotAllowed)
+	h.mustApply(Actor{}, &AdminSetRole{Room: room, Name: "alice", Role: RoleOwner})
+	h.mustApply(alice, &UpdateRoom{Room: room, Rules: &Rules{}})
+}
+
+// TestJoinRoom_RemovedInviter: a removed member cannot return to a private room with a second account.
+func TestJoinRoom_RemovedInviter(t *testing.T) {
+	for _, role := range []Role{RoleBanned, RoleNone} {
+		h := newHarness(t)
+		alice, eve, second := h.addUser("alice"), h.addUser("eve"), h.addUser("second")
+		room := h.mustApply(alice, &CreateRoom{Name: "private", Kind: PrivateRoom}).Room
+		h.mustApply(alice, &SetRole{Room: room, Name: "eve", Role: RoleInvited})
+		h.mustApply(eve, &JoinRoom{Room: room})
+		h.mustApply(eve, &SetRole{Room: room, Name: "second", Role: RoleInvited})
+		h.mustApply(alice, &SetRole{Room: room, Name: "eve", Role: role})
+		h.checkRefused(second, nil, &JoinRoom{Room: room}, chaterr.ErrNotAllowed)
+		h.mustApply(alice, &SetRole{Room: room, Name: "second", Role: RoleInvited})
+		h.mustApply(second, &JoinRoom{Room: room})
+	}
+}
+
+// TestMarkRead_EmptyRoom: the last number of an empty room is 0, and clears the mark like any other.
+func TestMarkRead_EmptyRoom(t *testing.T) {
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	room := h.mustApply(alice, &CreateRoom{Name: "lobby"}).Room
+	h.mustApply(alice, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{MarkedUnread: true}})
+	h.mustApply(alice, &MarkRead{Room: room})
+	if h.newView().member(alice.Account, room).Settings.GetMarkedUnread() {
+		t.Error("the room is still marked as unread")
+	}
+}

@@ -58,26 +58,48 @@ func (t *tx) addFollowers(thread, readSeq uint64, accounts ...uint64) {
 	}
 }
 
-// followThread makes an account follow a thread that it does not follow yet. The threads of an account are in a ring of
-// MaxFollowed slots, so that the oldest one is found without a scan.
+// followThread makes an account follow a thread that it does not follow yet.
 func (t *tx) followThread(a *access, readSeq uint64, settings *NotificationSettings) {
-	rec := t.activeAccount(a.account)
-	if rec == nil {
+	if !t.takeFollowSlot(a) {
 		return
 	}
-	slot := rec.Follows % MaxFollowed
-	rec.Follows++
+	t.set(key(keyList, a.room, listFollowers, a.account), nil)
+	m := a.member
+	m.Left, m.ReadSeq, m.Settings = false, max(m.ReadSeq, readSeq), settings
+	p := t.recordSettings(a)
+	m.Index, m.Number, m.ReadIndex, m.ReadNumber = p.Index, p.Number, p.Index, p.Number
+	t.putMember(a)
+}
+
+// takeFollowSlot stores a thread in a ring of MaxFollowed slots, so that the oldest one is found without a scan. A second ring has
+// the threads that other accounts have chosen, which therefore cannot displace those of the account. It returns false if the
+// account is deleted. The caller calls putMember.
+func (t *tx) takeFollowSlot(a *access) bool {
+	rec := t.activeAccount(a.account)
+	if rec == nil {
+		return false
+	}
+	first, count := uint64(0), &rec.Follows
+	if a.account != t.account && t.batch.meta.Level >= abuseLevel {
+		first, count = MaxFollowed, &rec.FollowsByOthers
+	}
+	slot := first + *count%MaxFollowed
+	*count++
 	t.put(key(keyAccount, a.account), rec)
 	if oldest := t.readID(key(keyFollowed, a.account, slot)); oldest != 0 {
 		t.unfollowThread(&access{account: a.account, room: oldest, rec: t.room(oldest), member: t.follower(a.account, oldest)})
 	}
 	t.setID(key(keyFollowed, a.account, slot), a.room)
-	t.set(key(keyList, a.room, listFollowers, a.account), nil)
-	m := a.member
-	m.Left, m.FollowSlot, m.ReadSeq, m.Settings = false, slot, max(m.ReadSeq, readSeq), settings
-	p := t.recordSettings(a)
-	m.Index, m.Number, m.ReadIndex, m.ReadNumber = p.Index, p.Number, p.Index, p.Number
-	t.putMember(a)
+	a.member.FollowSlot = slot
+	return true
+}
+
+// confirmFollow moves a thread from the second ring of the actor to the first. It ignores other rooms.
+func (t *tx) confirmFollow(a *access) {
+	if slot := a.member.FollowSlot; slot >= MaxFollowed && t.takeFollowSlot(a) {
+		t.remove(key(keyFollowed, a.account, slot))
+		t.putMember(a)
+	}
 }
 
 // unfollowThread makes an account stop following a thread that it follows.

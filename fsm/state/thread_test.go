@@ -75,3 +75,30 @@ func TestFollowThread_ReadMarker(t *testing.T) {
 		t.Errorf("bob has read up to %d, %v, want 2", got.ReadSeq, err)
 	}
 }
+
+// TestFollowThread_ByOthers: mentions do not displace the threads that an account has read, replied to or changed the settings of.
+func TestFollowThread_ByOthers(t *testing.T) {
+	h := newHarness(t)
+	alice, eve := h.addUser("alice"), h.addUser("eve")
+	_, kept := h.addThreads(alice, 1)
+	for seq := range uint64(MaxFollowed + 4) {
+		thread := h.applyEntry(
+			h.newCommand(eve, nil, &SendMessage{Target: ToUser("alice"), Text: "root"}),
+			h.newCommand(eve, nil, &SendMessage{Target: ToUser("alice"), ThreadRoot: seq + 1, Text: "x", Mentions: []string{"alice"}}),
+		)[1].Room
+		switch seq {
+		case 0:
+			h.mustApply(alice, &SendMessage{Target: ToRoom(thread), Text: "reply"})
+		case 1:
+			h.mustApply(alice, &UpdateNotificationSettings{Room: thread, Settings: &NotificationSettings{Level: NotifyAll}})
+		case 2:
+			h.mustApply(alice, &MarkRead{Room: thread, Seq: 1})
+		case 3: // the last mention displaces it
+			continue
+		}
+		kept = append(kept, thread)
+	}
+	if got := h.newView().followedThreads(alice.Account); !slices.Equal(got, kept) {
+		t.Errorf("alice follows %d threads from %v on, want %d from %v on", len(got), got[:4], len(kept), kept[:4])
+	}
+}

@@ -1420,9 +1420,12 @@ type DeleteMessagesRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	// 1 to 100 sequence numbers.
-	Seqs          []uint64 `protobuf:"varint,3,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Seqs []uint64 `protobuf:"varint,3,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
+	// If the account of a sender is deleted, also erase it, as DeleteAccountRequest.erase would have
+	// done: in all rooms, and in reports. The message itself may be deleted already.
+	EraseDeletedSenders bool `protobuf:"varint,4,opt,name=erase_deleted_senders,json=eraseDeletedSenders,proto3" json:"erase_deleted_senders,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *DeleteMessagesRequest) Reset() {
@@ -1474,6 +1477,13 @@ func (x *DeleteMessagesRequest) GetSeqs() []uint64 {
 		return x.Seqs
 	}
 	return nil
+}
+
+func (x *DeleteMessagesRequest) GetEraseDeletedSenders() bool {
+	if x != nil {
+		return x.EraseDeletedSenders
+	}
+	return false
 }
 
 type DeleteMessagesResponse struct {
@@ -2342,11 +2352,12 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x11DeleteRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\"\x14\n" +
-	"\x12DeleteRoomResponse\"g\n" +
+	"\x12DeleteRoomResponse\"\x9b\x01\n" +
 	"\x15DeleteMessagesRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
-	"\x04seqs\x18\x03 \x03(\x04R\x04seqs\"\x18\n" +
+	"\x04seqs\x18\x03 \x03(\x04R\x04seqs\x122\n" +
+	"\x15erase_deleted_senders\x18\x04 \x01(\bR\x13eraseDeletedSenders\"\x18\n" +
 	"\x16DeleteMessagesResponse\"l\n" +
 	"\x12ListReportsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +

@@ -82,7 +82,9 @@ type AdminServiceClient interface {
 	// but each success creates a session.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
 	// DeleteAccount deletes an account, like chat.v1.AccountService.DeleteAccount. A user of the host
-	// program gets a new account with the next call; disable the account to prevent that.
+	// program gets a new account with the next call; disable the account to prevent that. A deleted
+	// account has no name. To erase it later, use DeleteMessagesRequest.erase_deleted_senders with one
+	// of its messages.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND). Retry: safe.
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
@@ -96,8 +98,8 @@ type AdminServiceClient interface {
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
 	// SetRole adds, removes, bans, silences or promotes a user in a room, without an invitation. With a
 	// new owner, the former one becomes a moderator. In a room without an owner, the next new member
-	// who is not a guest becomes it, whatever role is requested. A private room is deleted with its
-	// last member.
+	// who is not a guest becomes it, whatever role is requested, unless the room has a hidden history. A
+	// private room is deleted with its last member.
 	//
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), LIMIT
 	// (RESOURCE_EXHAUSTED) if the user is in 1,000 rooms, INVALID (INVALID_ARGUMENT) if the owner would
@@ -358,7 +360,9 @@ type AdminServiceServer interface {
 	// but each success creates a session.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
 	// DeleteAccount deletes an account, like chat.v1.AccountService.DeleteAccount. A user of the host
-	// program gets a new account with the next call; disable the account to prevent that.
+	// program gets a new account with the next call; disable the account to prevent that. A deleted
+	// account has no name. To erase it later, use DeleteMessagesRequest.erase_deleted_senders with one
+	// of its messages.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND). Retry: safe.
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
@@ -372,8 +376,8 @@ type AdminServiceServer interface {
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
 	// SetRole adds, removes, bans, silences or promotes a user in a room, without an invitation. With a
 	// new owner, the former one becomes a moderator. In a room without an owner, the next new member
-	// who is not a guest becomes it, whatever role is requested. A private room is deleted with its
-	// last member.
+	// who is not a guest becomes it, whatever role is requested, unless the room has a hidden history. A
+	// private room is deleted with its last member.
 	//
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), LIMIT
 	// (RESOURCE_EXHAUSTED) if the user is in 1,000 rooms, INVALID (INVALID_ARGUMENT) if the owner would

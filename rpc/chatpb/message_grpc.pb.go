@@ -99,7 +99,8 @@ type MessageServiceClient interface {
 	// Callers: members of the room, unless Rules.react names another role. Reasons: NO_SUCH_ROOM
 	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
 	// (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32
-	// different reactions or the caller has added 8, NOT_ACCEPTED as for Send. Retry: safe.
+	// different reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a new reaction if
+	// the sender blocks the caller. Retry: safe.
 	React(ctx context.Context, in *ReactRequest, opts ...grpc.CallOption) (*ReactResponse, error)
 	// ListReactions lists the users who reacted to a message, oldest account first.
 	//
@@ -357,7 +358,8 @@ type MessageServiceServer interface {
 	// Callers: members of the room, unless Rules.react names another role. Reasons: NO_SUCH_ROOM
 	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
 	// (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32
-	// different reactions or the caller has added 8, NOT_ACCEPTED as for Send. Retry: safe.
+	// different reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a new reaction if
+	// the sender blocks the caller. Retry: safe.
 	React(context.Context, *ReactRequest) (*ReactResponse, error)
 	// ListReactions lists the users who reacted to a message, oldest account first.
 	//

@@ -97,9 +97,10 @@ const (
 	//
 	// All members can read a thread, but only its followers receive its events and have unread messages.
 	// The author of the root message, the authors of replies and mentioned members follow automatically;
-	// see also UpdateNotificationSettings. A user stops following a thread after beginning to follow 1,000
-	// others. The threads of a room end for a user together with the membership, without events of their
-	// own, and continue if the user joins again.
+	// see also UpdateNotificationSettings. A user stops following a thread after beginning to follow
+	// 1,000 others. Threads that a user follows only because of other users count separately, until the
+	// user replies, calls MarkRead or changes their settings. The threads of a room end for a user
+	// together with the membership, without events of their own, and continue if the user joins again.
 	RoomKind_ROOM_KIND_THREAD RoomKind = 4
 )
 
@@ -167,7 +168,7 @@ const (
 	// Can change the room, and the roles of users below MODERATOR.
 	MemberRole_MEMBER_ROLE_MODERATOR MemberRole = 6
 	// Can change the rules and all roles. A room has one owner, except direct rooms and those whose
-	// owner has left no members but guests. There, the next user who joins and is no guest becomes it.
+	// owner has left no members but guests. JoinRoom describes how these rooms get an owner.
 	MemberRole_MEMBER_ROLE_OWNER MemberRole = 7
 	// Only for Rules: nobody can do this.
 	MemberRole_MEMBER_ROLE_NOBODY MemberRole = 8

@@ -75,20 +75,22 @@ type RoomServiceClient interface {
 	DeleteRoom(ctx context.Context, in *DeleteRoomRequest, opts ...grpc.CallOption) (*DeleteRoomResponse, error)
 	// JoinRoom makes the caller a member of a public room, or accepts the invitation to a room. It
 	// has no effect if the caller is already a member. If the room has no owner, the caller becomes it,
-	// unless it is a guest.
+	// unless it is a guest or the room has messages and Rules.hide_history. Only an operator can give
+	// such a room an owner.
 	//
 	// Without a public directory (see AccountService.ListAccounts), a room ID is accepted only if the
 	// caller was invited to the room or has been a member. Other public rooms can be joined by name.
 	//
 	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED (PERMISSION_DENIED) for a banned
-	// user, LIMIT as for CreateRoom. Retry: safe.
+	// user, and if the caller needs an invitation and has none from a current member, LIMIT as for
+	// CreateRoom. Retry: safe.
 	JoinRoom(ctx context.Context, in *JoinRoomRequest, opts ...grpc.CallOption) (*JoinRoomResponse, error)
 	// LeaveRoom ends the membership of the caller in a room, or declines an invitation. Afterwards,
 	// the caller receives no events of the room.
 	//
 	// If the owner leaves, the moderator with the oldest account becomes the owner or, without
-	// moderators, the member with the oldest account that is not a guest. Bots, readers and disabled
-	// accounts come last. A private room without members is deleted.
+	// moderators, the member with the oldest account. Readers, disabled accounts, and bots that are not
+	// moderators come last. A guest never inherits a room. A private room without members is deleted.
 	//
 	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), DIRECT_ROOM
 	// (FAILED_PRECONDITION) because users cannot leave direct rooms. Retry: safe.
@@ -96,8 +98,10 @@ type RoomServiceClient interface {
 	// SetRole sets the role of a user in a room:
 	//
 	//   - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-	//     LeaveRoom. All members may invite, unless Rules.invite names another role. A user has at most
-	//     100 open invitations; one more replaces the oldest one of the inviter with the most.
+	//     LeaveRoom. All members may invite, unless Rules.invite names another role. An invitation gives
+	//     access only while the inviter is a member; after that, another member can repeat it. A user
+	//     has at most 100 open invitations; one more replaces the oldest one of the inviter with the
+	//     most.
 	//   - NONE removes a member, withdraws an invitation or ends a ban.
 	//   - BANNED removes a user, who then cannot join or be invited.
 	//   - READER, MEMBER and MODERATOR change the permissions of a member.
@@ -108,8 +112,8 @@ type RoomServiceClient interface {
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
-	// if the new role is for members and the user is not a member, NOT_ACCEPTED for an invitation as for
-	// OpenDirectRoom. Retry: safe.
+	// if the new role is for members and the user is not a member, NOT_ACCEPTED as for OpenDirectRoom,
+	// for an invitation and for the ban of a user who never had a role in the room. Retry: safe.
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
 	// ListRooms lists the rooms of the caller with their unread counts and last messages, oldest room
 	// first. Rooms to which the caller is invited are in the list, too, and threads are not.
@@ -319,20 +323,22 @@ type RoomServiceServer interface {
 	DeleteRoom(context.Context, *DeleteRoomRequest) (*DeleteRoomResponse, error)
 	// JoinRoom makes the caller a member of a public room, or accepts the invitation to a room. It
 	// has no effect if the caller is already a member. If the room has no owner, the caller becomes it,
-	// unless it is a guest.
+	// unless it is a guest or the room has messages and Rules.hide_history. Only an operator can give
+	// such a room an owner.
 	//
 	// Without a public directory (see AccountService.ListAccounts), a room ID is accepted only if the
 	// caller was invited to the room or has been a member. Other public rooms can be joined by name.
 	//
 	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED (PERMISSION_DENIED) for a banned
-	// user, LIMIT as for CreateRoom. Retry: safe.
+	// user, and if the caller needs an invitation and has none from a current member, LIMIT as for
+	// CreateRoom. Retry: safe.
 	JoinRoom(context.Context, *JoinRoomRequest) (*JoinRoomResponse, error)
 	// LeaveRoom ends the membership of the caller in a room, or declines an invitation. Afterwards,
 	// the caller receives no events of the room.
 	//
 	// If the owner leaves, the moderator with the oldest account becomes the owner or, without
-	// moderators, the member with the oldest account that is not a guest. Bots, readers and disabled
-	// accounts come last. A private room without members is deleted.
+	// moderators, the member with the oldest account. Readers, disabled accounts, and bots that are not
+	// moderators come last. A guest never inherits a room. A private room without members is deleted.
 	//
 	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), DIRECT_ROOM
 	// (FAILED_PRECONDITION) because users cannot leave direct rooms. Retry: safe.
@@ -340,8 +346,10 @@ type RoomServiceServer interface {
 	// SetRole sets the role of a user in a room:
 	//
 	//   - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-	//     LeaveRoom. All members may invite, unless Rules.invite names another role. A user has at most
-	//     100 open invitations; one more replaces the oldest one of the inviter with the most.
+	//     LeaveRoom. All members may invite, unless Rules.invite names another role. An invitation gives
+	//     access only while the inviter is a member; after that, another member can repeat it. A user
+	//     has at most 100 open invitations; one more replaces the oldest one of the inviter with the
+	//     most.
 	//   - NONE removes a member, withdraws an invitation or ends a ban.
 	//   - BANNED removes a user, who then cannot join or be invited.
 	//   - READER, MEMBER and MODERATOR change the permissions of a member.
@@ -352,8 +360,8 @@ type RoomServiceServer interface {
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
-	// if the new role is for members and the user is not a member, NOT_ACCEPTED for an invitation as for
-	// OpenDirectRoom. Retry: safe.
+	// if the new role is for members and the user is not a member, NOT_ACCEPTED as for OpenDirectRoom,
+	// for an invitation and for the ban of a user who never had a role in the room. Retry: safe.
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)
 	// ListRooms lists the rooms of the caller with their unread counts and last messages, oldest room
 	// first. Rooms to which the caller is invited are in the list, too, and threads are not.

@@ -726,7 +726,8 @@ paths:
         Callers: members of the room, unless Rules.react names another role. Reasons: NO_SUCH_ROOM
         (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
         (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32
-        different reactions or the caller has added 8, NOT_ACCEPTED as for Send. Retry: safe.
+        different reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a new reaction if
+        the sender blocks the caller. Retry: safe.
       operationId: MessageService_React
       responses:
         "200":
@@ -1062,13 +1063,15 @@ paths:
       summary: |-
         JoinRoom makes the caller a member of a public room, or accepts the invitation to a room. It
         has no effect if the caller is already a member. If the room has no owner, the caller becomes it,
-        unless it is a guest.
+        unless it is a guest or the room has messages and Rules.hide_history. Only an operator can give
+        such a room an owner.
       description: |-
         Without a public directory (see AccountService.ListAccounts), a room ID is accepted only if the
         caller was invited to the room or has been a member. Other public rooms can be joined by name.
 
         Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED (PERMISSION_DENIED) for a banned
-        user, LIMIT as for CreateRoom. Retry: safe.
+        user, and if the caller needs an invitation and has none from a current member, LIMIT as for
+        CreateRoom. Retry: safe.
       operationId: RoomService_JoinRoom
       responses:
         "200":
@@ -1094,8 +1097,8 @@ paths:
         the caller receives no events of the room.
       description: |-
         If the owner leaves, the moderator with the oldest account becomes the owner or, without
-        moderators, the member with the oldest account that is not a guest. Bots, readers and disabled
-        accounts come last. A private room without members is deleted.
+        moderators, the member with the oldest account. Readers, disabled accounts, and bots that are not
+        moderators come last. A guest never inherits a room. A private room without members is deleted.
 
         Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), DIRECT_ROOM
         (FAILED_PRECONDITION) because users cannot leave direct rooms. Retry: safe.
@@ -1122,8 +1125,10 @@ paths:
       summary: 'SetRole sets the role of a user in a room:'
       description: |-
         - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-            LeaveRoom. All members may invite, unless Rules.invite names another role. A user has at most
-            100 open invitations; one more replaces the oldest one of the inviter with the most.
+            LeaveRoom. All members may invite, unless Rules.invite names another role. An invitation gives
+            access only while the inviter is a member; after that, another member can repeat it. A user
+            has at most 100 open invitations; one more replaces the oldest one of the inviter with the
+            most.
           - NONE removes a member, withdraws an invitation or ends a ban.
           - BANNED removes a user, who then cannot join or be invited.
           - READER, MEMBER and MODERATOR change the permissions of a member.
@@ -1134,8 +1139,8 @@ paths:
 
         Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
         NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
-        if the new role is for members and the user is not a member, NOT_ACCEPTED for an invitation as for
-        OpenDirectRoom. Retry: safe.
+        if the new role is for members and the user is not a member, NOT_ACCEPTED as for OpenDirectRoom,
+        for an invitation and for the ban of a user who never had a role in the room. Retry: safe.
       operationId: RoomService_SetRole
       responses:
         "200":
@@ -2006,7 +2011,9 @@ definitions:
       seq:
         type: string
         format: uint64
-        description: The sequence number of the last message that the caller has read.
+        description: |-
+          The sequence number of the last message that the caller has read: 1 to Room.last_seq, or 0 in an
+          empty room.
   MarkReadResponse:
     type: object
   Member:
@@ -2048,7 +2055,7 @@ definitions:
        - MEMBER_ROLE_MEMBER: Can send messages and invite users.
        - MEMBER_ROLE_MODERATOR: Can change the room, and the roles of users below MODERATOR.
        - MEMBER_ROLE_OWNER: Can change the rules and all roles. A room has one owner, except direct rooms and those whose
-      owner has left no members but guests. There, the next user who joins and is no guest becomes it.
+      owner has left no members but guests. JoinRoom describes how these rooms get an owner.
        - MEMBER_ROLE_NOBODY: Only for Rules: nobody can do this.
   Message:
     type: object
@@ -2485,9 +2492,10 @@ definitions:
 
       All members can read a thread, but only its followers receive its events and have unread messages.
       The author of the root message, the authors of replies and mentioned members follow automatically;
-      see also UpdateNotificationSettings. A user stops following a thread after beginning to follow 1,000
-      others. The threads of a room end for a user together with the membership, without events of their
-      own, and continue if the user joins again.
+      see also UpdateNotificationSettings. A user stops following a thread after beginning to follow
+      1,000 others. Threads that a user follows only because of other users count separately, until the
+      user replies, calls MarkRead or changes their settings. The threads of a room end for a user
+      together with the membership, without events of their own, and continue if the user joins again.
   Rules:
     type: object
     properties:

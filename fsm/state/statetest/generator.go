@@ -112,7 +112,7 @@ func (g *Generator) adminPayload() proto.Message {
 	case n < 17:
 		return &fsmpb.AdminCreateToken{Name: name, TokenHash: g.tokenHash()}
 	case n < 20:
-		return &fsmpb.AdminDeleteMessages{Room: room, Seqs: []uint64{1 + g.Uint64N(g.messages[room]+1)}}
+		return &fsmpb.AdminDeleteMessages{Room: room, Seqs: []uint64{1 + g.Uint64N(g.messages[room]+1)}, EraseDeletedSenders: n > 17}
 	case n < 24:
 		return &fsmpb.AdminResolveReport{Report: g.lastReport, Resolution: "done"}
 	case n < 28:

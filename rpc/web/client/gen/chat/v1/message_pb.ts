@@ -1192,7 +1192,8 @@ export type MarkReadRequest = Message$1<"chat.v1.MarkReadRequest"> & {
   roomId: string;
 
   /**
-   * The sequence number of the last message that the caller has read.
+   * The sequence number of the last message that the caller has read: 1 to Room.last_seq, or 0 in an
+   * empty room.
    *
    * @generated from field: uint64 seq = 3;
    */
@@ -1401,7 +1402,8 @@ export const MessageService: GenService<{
    * Callers: members of the room, unless Rules.react names another role. Reasons: NO_SUCH_ROOM
    * (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
    * (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32
-   * different reactions or the caller has added 8, NOT_ACCEPTED as for Send. Retry: safe.
+   * different reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a new reaction if
+   * the sender blocks the caller. Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.React
    */

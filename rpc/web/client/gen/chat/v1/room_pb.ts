@@ -1085,9 +1085,10 @@ export enum RoomKind {
    *
    * All members can read a thread, but only its followers receive its events and have unread messages.
    * The author of the root message, the authors of replies and mentioned members follow automatically;
-   * see also UpdateNotificationSettings. A user stops following a thread after beginning to follow 1,000
-   * others. The threads of a room end for a user together with the membership, without events of their
-   * own, and continue if the user joins again.
+   * see also UpdateNotificationSettings. A user stops following a thread after beginning to follow
+   * 1,000 others. Threads that a user follows only because of other users count separately, until the
+   * user replies, calls MarkRead or changes their settings. The threads of a room end for a user
+   * together with the membership, without events of their own, and continue if the user joins again.
    *
    * @generated from enum value: ROOM_KIND_THREAD = 4;
    */
@@ -1156,7 +1157,7 @@ export enum MemberRole {
 
   /**
    * Can change the rules and all roles. A room has one owner, except direct rooms and those whose
-   * owner has left no members but guests. There, the next user who joins and is no guest becomes it.
+   * owner has left no members but guests. JoinRoom describes how these rooms get an owner.
    *
    * @generated from enum value: MEMBER_ROLE_OWNER = 7;
    */
@@ -1258,13 +1259,15 @@ export const RoomService: GenService<{
   /**
    * JoinRoom makes the caller a member of a public room, or accepts the invitation to a room. It
    * has no effect if the caller is already a member. If the room has no owner, the caller becomes it,
-   * unless it is a guest.
+   * unless it is a guest or the room has messages and Rules.hide_history. Only an operator can give
+   * such a room an owner.
    *
    * Without a public directory (see AccountService.ListAccounts), a room ID is accepted only if the
    * caller was invited to the room or has been a member. Other public rooms can be joined by name.
    *
    * Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED (PERMISSION_DENIED) for a banned
-   * user, LIMIT as for CreateRoom. Retry: safe.
+   * user, and if the caller needs an invitation and has none from a current member, LIMIT as for
+   * CreateRoom. Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.JoinRoom
    */
@@ -1278,8 +1281,8 @@ export const RoomService: GenService<{
    * the caller receives no events of the room.
    *
    * If the owner leaves, the moderator with the oldest account becomes the owner or, without
-   * moderators, the member with the oldest account that is not a guest. Bots, readers and disabled
-   * accounts come last. A private room without members is deleted.
+   * moderators, the member with the oldest account. Readers, disabled accounts, and bots that are not
+   * moderators come last. A guest never inherits a room. A private room without members is deleted.
    *
    * Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), DIRECT_ROOM
    * (FAILED_PRECONDITION) because users cannot leave direct rooms. Retry: safe.
@@ -1295,8 +1298,10 @@ export const RoomService: GenService<{
    * SetRole sets the role of a user in a room:
    *
    *   - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-   *     LeaveRoom. All members may invite, unless Rules.invite names another role. A user has at most
-   *     100 open invitations; one more replaces the oldest one of the inviter with the most.
+   *     LeaveRoom. All members may invite, unless Rules.invite names another role. An invitation gives
+   *     access only while the inviter is a member; after that, another member can repeat it. A user
+   *     has at most 100 open invitations; one more replaces the oldest one of the inviter with the
+   *     most.
    *   - NONE removes a member, withdraws an invitation or ends a ban.
    *   - BANNED removes a user, who then cannot join or be invited.
    *   - READER, MEMBER and MODERATOR change the permissions of a member.
@@ -1307,8 +1312,8 @@ export const RoomService: GenService<{
    *
    * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
    * NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
-   * if the new role is for members and the user is not a member, NOT_ACCEPTED for an invitation as for
-   * OpenDirectRoom. Retry: safe.
+   * if the new role is for members and the user is not a member, NOT_ACCEPTED as for OpenDirectRoom,
+   * for an invitation and for the ban of a user who never had a role in the room. Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.SetRole
    */
