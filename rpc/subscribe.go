@@ -146,6 +146,7 @@ type eventStream struct {
 	clusterID  string
 	position   state.Position // events up to here are sent
 	blocks     state.Blocks   // of the caller
+	hasHidden  bool           // the caller has hidden messages; other streams need no view for a changed message
 	visibility *visibility
 
 	nextHeartbeat, lastSessionCheck time.Time
@@ -254,6 +255,14 @@ func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) 
 				return err
 			}
 			events, s.position, more, err = v.EventsSince(s.caller.Account, s.position, maxFrameEvents, &backlog)
+			if err != nil {
+				return err
+			}
+			events = slices.DeleteFunc(events, func(e state.Event) bool {
+				hidden, _ := v.ChangesHiddenMessage(s.caller.Account, &e) // the next call returns the error
+				return hidden
+			})
+			s.hasHidden, err = v.HasHiddenMessages(s.caller.Account)
 			return err
 		}); err != nil {
 			return err
@@ -371,28 +380,31 @@ func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) 
 	return s.sendUpTo(ctx, frame, s.position)
 }
 
-// omitUnreadable removes the events that the rules of their room or the Authorizer hide from the caller. If the blocks of the
-// caller have changed, it reads them again. It also sets updateAll.
+// omitUnreadable removes the events that the rules of their room or the Authorizer hide from the caller, and the changes of
+// hidden messages. If the blocks of the caller have changed, it reads them again. It also sets updateAll and hasHidden.
 func (s *eventStream) omitUnreadable(ctx context.Context, batches []*fanout.Batch) (readable []*fanout.Batch, err error) {
 	readable = slices.DeleteFunc(batches, func(b *fanout.Batch) bool {
 		e := &b.Events[0] // further events of a batch are messages in the same room
 		s.updateAll = s.updateAll || e.Kind == state.AccountChanged
+		s.hasHidden = s.hasHidden || e.Kind == state.MessagesHidden
 		if s.visibility.hidesEvent(ctx, e) {
 			return true
 		}
-		if !e.Restricted && e.Kind != state.BlocksChanged || err != nil {
+		needsView := e.Restricted || e.Kind == state.BlocksChanged || s.hasHidden && e.Kind == state.MessageChanged
+		if !needsView || err != nil {
 			return false
 		}
-		canRead := true
+		canRead, hidden := true, false
 		err = s.withView(func(v *state.View) (err error) {
+			hidden, err = v.ChangesHiddenMessage(s.caller.Account, e) // later calls return the same error
 			if e.Restricted {
 				canRead, err = v.CanRead(s.caller.Account, e)
-			} else {
+			} else if e.Kind == state.BlocksChanged {
 				s.blocks, err = v.Blocks(s.caller.Account)
 			}
 			return err
 		})
-		return !canRead
+		return hidden || !canRead
 	})
 	return readable, cmp.Or(err, s.visibility.Err())
 }

@@ -576,3 +576,68 @@ func TestSubscribe_HeartbeatAfterBusyTime(t *testing.T) {
 		}
 	})
 }
+
+// TestSubscribe_HiddenMessage: the change of a hidden message does not bring it back, on an open, a new or a resumed stream.
+func TestSubscribe_HiddenMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		alice, bob := h.newUser("alice"), h.newUser("bob")
+		room := h.createLobby(alice, bob)
+		h.sendMessage(alice, room, "hidden")
+		h.sendMessage(alice, room, "visible")
+		open, first := h.mustSubscribe(bob, "")
+		h.mustPropose(bob.Actor, &state.HideMessages{Room: room, Seqs: []uint64{1}})
+		later, _ := h.mustSubscribe(bob, "")
+		for _, seq := range []uint64{1, 2} {
+			h.mustPropose(alice.Actor, &state.React{Room: room, Seq: seq, Key: "x"})
+		}
+		resumed, missed := h.mustSubscribe(bob, first.Cursor)
+		for name, change := range map[string]*chatpb.MessageChanged{
+			"open": h.firstChange(open, nil), "new": h.firstChange(later, nil), "resumed": h.firstChange(resumed, missed),
+		} {
+			if got := change.Message.Text; got != "visible" {
+				t.Errorf("the %s stream has the message %q", name, got)
+			}
+		}
+	})
+}
+
+// TestSubscribe_RemovedReaction: a resumed stream reports that the caller has removed the only reaction to a message.
+func TestSubscribe_RemovedReaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		bob := h.newUser("bob")
+		room := h.createLobby(bob)
+		h.sendMessage(bob, room, "hello")
+		h.mustPropose(bob.Actor, &state.React{Room: room, Seq: 1, Key: "x"})
+		_, first := h.mustSubscribe(bob, "")
+		h.mustPropose(bob.Actor, &state.React{Room: room, Seq: 1, Key: "x", Remove: true})
+		if got := h.firstChange(h.mustSubscribe(bob, first.Cursor)).UserReactions; got.GetUser() != "bob" || len(got.Keys) > 0 {
+			t.Errorf("got %v, want bob without reactions", got)
+		}
+	})
+}
+
+func (h *testHost) mustSubscribe(u testUser, from string) (subscribeClient, *chatpb.SubscribeResponse) {
+	h.t.Helper()
+	stream, first, err := h.subscribe(h.t.Context(), u, from)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return stream, first
+}
+
+// firstChange returns the first changed message in a frame, which may be nil, or in the next frames of a stream.
+func (h *testHost) firstChange(stream subscribeClient, frame *chatpb.SubscribeResponse) *chatpb.MessageChanged {
+	h.t.Helper()
+	var err error
+	for start := time.Now(); err == nil && time.Since(start) < time.Minute; frame, err = stream.Recv() {
+		for _, e := range frame.GetEvents() {
+			if change := e.GetMessageChanged(); change != nil {
+				return change
+			}
+		}
+	}
+	h.t.Fatalf("no message has changed: %v", err)
+	return nil
+}

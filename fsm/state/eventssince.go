@@ -12,7 +12,8 @@ import (
 
 // EventsSince returns the events for an account after a position, in log order: its private events, and the
 // events of its rooms and threads since it joined or began to follow them. For other rooms, the only event is the last change
-// of its role. The caller omits the messages of blocked accounts. If an object, such as a read marker or a member, has changed several times, only the last change is returned.
+// of its role. The caller omits the messages of blocked accounts, and the changes of hidden messages. If an object, such as a
+// read marker or a member, has changed several times, only the last change is returned.
 //
 // It returns at most limit events or about a megabyte of text. to is the position for the next call, and
 // more reports whether there may be more events. b is an empty backlog for the first page, and the same one
@@ -65,7 +66,7 @@ func (v *View) changeEvent(account, room uint64, p Position, change *fsmpb.RoomE
 			return e // v.err has the reason
 		}
 		changed := ChangedMessage{Message: newMessage(room, seq, m, v.accountName), Reactions: v.ownReactions(account, room, seq, m)}
-		if len(m.Reactions) > 0 {
+		if len(m.Reactors) > 0 { // also if the last reaction was removed
 			changed.Reactor = v.accountName(account)
 		}
 		e.Kind, e.Seq, e.Account, e.Name, e.Object = MessageChanged, seq, m.Sender, changed.Sender, changed

@@ -171,6 +171,16 @@ func (v *View) Messages(account, room, first, last uint64, filter Filter, descen
 	return 0, v.err
 }
 
+// HasHiddenMessages reports whether an account has hidden any message.
+func (v *View) HasHiddenMessages(account uint64) (bool, error) {
+	return v.countEntries(key(keyHide, account), 1) > 0, v.err
+}
+
+// ChangesHiddenMessage reports whether an event is the change of a message that an account has hidden.
+func (v *View) ChangesHiddenMessage(account uint64, e *Event) (bool, error) {
+	return e.Kind == MessageChanged && v.has(key(keyHide, account, e.Room, e.Seq)), v.err
+}
+
 // maxLastMessages is the number of messages that lastMessage examines.
 const maxLastMessages = 100
 
