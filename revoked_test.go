@@ -69,3 +69,23 @@ func TestRevoked_CutOff(t *testing.T) {
 		}
 	})
 }
+
+// TestSubscribe_CutOffNode: a node is cut off from the others, but not from its subscriber. The subscription continues on another
+// node, although the first one could still send heartbeats.
+func TestSubscribe_CutOffNode(t *testing.T) {
+	heavy.Only(t) // TestSubscribe_NoLeader of package rpc is a short form
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		bob, alice := c.Client("bob"), c.Client("alice")
+		events := mustGet(bob.Subscribe(t.Context(), client.SubscribeOptions{}))
+		for _, n := range append(c.Others(c.Leader()), c.Leader()) { // one of them has the stream
+			c.Isolate(n)
+			time.Sleep(5 * time.Second)
+			mustGet(alice.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: n.Addr}))
+			time.Sleep(20 * time.Second)
+			expectTexts(t, takeEvents(t, events), n.Addr)
+			c.Heal()
+			c.WaitStable()
+		}
+	})
+}

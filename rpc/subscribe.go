@@ -27,6 +27,9 @@ const (
 	// heartbeatSlot is the time by which a heartbeat may be early. The heartbeats of a slot are sent together, because waking
 	// the process for each of them costs much processor time.
 	heartbeatSlot = 100 * time.Millisecond
+	// maxLeaderlessStream is how long a stream continues on a node without a leader. The node may be cut off from the others, and its
+	// heartbeats would keep the client from resuming on a node that has new events.
+	maxLeaderlessStream = 10 * time.Second
 	// maxSubscribeStreams is the number of Subscribe streams that a session may have. The streams share their
 	// queued events, so that many of them need little more memory than one.
 	maxSubscribeStreams = 32
@@ -71,6 +74,7 @@ func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeReques
 	events := &eventStream{
 		Service: s, caller: callerFromContext(ctx), stream: stream, presence: node.Online, roomSignals: r.RoomSignals,
 		omitOffline: r.Cursor != "" && s.options.Signals.Recovering(), visibility: s.newVisibility(ctx), lastSessionCheck: time.Now(),
+		startTime: time.Now(),
 	}
 	if r.Away {
 		events.presence = node.Away
@@ -88,8 +92,8 @@ func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeReques
 // close undoes openEventStream. reason is the error with which the stream has ended.
 func (s *eventStream) close(reason error) {
 	delay := signals.ResumeTime
-	if s.refusal.Load().reason() != nil || errors.Is(reason, chaterr.ErrFault) { // the client must find another node
-		delay = signals.FailoverTime
+	if s.refusal.Load().reason() != nil || errors.Is(reason, chaterr.ErrFault) || errors.Is(reason, chaterr.ErrNoLeader) {
+		delay = signals.FailoverTime // the client must find another node
 	}
 	s.options.Signals.Disconnect(s.caller.Account, s.presence, delay)
 	s.closeStream(s.subscribeStreams, s.caller)
@@ -149,7 +153,7 @@ type eventStream struct {
 	hasHidden  bool           // the caller has hidden messages; other streams need no view for a changed message
 	visibility *visibility
 
-	nextHeartbeat, lastSessionCheck time.Time
+	startTime, nextHeartbeat, lastSessionCheck time.Time
 
 	presence           node.Presence    // of the caller on this stream
 	roomSignals        bool             // of the request
@@ -324,8 +328,23 @@ func (s *eventStream) sendReady(ctx context.Context, sub *fanout.Subscription, b
 	if err := s.collectSignals(ctx, sub); err != nil || len(s.signals) == 0 && now.Before(s.nextHeartbeat) {
 		return err
 	}
+	if err := s.checkLeader(ctx, now); err != nil {
+		return err
+	}
 	s.nextHeartbeat = s.heartbeatAfter(now)
 	return s.sendEvents(ctx, nil)
+}
+
+// checkLeader returns ErrNoLeader after maxLeaderlessStream. The time counts for each stream, so that stored events and signals remain
+// available if no node has a leader. A client in this process has no other node.
+func (s *eventStream) checkLeader(ctx context.Context, now time.Time) error {
+	if min(now.Sub(s.startTime), s.options.Replica.LeaderlessFor()) < maxLeaderlessStream {
+		return nil
+	}
+	if _, local := localUser(ctx); local {
+		return nil
+	}
+	return fmt.Errorf("%w: this node receives no new events; resume on another node", chaterr.ErrNoLeader)
 }
 
 // checkCaller repeats the checks of the caller once in sessionCheckInterval.

@@ -641,3 +641,28 @@ func (h *testHost) firstChange(stream subscribeClient, frame *chatpb.SubscribeRe
 	h.t.Fatalf("no message has changed: %v", err)
 	return nil
 }
+
+// TestSubscribe_NoLeader: a stream outlasts an election. It ends if its node stays without a leader, but a new one works for a while.
+func TestSubscribe_NoLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		bob := h.newUser("bob")
+		read := func(leaderless time.Duration) (lifetime time.Duration, err error) {
+			h.withLock(func() { h.leaderless = leaderless })
+			start := time.Now()
+			stream, _ := h.mustSubscribe(bob, "")
+			for err == nil && time.Since(start) < time.Minute {
+				_, err = stream.Recv()
+			}
+			return time.Since(start), err
+		}
+		if _, err := read(5 * time.Second); err != nil {
+			t.Errorf("during an election: %v", err)
+		}
+		lifetime, err := read(time.Minute)
+		wantStatus(t, "without a leader", err, codes.Unavailable, "NO_LEADER")
+		if lifetime < 10*time.Second || lifetime > 15*time.Second {
+			t.Errorf("the stream ended after %v, want 10 to 15 s", lifetime)
+		}
+	})
+}
