@@ -32,7 +32,7 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	if s.isReservedName(name) {
 		return nil, chaterr.ErrNameTaken
 	}
-	if err := checkPassword("password", r.Password); err != nil {
+	if err := cmp.Or(checkImitation(name), checkPassword("password", r.Password)); err != nil {
 		return nil, err
 	}
 	if err := s.requireOpenRegistration(ctx, r.OperationId); err != nil {

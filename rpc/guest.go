@@ -32,7 +32,7 @@ func (s accountService) CreateGuest(ctx context.Context, r *chatpb.CreateGuestRe
 	if err != nil {
 		return nil, err
 	}
-	name, token := "guest-"+strings.ToLower(rand.Text()[:10]), auth.NewToken()
+	name, token := guestPrefix+strings.ToLower(rand.Text()[:10]), auth.NewToken()
 	hash, _ := auth.HashToken(token)
 	result, err := s.proposeCommand(ctx, "", &state.CreateGuest{Name: name, DisplayName: r.DisplayName, TokenHash: hash})
 	if err != nil {

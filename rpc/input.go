@@ -70,6 +70,26 @@ func canonicalNewName(field, name string) (string, error) {
 	return folded, err
 }
 
+// guestPrefix begins the names of guests.
+const guestPrefix = "guest-"
+
+// checkImitation refuses a canonical name that looks like the name of a guest, or replaces letters by similar ones of another script.
+func checkImitation(name string) error {
+	if strings.HasPrefix(name, guestPrefix) {
+		return grpcerr.Invalid("name", "begins with %q, which is reserved for guests; choose another name", guestPrefix)
+	}
+	scripts := 0
+	for _, script := range []*unicode.RangeTable{unicode.Latin, unicode.Cyrillic, unicode.Greek} {
+		if strings.ContainsFunc(name, func(r rune) bool { return unicode.Is(script, r) }) {
+			scripts++
+		}
+	}
+	if scripts > 1 {
+		return grpcerr.Invalid("name", "mixes Latin, Cyrillic or Greek letters; use only one of these scripts")
+	}
+	return nil
+}
+
 // checkPassword validates a new password, before it is hashed.
 func checkPassword(field, password string) error {
 	if len(password) < minPasswordBytes || len(password) > maxPasswordBytes {

@@ -185,3 +185,17 @@ func TestPasswords_NeedTLS(t *testing.T) {
 		wantStatus(t, "Login through a proxy", login(t.Context(), remote, "alice", testPassword), codes.OK, "")
 	})
 }
+
+// TestRegister_Imitation: nobody can register "admin" with a Cyrillic a, or the name of a guest.
+func TestRegister_Imitation(t *testing.T) {
+	accounts := chatpb.NewAccountServiceClient(newTestHost(t, zap.NewNop()).conn)
+	for _, name := range []string{"\u0430dmin", "b\u03bfb", "Guest-abc"} {
+		_, err := accounts.Register(t.Context(), &chatpb.RegisterRequest{Name: name, Password: testPassword})
+		wantStatus(t, name, err, codes.InvalidArgument, "INVALID")
+	}
+	for _, name := range []string{"алиса-2", "yuki雪", "guest"} {
+		if err := checkImitation(name); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
