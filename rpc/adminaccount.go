@@ -96,7 +96,7 @@ func (s adminService) changeAccount(ctx context.Context, r changeRequest, passwo
 	}
 	result, err := s.propose(ctx, command)
 	if s.logChange(ctx, r, err); err != nil {
-		return nil, explainInvalid(err, "only the kind PERSON has a password, and a guest needs both to become a person or an operator")
+		return nil, explainInvalid(err, "only persons have passwords, and guests cannot be operators; set the kind PERSON and a password")
 	}
 	err = s.readAfterChange(func(v *state.View) error {
 		a, _, err := v.Account(result.Account)

@@ -1,9 +1,7 @@
-// Package chaterr defines the errors that callers can handle. The packages chat and client export the same
-// values under the same names. So errors.Is works for an error of this process and for one that a node has
-// returned over gRPC.
+// Package chaterr defines the errors that callers can handle. The packages chat and client export the values that their callers
+// need, under the same names. So errors.Is works for an error of this process and for one that a node has returned over gRPC.
 //
-// There are three groups: the operation was not done, its outcome is unknown, or it was refused and will be
-// refused again.
+// There are three groups: the operation was not done, its outcome is unknown, or it was refused.
 package chaterr
 
 import (
@@ -21,7 +19,8 @@ var (
 	ErrDraining = errors.New("the node is draining")
 	// ErrOverloaded: a queue is full, or too many calls are running. Retry after a pause.
 	ErrOverloaded = errors.New("overloaded")
-	// ErrFault: the node has failed and serves no calls until it is restarted. Retry on another node.
+	// ErrFault: the node has failed and serves no calls until it is restarted or, if the error is also ErrDiverged, until it has
+	// replaced its state. Retry on another node.
 	ErrFault = errors.New("the node has failed")
 	// ErrDiverged: the node's state differs from that of most nodes. It serves no calls until it has
 	// replaced its state by theirs. Retry on another node.
@@ -36,7 +35,7 @@ var (
 // ID, so that it is done only once. Without an operation ID, find out first whether it was done.
 var ErrUnknownOutcome = errors.New("the outcome is unknown")
 
-// Refused. The same call will be refused again.
+// Refused. Other nodes refuse the call, too. After ErrRateLimited, ErrSlowDown and ErrNoSpace, it can succeed later.
 var (
 	// ErrInvalid: an argument is outside its documented range. Correct it, or give up.
 	ErrInvalid = errors.New("invalid argument")
@@ -70,8 +69,8 @@ var (
 	ErrNotAllowed = errors.New("not allowed")
 	// ErrNotAccepted: the other user blocks the caller, or accepts no new contacts. Give up.
 	ErrNotAccepted = errors.New("the user does not accept this")
-	// ErrTooLate: the message is older than the settings of the cluster allow for an edit or a deletion. Give up.
-	ErrTooLate = errors.New("the message is too old for this change")
+	// ErrTooLate: the message is older than the settings of the cluster allow for an edit or a deletion. Send a new message.
+	ErrTooLate = errors.New("the message is too old for this change; send a new one, or ask a moderator or an operator to delete it")
 	// ErrRevisionChanged: the message was edited since the caller has read it. Read it again.
 	ErrRevisionChanged = errors.New("the message was edited in the meantime")
 	// ErrSlowDown: the room has a slow mode, and the caller has just sent a message. Retry after the delay of DelayError.
@@ -80,8 +79,8 @@ var (
 	ErrDirectRoom = errors.New("not possible in a direct room")
 	// ErrNoSuchMessage: the room has no message with the number.
 	ErrNoSuchMessage = errors.New("no such message")
-	// ErrNoSuchReport: no report has the ID. Reports are deleted after 30 days.
-	ErrNoSuchReport = errors.New("no such report")
+	// ErrNoSuchReport: no report has the ID. Reports are deleted after 30 days. List them again.
+	ErrNoSuchReport = errors.New("no such report; list the reports again, because they expire after 30 days")
 	// ErrLimit: a documented limit is reached. Leave a room, close a stream, or wait.
 	ErrLimit = errors.New("limit reached")
 	// ErrNoSpace: the disks of the cluster are almost full. Delete data or enlarge the disks; reads and deletions still work.
