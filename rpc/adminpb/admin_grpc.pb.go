@@ -117,7 +117,8 @@ type AdminServiceClient interface {
 	ListReports(ctx context.Context, in *ListReportsRequest, opts ...grpc.CallOption) (*ListReportsResponse, error)
 	// ResolveReport marks a report as resolved. It has no effect on one that is resolved already.
 	//
-	// Reasons: NO_SUCH_REPORT (NOT_FOUND). Retry: safe.
+	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the reports again. Retry:
+	// safe.
 	ResolveReport(ctx context.Context, in *ResolveReportRequest, opts ...grpc.CallOption) (*ResolveReportResponse, error)
 	// GetSettings returns the settings of the cluster.
 	GetSettings(ctx context.Context, in *GetSettingsRequest, opts ...grpc.CallOption) (*GetSettingsResponse, error)
@@ -395,7 +396,8 @@ type AdminServiceServer interface {
 	ListReports(context.Context, *ListReportsRequest) (*ListReportsResponse, error)
 	// ResolveReport marks a report as resolved. It has no effect on one that is resolved already.
 	//
-	// Reasons: NO_SUCH_REPORT (NOT_FOUND). Retry: safe.
+	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the reports again. Retry:
+	// safe.
 	ResolveReport(context.Context, *ResolveReportRequest) (*ResolveReportResponse, error)
 	// GetSettings returns the settings of the cluster.
 	GetSettings(context.Context, *GetSettingsRequest) (*GetSettingsResponse, error)

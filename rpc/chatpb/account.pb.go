@@ -25,7 +25,7 @@ const (
 type AccountKind int32
 
 const (
-	// A person. Nodes of earlier versions send it, and others for users without an account.
+	// Treat it as PERSON. It is set for users of the host program who have no account yet.
 	AccountKind_ACCOUNT_KIND_UNSPECIFIED AccountKind = 0
 	AccountKind_ACCOUNT_KIND_PERSON      AccountKind = 1
 	// A person who has not registered, see CreateGuest.
@@ -389,11 +389,12 @@ func (x *Session) GetCurrent() bool {
 
 type RegisterRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A ULID (26 characters), which the client creates once and uses for all retries. Its timestamp
-	// may be up to 24 hours behind the clock of the cluster and up to five minutes ahead of it, see
-	// LoginResponse.server_time. A call that was refused can be corrected and sent with the same ID,
-	// unless the host program has refused it. If the ID is empty, the cluster does not detect retries.
-	// This applies to operation_id in all requests.
+	// A ULID (26 characters), which the client creates once and uses for all retries. A UUID is INVALID.
+	// Case is ignored, and each account has its own IDs. Its timestamp may be up to 24 hours behind the
+	// clock of the cluster and up to five minutes ahead of it, see LoginResponse.server_time. A call
+	// that was refused can be corrected and sent with the same ID, unless the host program has refused
+	// it. If the ID is empty, the cluster does not detect retries. This applies to operation_id in all
+	// requests.
 	OperationId   string `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Password      string `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"`
@@ -917,6 +918,8 @@ type DeleteAccountRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	Password    string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
 	// Also delete all messages and reactions of the account, in all rooms. This takes some minutes.
+	// After a deletion without erase, only an operator can erase the account, and needs the ID of one of
+	// its messages.
 	Erase         bool `protobuf:"varint,3,opt,name=erase,proto3" json:"erase,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1430,7 +1433,8 @@ type ListAccountsRequest struct {
 	// A part of the name, in which * matches any characters. Empty for all names. Without a public
 	// directory, the whole name. At most 256 bytes.
 	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
-	// The maximum number of results. 0 means 50, and values above 500 mean 500.
+	// The maximum number of results. 0 means 50, and values above 500 mean 500. A negative size is
+	// INVALID, and so is a malformed page_token.
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The next_page_token of the previous page. Empty for the first page.
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`

@@ -58,14 +58,27 @@ const (
 // ends through Logout, DeleteAccount, a ChangePassword in another session, an operator, or when 32
 // newer sessions exist.
 //
-// Changes: A method that changes data returns after a majority of the nodes has the change on disk
-// and the answering node has applied it.
+// Changes: A method that changes data returns after a majority of the voting nodes has the change on
+// disk and the answering node has applied it. Give each call a deadline, because a node that hangs
+// never answers.
 //
 // Retries: "Retry: safe" means that the request has an operation_id. After any error, the client
 // can repeat the call with the same ID on any node for 24 hours. The change takes effect only once,
-// and a repetition after a success returns the same result, with rooms in their current state. Only
-// Logout and DeleteAccount end the session, so that a repetition fails with UNAUTHENTICATED. Calls
-// that only read can always be repeated.
+// and a repetition after a success returns the same result, with rooms and messages in their current
+// state. If the call has ended the session of the caller, a repetition fails with UNAUTHENTICATED.
+// Calls that only read can always be repeated.
+//
+// Visibility: If the caller cannot see the result of a change, for example because of a ban or a
+// block, the room in the response has only its ID, and the message is not set. The host program can
+// hide rooms and accounts from lists and streams (Options.Authorizer in Go), so a page can be short or
+// empty although more pages follow.
+//
+// Strings: Only names, reactions and the text of messages are checked for control characters. Escape
+// all strings for display.
+//
+// Rates: By default, an account can send 250 messages at once and then 50 per second, with 256 KiB per
+// second. Other changes that users see count as messages. It can create 100 rooms per day, including
+// direct rooms. The host program can set other rates.
 //
 // Consistency: By default, a call reads the state of the answering node, which may be old. The
 // metadata "chat-index" makes the node wait until it has applied this log index. To see its own
@@ -74,14 +87,18 @@ const (
 // acknowledged before. With "chat-consistency: local", the node ignores "chat-index". If the node
 // has to wait for more than ten seconds, the call fails with NO_LEADER.
 //
-// Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a reason. Each method
-// lists its own reasons. The following ones are possible for all methods:
+// Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a reason. Over gRPC, it is
+// in the details of the google.rpc.Status in the trailer "grpc-status-details-bin". In JSON, it is in
+// "details", whose field "debug" has the decoded form. Decide by the reason, because several reasons
+// share a code. Each method lists its own reasons. The following ones are possible for all methods:
 //
 //   - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its documented range, or a
 //     string is not UTF-8.
 //   - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended. Log in again.
-//   - NOT_ALLOWED (PERMISSION_DENIED): the host program refuses the call. The message says why.
-//   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the account of the caller.
+//   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the caller does not allow
+//     the call, or the host program refuses it. The message has the reason of the host program.
+//   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the account of the caller. This
+//     ends its sessions, so a caller with a token gets UNAUTHENTICATED instead.
 //   - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another node.
 //   - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was removed from the cluster.
 //     Retry on another node.
@@ -90,8 +107,9 @@ const (
 //     after the time in google.rpc.RetryInfo.
 //   - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does something too often.
 //     google.rpc.RetryInfo has the time until the next attempt. The metadata of ErrorInfo says what is
-//     limited ("limit") and for whom ("scope"). After an earlier attempt with an unknown outcome, the
-//     outcome remains unknown.
+//     limited ("limit", such as messages, message_bytes, rooms, signals, registrations or
+//     failed_logins) and for whom ("scope": account or address). After an earlier attempt with an
+//     unknown outcome, the outcome remains unknown.
 //   - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry with the same
 //     operation ID.
 //   - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for another operation.
@@ -110,7 +128,8 @@ const (
 //
 // An error without ErrorInfo comes from gRPC, a proxy or the host program:
 //
-//   - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 4 MiB by default.
+//   - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 1 MiB with the
+//     recommended server options.
 //   - UNIMPLEMENTED: the node does not have the method.
 //   - DEADLINE_EXCEEDED, UNAVAILABLE, UNKNOWN, INTERNAL: the change may have been made. Retry on
 //     another node with the same operation ID.
@@ -118,8 +137,10 @@ type AccountServiceClient interface {
 	// Register creates an account. It does not log in.
 	//
 	// The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC 8265), so Alice and
-	// alice are the same name. The canonical form has 1 to 64 bytes. Some names, such as admin, are
-	// reserved. The password has 8 to 1,024 bytes.
+	// alice are the same name. The canonical form has 1 to 64 bytes: letters, digits and ASCII
+	// punctuation. For spaces and emoji, use display_name. Some names, such as admin, are reserved. The
+	// name of an account cannot begin with "guest-", or mix Latin, Cyrillic and Greek letters. The
+	// password has 8 to 1,024 bytes.
 	//
 	// Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS (UNIMPLEMENTED) if the
 	// host program authenticates the users itself, TLS_REQUIRED (FAILED_PRECONDITION) if the connection
@@ -145,24 +166,32 @@ type AccountServiceClient interface {
 	// possible, but each success creates a guest.
 	CreateGuest(ctx context.Context, in *CreateGuestRequest, opts ...grpc.CallOption) (*CreateGuestResponse, error)
 	// Logout ends the session of the caller, another session of the account, or all. After it has
-	// returned, no node accepts calls or delivers events for these sessions.
+	// returned, these sessions can change nothing and see no later change. A node that is behind or cut
+	// off from the others still accepts their reads and signals, with its old state. It stops after an
+	// hour without a leader.
 	//
-	// Callers: users. Retry: safe. After a success, a retry with the same token fails with
-	// UNAUTHENTICATED, because the session has ended.
+	// Callers: users. Retry: safe. If the call has ended the session of the caller, a retry with the
+	// same token fails with UNAUTHENTICATED.
 	Logout(ctx context.Context, in *LogoutRequest, opts ...grpc.CallOption) (*LogoutResponse, error)
 	// ChangePassword replaces the password and ends all other sessions of the account. It requires
 	// the old password. The new one has 8 to 1,024 bytes.
 	//
-	// Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an
-	// account without a password, RATE_LIMITED and TLS_REQUIRED as for Login, PASSWORD_CHANGED
-	// (ABORTED) if a concurrent call has changed the password. Retry: safe, as for Register.
+	// Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an account
+	// without a password, NOT_ALLOWED for a guest, RATE_LIMITED and TLS_REQUIRED as for Login,
+	// PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the password. Retry: safe, as for
+	// Register.
 	ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*ChangePasswordResponse, error)
 	// DeleteAccount deletes the account of the caller. It requires the password. It ends all sessions
-	// and all memberships in public rooms, and makes the name available again. The messages of the
-	// account remain, without the name of the sender. Guests need no password.
+	// and leaves all public and private rooms as RoomService.LeaveRoom does: another member inherits a
+	// room of the account, and a private room without members is deleted. The messages of the account
+	// remain, without the name of the sender. Guests need no password.
 	//
-	// Callers: users. Reasons: as for ChangePassword. Retry: safe. After a success, a retry with the
-	// same token fails with UNAUTHENTICATED, because the session has ended.
+	// Anybody can register the name again at once. The new account has none of the rooms or bans of the
+	// old one, and nobody blocks it. So address an existing direct room by its ID, and not by the name
+	// of the peer.
+	//
+	// Callers: users. Reasons: as for ChangePassword, except that guests are allowed. Retry: safe. After
+	// a success, a retry with the same token fails with UNAUTHENTICATED, because the session has ended.
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
 	// ExportAccount returns one page of the data that the cluster stores about the caller; see
 	// ExportRecord. It omits secrets (password hash, session tokens and push tokens), the messages of
@@ -175,9 +204,8 @@ type AccountServiceClient interface {
 	// Callers: users.
 	ExportAccount(ctx context.Context, in *ExportAccountRequest, opts ...grpc.CallOption) (*ExportAccountResponse, error)
 	// ListAccounts lists the accounts whose names match a pattern, sorted by name. This needs a
-	// public directory, which the operator of the cluster can enable. Without it, users find an
-	// account only by its exact name: the list has the account whose name is the pattern, and is
-	// otherwise empty.
+	// public directory, which only the host program can enable. Without it, users find an account only
+	// by its exact name: the list has the account whose name is the pattern, and is otherwise empty.
 	//
 	// Callers: users.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
@@ -200,9 +228,12 @@ type AccountServiceClient interface {
 	// Callers: users. Retry: safe.
 	UpdateAccount(ctx context.Context, in *UpdateAccountRequest, opts ...grpc.CallOption) (*UpdateAccountResponse, error)
 	// BlockAccount blocks a user for the caller, or ends the block. A blocked user cannot write or
-	// react in the direct room with the caller, invite or mention the caller, or see when the caller is
-	// online. The caller neither receives nor lists the messages of this user in any room, but they
-	// still count as unread. The blocked user receives no event.
+	// react in the direct room with the caller, react to the messages of the caller, invite or mention
+	// the caller, or see when the caller is online. The caller neither receives nor lists the messages
+	// of this user in any room, but they still count as unread, and so do their mentions of everyone:
+	// call MarkRead with Room.last_seq. Earlier reactions of the user, and reactions to the messages of
+	// others, remain visible. A moderator whom the caller blocks can still change the role of the caller
+	// in a room where the caller has or had one. The blocked user receives no event.
 	//
 	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) for the caller's own
 	// name, LIMIT (RESOURCE_EXHAUSTED) if the caller blocks 1,000 users. Retry: safe.
@@ -411,14 +442,27 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 // ends through Logout, DeleteAccount, a ChangePassword in another session, an operator, or when 32
 // newer sessions exist.
 //
-// Changes: A method that changes data returns after a majority of the nodes has the change on disk
-// and the answering node has applied it.
+// Changes: A method that changes data returns after a majority of the voting nodes has the change on
+// disk and the answering node has applied it. Give each call a deadline, because a node that hangs
+// never answers.
 //
 // Retries: "Retry: safe" means that the request has an operation_id. After any error, the client
 // can repeat the call with the same ID on any node for 24 hours. The change takes effect only once,
-// and a repetition after a success returns the same result, with rooms in their current state. Only
-// Logout and DeleteAccount end the session, so that a repetition fails with UNAUTHENTICATED. Calls
-// that only read can always be repeated.
+// and a repetition after a success returns the same result, with rooms and messages in their current
+// state. If the call has ended the session of the caller, a repetition fails with UNAUTHENTICATED.
+// Calls that only read can always be repeated.
+//
+// Visibility: If the caller cannot see the result of a change, for example because of a ban or a
+// block, the room in the response has only its ID, and the message is not set. The host program can
+// hide rooms and accounts from lists and streams (Options.Authorizer in Go), so a page can be short or
+// empty although more pages follow.
+//
+// Strings: Only names, reactions and the text of messages are checked for control characters. Escape
+// all strings for display.
+//
+// Rates: By default, an account can send 250 messages at once and then 50 per second, with 256 KiB per
+// second. Other changes that users see count as messages. It can create 100 rooms per day, including
+// direct rooms. The host program can set other rates.
 //
 // Consistency: By default, a call reads the state of the answering node, which may be old. The
 // metadata "chat-index" makes the node wait until it has applied this log index. To see its own
@@ -427,14 +471,18 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 // acknowledged before. With "chat-consistency: local", the node ignores "chat-index". If the node
 // has to wait for more than ten seconds, the call fails with NO_LEADER.
 //
-// Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a reason. Each method
-// lists its own reasons. The following ones are possible for all methods:
+// Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a reason. Over gRPC, it is
+// in the details of the google.rpc.Status in the trailer "grpc-status-details-bin". In JSON, it is in
+// "details", whose field "debug" has the decoded form. Decide by the reason, because several reasons
+// share a code. Each method lists its own reasons. The following ones are possible for all methods:
 //
 //   - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its documented range, or a
 //     string is not UTF-8.
 //   - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended. Log in again.
-//   - NOT_ALLOWED (PERMISSION_DENIED): the host program refuses the call. The message says why.
-//   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the account of the caller.
+//   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the caller does not allow
+//     the call, or the host program refuses it. The message has the reason of the host program.
+//   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the account of the caller. This
+//     ends its sessions, so a caller with a token gets UNAUTHENTICATED instead.
 //   - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another node.
 //   - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was removed from the cluster.
 //     Retry on another node.
@@ -443,8 +491,9 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //     after the time in google.rpc.RetryInfo.
 //   - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does something too often.
 //     google.rpc.RetryInfo has the time until the next attempt. The metadata of ErrorInfo says what is
-//     limited ("limit") and for whom ("scope"). After an earlier attempt with an unknown outcome, the
-//     outcome remains unknown.
+//     limited ("limit", such as messages, message_bytes, rooms, signals, registrations or
+//     failed_logins) and for whom ("scope": account or address). After an earlier attempt with an
+//     unknown outcome, the outcome remains unknown.
 //   - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry with the same
 //     operation ID.
 //   - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for another operation.
@@ -463,7 +512,8 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //
 // An error without ErrorInfo comes from gRPC, a proxy or the host program:
 //
-//   - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 4 MiB by default.
+//   - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 1 MiB with the
+//     recommended server options.
 //   - UNIMPLEMENTED: the node does not have the method.
 //   - DEADLINE_EXCEEDED, UNAVAILABLE, UNKNOWN, INTERNAL: the change may have been made. Retry on
 //     another node with the same operation ID.
@@ -471,8 +521,10 @@ type AccountServiceServer interface {
 	// Register creates an account. It does not log in.
 	//
 	// The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC 8265), so Alice and
-	// alice are the same name. The canonical form has 1 to 64 bytes. Some names, such as admin, are
-	// reserved. The password has 8 to 1,024 bytes.
+	// alice are the same name. The canonical form has 1 to 64 bytes: letters, digits and ASCII
+	// punctuation. For spaces and emoji, use display_name. Some names, such as admin, are reserved. The
+	// name of an account cannot begin with "guest-", or mix Latin, Cyrillic and Greek letters. The
+	// password has 8 to 1,024 bytes.
 	//
 	// Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS (UNIMPLEMENTED) if the
 	// host program authenticates the users itself, TLS_REQUIRED (FAILED_PRECONDITION) if the connection
@@ -498,24 +550,32 @@ type AccountServiceServer interface {
 	// possible, but each success creates a guest.
 	CreateGuest(context.Context, *CreateGuestRequest) (*CreateGuestResponse, error)
 	// Logout ends the session of the caller, another session of the account, or all. After it has
-	// returned, no node accepts calls or delivers events for these sessions.
+	// returned, these sessions can change nothing and see no later change. A node that is behind or cut
+	// off from the others still accepts their reads and signals, with its old state. It stops after an
+	// hour without a leader.
 	//
-	// Callers: users. Retry: safe. After a success, a retry with the same token fails with
-	// UNAUTHENTICATED, because the session has ended.
+	// Callers: users. Retry: safe. If the call has ended the session of the caller, a retry with the
+	// same token fails with UNAUTHENTICATED.
 	Logout(context.Context, *LogoutRequest) (*LogoutResponse, error)
 	// ChangePassword replaces the password and ends all other sessions of the account. It requires
 	// the old password. The new one has 8 to 1,024 bytes.
 	//
-	// Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an
-	// account without a password, RATE_LIMITED and TLS_REQUIRED as for Login, PASSWORD_CHANGED
-	// (ABORTED) if a concurrent call has changed the password. Retry: safe, as for Register.
+	// Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an account
+	// without a password, NOT_ALLOWED for a guest, RATE_LIMITED and TLS_REQUIRED as for Login,
+	// PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the password. Retry: safe, as for
+	// Register.
 	ChangePassword(context.Context, *ChangePasswordRequest) (*ChangePasswordResponse, error)
 	// DeleteAccount deletes the account of the caller. It requires the password. It ends all sessions
-	// and all memberships in public rooms, and makes the name available again. The messages of the
-	// account remain, without the name of the sender. Guests need no password.
+	// and leaves all public and private rooms as RoomService.LeaveRoom does: another member inherits a
+	// room of the account, and a private room without members is deleted. The messages of the account
+	// remain, without the name of the sender. Guests need no password.
 	//
-	// Callers: users. Reasons: as for ChangePassword. Retry: safe. After a success, a retry with the
-	// same token fails with UNAUTHENTICATED, because the session has ended.
+	// Anybody can register the name again at once. The new account has none of the rooms or bans of the
+	// old one, and nobody blocks it. So address an existing direct room by its ID, and not by the name
+	// of the peer.
+	//
+	// Callers: users. Reasons: as for ChangePassword, except that guests are allowed. Retry: safe. After
+	// a success, a retry with the same token fails with UNAUTHENTICATED, because the session has ended.
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
 	// ExportAccount returns one page of the data that the cluster stores about the caller; see
 	// ExportRecord. It omits secrets (password hash, session tokens and push tokens), the messages of
@@ -528,9 +588,8 @@ type AccountServiceServer interface {
 	// Callers: users.
 	ExportAccount(context.Context, *ExportAccountRequest) (*ExportAccountResponse, error)
 	// ListAccounts lists the accounts whose names match a pattern, sorted by name. This needs a
-	// public directory, which the operator of the cluster can enable. Without it, users find an
-	// account only by its exact name: the list has the account whose name is the pattern, and is
-	// otherwise empty.
+	// public directory, which only the host program can enable. Without it, users find an account only
+	// by its exact name: the list has the account whose name is the pattern, and is otherwise empty.
 	//
 	// Callers: users.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
@@ -553,9 +612,12 @@ type AccountServiceServer interface {
 	// Callers: users. Retry: safe.
 	UpdateAccount(context.Context, *UpdateAccountRequest) (*UpdateAccountResponse, error)
 	// BlockAccount blocks a user for the caller, or ends the block. A blocked user cannot write or
-	// react in the direct room with the caller, invite or mention the caller, or see when the caller is
-	// online. The caller neither receives nor lists the messages of this user in any room, but they
-	// still count as unread. The blocked user receives no event.
+	// react in the direct room with the caller, react to the messages of the caller, invite or mention
+	// the caller, or see when the caller is online. The caller neither receives nor lists the messages
+	// of this user in any room, but they still count as unread, and so do their mentions of everyone:
+	// call MarkRead with Room.last_seq. Earlier reactions of the user, and reactions to the messages of
+	// others, remain visible. A moderator whom the caller blocks can still change the role of the caller
+	// in a room where the caller has or had one. The blocked user receives no event.
 	//
 	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) for the caller's own
 	// name, LIMIT (RESOURCE_EXHAUSTED) if the caller blocks 1,000 users. Retry: safe.

@@ -323,7 +323,8 @@ type Settings struct {
 	EditWindow *durationpb.Duration `protobuf:"bytes,1,opt,name=edit_window,json=editWindow,proto3" json:"edit_window,omitempty"`
 	// The time for which authors below MODERATOR can delete their messages. The default is 0.
 	DeleteWindow *durationpb.Duration `protobuf:"bytes,2,opt,name=delete_window,json=deleteWindow,proto3" json:"delete_window,omitempty"`
-	// The lifetime of messages in rooms without Rules.retention. The host program sets the default.
+	// The lifetime of messages in rooms without Rules.retention. It is no upper limit: the owner of a
+	// room can choose a longer one. The host program sets the default.
 	Retention *durationpb.Duration `protobuf:"bytes,3,opt,name=retention,proto3" json:"retention,omitempty"`
 	// Whether CreateGuest creates accounts. Existing guests do not depend on it.
 	GuestsAllowed bool `protobuf:"varint,4,opt,name=guests_allowed,json=guestsAllowed,proto3" json:"guests_allowed,omitempty"`

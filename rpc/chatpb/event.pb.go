@@ -310,7 +310,9 @@ type SubscribeRequest struct {
 	// For up to 15 seconds after the restart of a node, a stream with a cursor omits the users who appear
 	// offline, because they may be reconnecting, too. Keep the last presence until another one arrives.
 	PresenceUsers []string `protobuf:"bytes,3,rep,name=presence_users,json=presenceUsers,proto3" json:"presence_users,omitempty"`
-	// The user does not look at this client at the moment, for example because its window is hidden.
+	// The user does not look at this client at the moment, for example because its window is hidden. A
+	// user with any stream without away gets no push notifications on any device, so an app in the
+	// background must set it or end its stream.
 	Away bool `protobuf:"varint,4,opt,name=away,proto3" json:"away,omitempty"`
 	// The stream has the signals user_signal and read_marker.
 	RoomSignals   bool `protobuf:"varint,5,opt,name=room_signals,json=roomSignals,proto3" json:"room_signals,omitempty"`
@@ -1016,12 +1018,15 @@ type Event_MessagesHidden struct {
 
 type Event_MessageChanged struct {
 	// A message in a room of the caller was edited or deleted, or its reactions, its pin or the
-	// number of replies in its thread have changed.
+	// number of replies in its thread have changed. It is omitted for the messages of blocked users,
+	// and for messages that the caller has hidden.
 	MessageChanged *MessageChanged `protobuf:"bytes,8,opt,name=message_changed,json=messageChanged,proto3,oneof"`
 }
 
 type Event_RoomChanged struct {
-	// The name, the rules or other fields of a room of the caller have changed.
+	// The name, the rules or other fields of a room of the caller have changed. Invited users do not
+	// receive it. If the room is deleted, they receive member_changed with NONE about a minute later;
+	// until then, GetRoom and JoinRoom fail with NO_SUCH_ROOM.
 	RoomChanged *RoomChanged `protobuf:"bytes,10,opt,name=room_changed,json=roomChanged,proto3,oneof"`
 }
 
@@ -1089,10 +1094,12 @@ func (*Event_EventsSkipped) isEvent_Kind() {}
 
 type MessageChanged struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The current state of the message.
+	// The current state of the message, without own_reactions. Keep the stored own_reactions, unless
+	// user_reactions names the caller or the message is deleted.
 	Message *Message `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
-	// The current reactions of one user, if the last change was a reaction: in new events those of the
-	// user who reacted, and in missed events, which arrive after a resumption, those of the caller.
+	// The current reactions of one user. A new event has the reactions of the user who has just added or
+	// removed one. A missed event, which arrives after a resumption, has the reactions of the caller, if
+	// the message has ever had a reaction and is not deleted.
 	UserReactions *UserReactions `protobuf:"bytes,2,opt,name=user_reactions,json=userReactions,proto3" json:"user_reactions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1144,7 +1151,8 @@ func (x *MessageChanged) GetUserReactions() *UserReactions {
 
 type RoomChanged struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Without the fields that belong to the caller: read_seq, unread, role and inviter.
+	// Without the fields that belong to the caller: peer, read_seq, unread, unread_mentions, role,
+	// inviter, last_message and notification_settings. Keep their stored values.
 	Room          *Room `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1243,7 +1251,7 @@ func (x *MemberChanged) GetMember() *Member {
 type SettingsChanged struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
-	// The current state. Not set for the default settings.
+	// The current state. Not set or empty for the default settings.
 	NotificationSettings *NotificationSettings `protobuf:"bytes,2,opt,name=notification_settings,json=notificationSettings,proto3" json:"notification_settings,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache

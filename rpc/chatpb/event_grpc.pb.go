@@ -35,20 +35,36 @@ const (
 // addresses of the servers of the cluster, as far as the node knows them. Continue on one of them.
 type EventServiceClient interface {
 	// Subscribe streams the events that concern the caller, in the order of the log. An event contains
-	// the changed object, such as a message or a member, in its current state. A client that replaces
-	// the objects that it stores is always correct, also if it gets an object twice.
+	// the changed object, such as a message or a member, in its current state. So it is harmless to get
+	// an object twice. A client keeps a correct copy with these rules:
+	//
+	//   - Replace the stored object, but keep the fields that events lack; see MessageChanged and
+	//     RoomChanged.
+	//   - After each member_changed for the caller, discard the room and its threads. Read them again if
+	//     the role is INVITED or higher, also if it is the same as before: the caller may have left and
+	//     joined again. Do the same for a thread after its settings_changed. These two events are also
+	//     the only notice of a new room or a newly followed thread.
+	//   - Call GetRoom if an event names an unknown room. A missed object is sent at the position of its
+	//     last change, so messages can precede the membership.
+	//   - Objects have no versions. Hold back events while you read a list, and apply them afterwards.
+	//     Do not store the objects in the responses of changes, which can be older than an event.
 	//
 	// If the stream ends, the client can resume on any node with the last cursor that it has
 	// received. Cursors do not expire. The client then gets each new message once, and each other
 	// object that has changed since that position once, regardless of the number of changes. For a
 	// room that the caller has left, only the caller's own role is sent. For a room that the caller has
-	// left and joined again, only the events since then are sent. If an account was deleted meanwhile,
-	// its name is empty.
+	// left and joined again, only the events since then are sent. The same applies to a thread that the
+	// caller has stopped following.
 	//
-	// The first frame arrives at once and has a cursor, even if there are no events. A node that has
-	// sent nothing for 5 seconds sends a heartbeat, which is a frame without events. A client that
-	// receives no frame for 15 seconds should resume on another node. A client that reads slowly loses
-	// no events.
+	// The deletion of another account appears only as the end of its memberships, and not at all in a
+	// direct room. No event reports that Message.sender, Message.mentions and Room.peer have lost the
+	// name. In missed events, the name is empty; list the members again then.
+	//
+	// The first frame arrives as soon as the node has reached the cursor of the request. It has a
+	// cursor, even if there are no events. A node that has sent nothing for 5 seconds sends a heartbeat,
+	// which is a frame without events. A client that receives no frame for 15 seconds should resume on
+	// another node. A client that reads slowly loses no changes, but they can be merged as after a
+	// resumption.
 	//
 	// The stream also has the signals that the request asks for, see Signal. While it is open, the caller
 	// is online or away, see Presence. To change a field of the request, end the stream and resume it
@@ -60,6 +76,8 @@ type EventServiceClient interface {
 	//   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another cluster.
 	//   - LIMIT (RESOURCE_EXHAUSTED): the session already has 32 streams of this method on this node, or
 	//     the account has 64. The node may still count a stream whose connection is broken, so retry when you resume.
+	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time, or has had no leader for
+	//     10 to 15 seconds of the stream. It may be cut off from the others. Resume on another node.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the stream.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT (INTERNAL): the node is
 	//     shutting down, was removed from the cluster or has failed. Resume on another node.
@@ -69,9 +87,10 @@ type EventServiceClient interface {
 	// one frame. Each send has the same effect as MessageService.Send.
 	//
 	// The first frame of the node arrives at once and has max_in_flight, the number of sends that may
-	// be without an outcome. Further sends fail with OVERLOADED (RESOURCE_EXHAUSTED). If the stream
-	// ends, sends without an outcome may have been done: repeat them with the same operation IDs on
-	// any node. The order of concurrent sends is not guaranteed.
+	// be without an outcome. Further sends fail with OVERLOADED (RESOURCE_EXHAUSTED). The rates of
+	// AccountService apply in addition, and are lower by default. If the stream ends, sends without an
+	// outcome may have been done: repeat them with the same operation IDs on any node. The order of
+	// concurrent sends is not guaranteed.
 	//
 	// Callers: users. The outcomes have the reasons of MessageService.Send. The stream itself has
 	// these reasons:
@@ -166,20 +185,36 @@ func (c *eventServiceClient) SendSignal(ctx context.Context, in *SendSignalReque
 // addresses of the servers of the cluster, as far as the node knows them. Continue on one of them.
 type EventServiceServer interface {
 	// Subscribe streams the events that concern the caller, in the order of the log. An event contains
-	// the changed object, such as a message or a member, in its current state. A client that replaces
-	// the objects that it stores is always correct, also if it gets an object twice.
+	// the changed object, such as a message or a member, in its current state. So it is harmless to get
+	// an object twice. A client keeps a correct copy with these rules:
+	//
+	//   - Replace the stored object, but keep the fields that events lack; see MessageChanged and
+	//     RoomChanged.
+	//   - After each member_changed for the caller, discard the room and its threads. Read them again if
+	//     the role is INVITED or higher, also if it is the same as before: the caller may have left and
+	//     joined again. Do the same for a thread after its settings_changed. These two events are also
+	//     the only notice of a new room or a newly followed thread.
+	//   - Call GetRoom if an event names an unknown room. A missed object is sent at the position of its
+	//     last change, so messages can precede the membership.
+	//   - Objects have no versions. Hold back events while you read a list, and apply them afterwards.
+	//     Do not store the objects in the responses of changes, which can be older than an event.
 	//
 	// If the stream ends, the client can resume on any node with the last cursor that it has
 	// received. Cursors do not expire. The client then gets each new message once, and each other
 	// object that has changed since that position once, regardless of the number of changes. For a
 	// room that the caller has left, only the caller's own role is sent. For a room that the caller has
-	// left and joined again, only the events since then are sent. If an account was deleted meanwhile,
-	// its name is empty.
+	// left and joined again, only the events since then are sent. The same applies to a thread that the
+	// caller has stopped following.
 	//
-	// The first frame arrives at once and has a cursor, even if there are no events. A node that has
-	// sent nothing for 5 seconds sends a heartbeat, which is a frame without events. A client that
-	// receives no frame for 15 seconds should resume on another node. A client that reads slowly loses
-	// no events.
+	// The deletion of another account appears only as the end of its memberships, and not at all in a
+	// direct room. No event reports that Message.sender, Message.mentions and Room.peer have lost the
+	// name. In missed events, the name is empty; list the members again then.
+	//
+	// The first frame arrives as soon as the node has reached the cursor of the request. It has a
+	// cursor, even if there are no events. A node that has sent nothing for 5 seconds sends a heartbeat,
+	// which is a frame without events. A client that receives no frame for 15 seconds should resume on
+	// another node. A client that reads slowly loses no changes, but they can be merged as after a
+	// resumption.
 	//
 	// The stream also has the signals that the request asks for, see Signal. While it is open, the caller
 	// is online or away, see Presence. To change a field of the request, end the stream and resume it
@@ -191,6 +226,8 @@ type EventServiceServer interface {
 	//   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another cluster.
 	//   - LIMIT (RESOURCE_EXHAUSTED): the session already has 32 streams of this method on this node, or
 	//     the account has 64. The node may still count a stream whose connection is broken, so retry when you resume.
+	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time, or has had no leader for
+	//     10 to 15 seconds of the stream. It may be cut off from the others. Resume on another node.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the stream.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT (INTERNAL): the node is
 	//     shutting down, was removed from the cluster or has failed. Resume on another node.
@@ -200,9 +237,10 @@ type EventServiceServer interface {
 	// one frame. Each send has the same effect as MessageService.Send.
 	//
 	// The first frame of the node arrives at once and has max_in_flight, the number of sends that may
-	// be without an outcome. Further sends fail with OVERLOADED (RESOURCE_EXHAUSTED). If the stream
-	// ends, sends without an outcome may have been done: repeat them with the same operation IDs on
-	// any node. The order of concurrent sends is not guaranteed.
+	// be without an outcome. Further sends fail with OVERLOADED (RESOURCE_EXHAUSTED). The rates of
+	// AccountService apply in addition, and are lower by default. If the stream ends, sends without an
+	// outcome may have been done: repeat them with the same operation IDs on any node. The order of
+	// concurrent sends is not guaranteed.
 	//
 	// Callers: users. The outcomes have the reasons of MessageService.Send. The stream itself has
 	// these reasons:

@@ -398,7 +398,7 @@ func (x *MessageId) GetSeq() uint64 {
 // Attachment refers to a file, which the cluster does not store.
 type Attachment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// At most 2,048 bytes.
+	// 1 to 2,048 bytes.
 	Uri string `protobuf:"bytes,1,opt,name=uri,proto3" json:"uri,omitempty"`
 	// At most 256 bytes.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
@@ -704,7 +704,8 @@ type SendRequest struct {
 	// The sequence number of a message in the same room that this message replies to.
 	ReplyTo uint64 `protobuf:"varint,4,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
 	// The names of the users whom the message mentions, at most 50. The cluster does not extract them
-	// from the text. Users who cannot read the room or who block the caller are omitted.
+	// from the text. Users who do not exist, cannot read the room or block the caller are omitted. A
+	// malformed name is INVALID.
 	Mentions []string `protobuf:"bytes,5,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	// Mention all members. Rules.mention_everyone says who may do this.
 	MentionsEveryone bool `protobuf:"varint,6,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
@@ -1597,7 +1598,8 @@ type ReactRequest struct {
 	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	Seq         uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
 	// An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster normalizes it (NFC,
-	// without variation selectors), so that each emoji has one key.
+	// without variation selectors, spaces and control characters), so that each emoji has one key. A key
+	// that is then empty is INVALID.
 	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
 	Remove        bool   `protobuf:"varint,5,opt,name=remove,proto3" json:"remove,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -42,8 +42,8 @@ const (
 // MessageService sends and reads messages. AccountService documents the rules for all methods.
 type MessageServiceClient interface {
 	// Send adds a message to a room. If the target is a user, it adds the message to the direct room
-	// with that user, and creates the room if necessary. It returns after a majority of the nodes has
-	// the message on disk.
+	// with that user, and creates the room if necessary. It returns after a majority of the voting nodes
+	// has the message on disk.
 	//
 	// Callers: members of the room whose role the rules allow to send, or all users if the target is
 	// a user. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
@@ -57,7 +57,7 @@ type MessageServiceClient interface {
 	// a message without a thread.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND).
+	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
 	ListMessages(ctx context.Context, in *ListMessagesRequest, opts ...grpc.CallOption) (*ListMessagesResponse, error)
 	// BatchGetMessages returns messages of a room in their current state. It omits those that do not
 	// exist, are hidden or cannot be read by the caller.
@@ -83,16 +83,17 @@ type MessageServiceClient interface {
 	//
 	// Callers: the sender, while the rules allow the caller to send. Reasons: NO_SUCH_ROOM (NOT_FOUND),
 	// NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also
-	// for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window,
-	// REVISION_CHANGED (ABORTED) if the request has another revision than the message, NOT_ACCEPTED
-	// (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
+	// for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a new
+	// message), REVISION_CHANGED (ABORTED) if the request has another revision than the message,
+	// NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
 	UpdateMessage(ctx context.Context, in *UpdateMessageRequest, opts ...grpc.CallOption) (*UpdateMessageResponse, error)
 	// DeleteMessages deletes messages for all members. Only their number, sender and times remain. It
-	// has no effect on messages that are deleted already.
+	// has no effect on messages that are deleted already. If it fails for one message, it deletes none.
 	//
 	// Callers: the sender of the messages, and moderators of the room. Reasons: NO_SUCH_ROOM
 	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-	// (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window. Retry: safe.
+	// (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
+	// operator). Retry: safe.
 	DeleteMessages(ctx context.Context, in *DeleteMessagesRequest, opts ...grpc.CallOption) (*DeleteMessagesResponse, error)
 	// React adds a reaction of the caller to a message, or removes it. Adding it again has no effect.
 	//
@@ -116,6 +117,7 @@ type MessageServiceClient interface {
 	// 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
 	PinMessage(ctx context.Context, in *PinMessageRequest, opts ...grpc.CallOption) (*PinMessageResponse, error)
 	// SaveMessage saves a message for the caller, on all devices, or removes it from the saved ones.
+	// There is no event, so other devices must list the saved messages again.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the caller
@@ -125,9 +127,9 @@ type MessageServiceClient interface {
 	//
 	// Callers: users.
 	ListSavedMessages(ctx context.Context, in *ListSavedMessagesRequest, opts ...grpc.CallOption) (*ListSavedMessagesResponse, error)
-	// ReportMessage sends a complaint about a message to the host program, with a copy of the message
-	// and of those around it; see Report. The sender is not informed. The caller can also report a
-	// message after hiding it, or after blocking its sender.
+	// ReportMessage sends a complaint about a message to the operators and the host program, with a copy
+	// of the message and of those around it; see Report. The sender is not informed. The caller can also
+	// report a message after hiding it, or after blocking its sender.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) after 20
@@ -301,8 +303,8 @@ func (c *messageServiceClient) MarkRead(ctx context.Context, in *MarkReadRequest
 // MessageService sends and reads messages. AccountService documents the rules for all methods.
 type MessageServiceServer interface {
 	// Send adds a message to a room. If the target is a user, it adds the message to the direct room
-	// with that user, and creates the room if necessary. It returns after a majority of the nodes has
-	// the message on disk.
+	// with that user, and creates the room if necessary. It returns after a majority of the voting nodes
+	// has the message on disk.
 	//
 	// Callers: members of the room whose role the rules allow to send, or all users if the target is
 	// a user. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
@@ -316,7 +318,7 @@ type MessageServiceServer interface {
 	// a message without a thread.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND).
+	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
 	ListMessages(context.Context, *ListMessagesRequest) (*ListMessagesResponse, error)
 	// BatchGetMessages returns messages of a room in their current state. It omits those that do not
 	// exist, are hidden or cannot be read by the caller.
@@ -342,16 +344,17 @@ type MessageServiceServer interface {
 	//
 	// Callers: the sender, while the rules allow the caller to send. Reasons: NO_SUCH_ROOM (NOT_FOUND),
 	// NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also
-	// for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window,
-	// REVISION_CHANGED (ABORTED) if the request has another revision than the message, NOT_ACCEPTED
-	// (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
+	// for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a new
+	// message), REVISION_CHANGED (ABORTED) if the request has another revision than the message,
+	// NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
 	UpdateMessage(context.Context, *UpdateMessageRequest) (*UpdateMessageResponse, error)
 	// DeleteMessages deletes messages for all members. Only their number, sender and times remain. It
-	// has no effect on messages that are deleted already.
+	// has no effect on messages that are deleted already. If it fails for one message, it deletes none.
 	//
 	// Callers: the sender of the messages, and moderators of the room. Reasons: NO_SUCH_ROOM
 	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-	// (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window. Retry: safe.
+	// (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
+	// operator). Retry: safe.
 	DeleteMessages(context.Context, *DeleteMessagesRequest) (*DeleteMessagesResponse, error)
 	// React adds a reaction of the caller to a message, or removes it. Adding it again has no effect.
 	//
@@ -375,6 +378,7 @@ type MessageServiceServer interface {
 	// 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
 	PinMessage(context.Context, *PinMessageRequest) (*PinMessageResponse, error)
 	// SaveMessage saves a message for the caller, on all devices, or removes it from the saved ones.
+	// There is no event, so other devices must list the saved messages again.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the caller
@@ -384,9 +388,9 @@ type MessageServiceServer interface {
 	//
 	// Callers: users.
 	ListSavedMessages(context.Context, *ListSavedMessagesRequest) (*ListSavedMessagesResponse, error)
-	// ReportMessage sends a complaint about a message to the host program, with a copy of the message
-	// and of those around it; see Report. The sender is not informed. The caller can also report a
-	// message after hiding it, or after blocking its sender.
+	// ReportMessage sends a complaint about a message to the operators and the host program, with a copy
+	// of the message and of those around it; see Report. The sender is not informed. The caller can also
+	// report a message after hiding it, or after blocking its sender.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) after 20

@@ -96,11 +96,12 @@ const (
 	// fail with NO_SUCH_ROOM for the thread itself.
 	//
 	// All members can read a thread, but only its followers receive its events and have unread messages.
-	// The author of the root message, the authors of replies and mentioned members follow automatically;
-	// see also UpdateNotificationSettings. A user stops following a thread after beginning to follow
-	// 1,000 others. Threads that a user follows only because of other users count separately, until the
-	// user replies, calls MarkRead or changes their settings. The threads of a room end for a user
-	// together with the membership, without events of their own, and continue if the user joins again.
+	// The author of the root message, the authors of replies and mentioned members follow automatically,
+	// and a mention makes a former follower follow again. The caller follows a thread unless its
+	// notification level is NONE. A user stops following a thread after beginning to follow 1,000
+	// others. Threads that a user follows only because of other users count separately, until the user
+	// replies, calls MarkRead or changes their settings. The threads of a room end for a user together
+	// with the membership, without events of their own, and continue if the user joins again.
 	RoomKind_ROOM_KIND_THREAD RoomKind = 4
 )
 
@@ -170,7 +171,7 @@ const (
 	// Can change the rules and all roles. A room has one owner, except direct rooms and those whose
 	// owner has left no members but guests. JoinRoom describes how these rooms get an owner.
 	MemberRole_MEMBER_ROLE_OWNER MemberRole = 7
-	// Only for Rules: nobody can do this.
+	// Only for Rules: nobody can do this, except that the owner can always update the room.
 	MemberRole_MEMBER_ROLE_NOBODY MemberRole = 8
 )
 
@@ -238,7 +239,7 @@ type Room struct {
 	// The name of the other user in a direct room. Empty if that account is deleted.
 	Peer       string                 `protobuf:"bytes,4,opt,name=peer,proto3" json:"peer,omitempty"`
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	// The number of members.
+	// The number of members. It is 0 for a thread.
 	Members uint64 `protobuf:"varint,6,opt,name=members,proto3" json:"members,omitempty"`
 	// The sequence number of the last message, or 0 if there is none. The numbers have no gaps.
 	LastSeq uint64 `protobuf:"varint,7,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
@@ -246,7 +247,11 @@ type Room struct {
 	// room or sending a message moves the marker to the last message.
 	ReadSeq uint64 `protobuf:"varint,8,opt,name=read_seq,json=readSeq,proto3" json:"read_seq,omitempty"`
 	// The number of unread messages, without messages that are silent, deleted or hidden by the
-	// caller. If there are more than 1,000 of the latter, the others of them count, too.
+	// caller. At most 1,000 silent or deleted messages, and 1,000 hidden ones, are subtracted.
+	//
+	// No event has the counts. A client counts the messages above read_seq in the same way, or calls
+	// GetRoom if it lacks some of them, such as those of blocked users. A message of the caller moves
+	// read_seq without marker_moved.
 	Unread uint64 `protobuf:"varint,9,opt,name=unread,proto3" json:"unread,omitempty"`
 	// What the room is about.
 	Topic     string `protobuf:"bytes,10,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -254,10 +259,11 @@ type Room struct {
 	// Custom data, which the cluster stores and does not interpret.
 	Data  string `protobuf:"bytes,12,opt,name=data,proto3" json:"data,omitempty"`
 	Rules *Rules `protobuf:"bytes,14,opt,name=rules,proto3" json:"rules,omitempty"`
-	// The sequence number of the oldest message, if older ones have expired. Clients should discard
-	// older messages.
+	// The sequence number of the oldest message, if older ones have expired. It is last_seq + 1 if no
+	// message is left. The event room_changed reports each expiry. Clients should discard older
+	// messages.
 	FirstSeq uint64 `protobuf:"varint,15,opt,name=first_seq,json=firstSeq,proto3" json:"first_seq,omitempty"`
-	// Only set in an event, for a room that was deleted.
+	// Only set in an event, for a room that was deleted or a thread whose last message has expired.
 	DeleteTime *timestamppb.Timestamp `protobuf:"bytes,17,opt,name=delete_time,json=deleteTime,proto3" json:"delete_time,omitempty"`
 	// The role of the caller.
 	Role MemberRole `protobuf:"varint,18,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
@@ -272,7 +278,7 @@ type Room struct {
 	Inviter string `protobuf:"bytes,23,opt,name=inviter,proto3" json:"inviter,omitempty"`
 	// The message to which a thread belongs.
 	ThreadRoot *MessageId `protobuf:"bytes,16,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
-	// The settings of the caller. Not set for the default settings, and in events.
+	// The settings of the caller. Not set or empty for the default settings. Not set in events.
 	NotificationSettings *NotificationSettings `protobuf:"bytes,20,opt,name=notification_settings,json=notificationSettings,proto3" json:"notification_settings,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
@@ -551,13 +557,17 @@ type Rules struct {
 	MentionEveryone MemberRole `protobuf:"varint,5,opt,name=mention_everyone,json=mentionEveryone,proto3,enum=chat.v1.MemberRole" json:"mention_everyone,omitempty"`
 	// Pin messages. The default is MODERATOR.
 	Pin MemberRole `protobuf:"varint,6,opt,name=pin,proto3,enum=chat.v1.MemberRole" json:"pin,omitempty"`
-	// The minimum time between two messages of a member below MODERATOR. At most 6 hours.
+	// The minimum time between two messages of a member below MODERATOR, in the room and its threads
+	// together. At most 6 hours.
 	SlowMode *durationpb.Duration `protobuf:"bytes,7,opt,name=slow_mode,json=slowMode,proto3" json:"slow_mode,omitempty"`
-	// New members cannot read the messages from before they joined.
+	// Members cannot read the messages from before they last joined, or the threads of these messages. A
+	// change applies to the existing members, too, in both directions; clients then list the messages
+	// again. So a member who inherits the room can reveal its history.
 	HideHistory bool `protobuf:"varint,8,opt,name=hide_history,json=hideHistory,proto3" json:"hide_history,omitempty"`
 	// The lifetime of messages, at least one minute. 0 to keep them forever, and unset for
-	// Settings.retention. Messages are removed at most a minute later, or a sixtieth of the lifetime if
-	// that is longer.
+	// Settings.retention. It can be longer than Settings.retention, unless the host program refuses
+	// that. Messages are removed at most a minute later, or a sixtieth of the lifetime if that is
+	// longer.
 	Retention *durationpb.Duration `protobuf:"bytes,9,opt,name=retention,proto3" json:"retention,omitempty"`
 	// Send messages to the threads of the room. The default is the same role as for send.
 	ThreadReply MemberRole `protobuf:"varint,10,opt,name=thread_reply,json=threadReply,proto3,enum=chat.v1.MemberRole" json:"thread_reply,omitempty"`
@@ -1008,7 +1018,7 @@ func (x *GetRoomResponse) GetRoom() *Room {
 	return nil
 }
 
-// UpdateRoomRequest has the limits of CreateRoomRequest. An empty string deletes a field.
+// UpdateRoomRequest has the limits of CreateRoomRequest. An empty string deletes a field, except name.
 type UpdateRoomRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -2143,7 +2153,8 @@ type Member struct {
 	// Empty if the account is deleted.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The read marker of the member, see Room. It is 0 if it is hidden, see Privacy, or if the member
-	// blocks the caller or is deleted.
+	// blocks the caller or is deleted. A hidden marker is also 0 in the entry of the caller; use
+	// Room.read_seq.
 	ReadSeq       uint64     `protobuf:"varint,2,opt,name=read_seq,json=readSeq,proto3" json:"read_seq,omitempty"`
 	Role          MemberRole `protobuf:"varint,3,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -44,17 +44,18 @@ const (
 // the caller: the reason is NO_SUCH_ROOM.
 type RoomServiceClient interface {
 	// OpenDirectRoom returns the direct room of the caller and another user, and creates it if
-	// necessary. Each pair of users has one direct room, which they cannot leave.
+	// necessary. Each pair of users has one direct room, which they cannot leave. Both have the role
+	// MEMBER, so neither can mention everyone. A user can also open a direct room with the own name.
 	//
-	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the user
-	// blocks the caller or accepts no new contacts. Retry: safe.
+	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the room
+	// does not exist yet, and the user blocks the caller or accepts no new contacts. Retry: safe.
 	OpenDirectRoom(ctx context.Context, in *OpenDirectRoomRequest, opts ...grpc.CallOption) (*OpenDirectRoomResponse, error)
 	// CreateRoom creates a public or private room, and makes the caller its owner. The rules for the
 	// name are those of AccountService.Register.
 	//
 	// Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room, LIMIT
-	// (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms.
-	// Retry: safe.
+	// (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms,
+	// RATE_LIMITED by default after 100 rooms per day. Retry: safe.
 	CreateRoom(ctx context.Context, in *CreateRoomRequest, opts ...grpc.CallOption) (*CreateRoomResponse, error)
 	// GetRoom returns a room of the caller, one of its threads, or a room to which the caller is invited.
 	//
@@ -98,17 +99,20 @@ type RoomServiceClient interface {
 	// SetRole sets the role of a user in a room:
 	//
 	//   - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-	//     LeaveRoom. All members may invite, unless Rules.invite names another role. An invitation gives
-	//     access only while the inviter is a member; after that, another member can repeat it. A user
-	//     has at most 100 open invitations; one more replaces the oldest one of the inviter with the
-	//     most.
-	//   - NONE removes a member, withdraws an invitation or ends a ban.
+	//     LeaveRoom. Inviting a member has no effect. The role MEMBER may invite, unless Rules.invite
+	//     names another role. An invitation gives access only while the inviter is a member; after that,
+	//     another member can repeat it. A user has at most 100 open invitations. At this limit, the
+	//     inviter with the most open invitations loses the oldest.
+	//   - NONE removes a member, withdraws an invitation or ends a ban. An inviter below MODERATOR
+	//     cannot withdraw an invitation.
 	//   - BANNED removes a user, who then cannot join or be invited.
-	//   - READER, MEMBER and MODERATOR change the permissions of a member.
+	//   - READER, MEMBER and MODERATOR change the permissions of a member. A READER who leaves and joins
+	//     again is still a READER. Only moderators can invite such a user, who then joins as a MEMBER.
 	//   - OWNER makes a member the owner. The former owner becomes a moderator.
 	//
 	// Moderators can set the roles up to MEMBER for users whose role is below MODERATOR. The owner can
-	// set all roles. All members can lower their own role.
+	// set all roles. Members can lower their own role, even to BANNED. The owner can only leave with
+	// NONE, and must otherwise name another owner first.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
@@ -128,8 +132,9 @@ type RoomServiceClient interface {
 	SearchRooms(ctx context.Context, in *SearchRoomsRequest, opts ...grpc.CallOption) (*SearchRoomsResponse, error)
 	// ListMembers lists the members of a room, oldest account first.
 	//
-	// Callers: members of the room, and invited users for the owner and the moderators. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED).
+	// Callers: members of the room, who can also list the invited and the banned users. Invited users
+	// can list only the owner and the moderators, and must set role to OWNER or MODERATOR. Reasons:
+	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
 	// ListThreads lists the threads of a room, or those that the caller follows, oldest first.
 	//
@@ -292,17 +297,18 @@ func (c *roomServiceClient) UpdateNotificationSettings(ctx context.Context, in *
 // the caller: the reason is NO_SUCH_ROOM.
 type RoomServiceServer interface {
 	// OpenDirectRoom returns the direct room of the caller and another user, and creates it if
-	// necessary. Each pair of users has one direct room, which they cannot leave.
+	// necessary. Each pair of users has one direct room, which they cannot leave. Both have the role
+	// MEMBER, so neither can mention everyone. A user can also open a direct room with the own name.
 	//
-	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the user
-	// blocks the caller or accepts no new contacts. Retry: safe.
+	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the room
+	// does not exist yet, and the user blocks the caller or accepts no new contacts. Retry: safe.
 	OpenDirectRoom(context.Context, *OpenDirectRoomRequest) (*OpenDirectRoomResponse, error)
 	// CreateRoom creates a public or private room, and makes the caller its owner. The rules for the
 	// name are those of AccountService.Register.
 	//
 	// Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room, LIMIT
-	// (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms.
-	// Retry: safe.
+	// (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms,
+	// RATE_LIMITED by default after 100 rooms per day. Retry: safe.
 	CreateRoom(context.Context, *CreateRoomRequest) (*CreateRoomResponse, error)
 	// GetRoom returns a room of the caller, one of its threads, or a room to which the caller is invited.
 	//
@@ -346,17 +352,20 @@ type RoomServiceServer interface {
 	// SetRole sets the role of a user in a room:
 	//
 	//   - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-	//     LeaveRoom. All members may invite, unless Rules.invite names another role. An invitation gives
-	//     access only while the inviter is a member; after that, another member can repeat it. A user
-	//     has at most 100 open invitations; one more replaces the oldest one of the inviter with the
-	//     most.
-	//   - NONE removes a member, withdraws an invitation or ends a ban.
+	//     LeaveRoom. Inviting a member has no effect. The role MEMBER may invite, unless Rules.invite
+	//     names another role. An invitation gives access only while the inviter is a member; after that,
+	//     another member can repeat it. A user has at most 100 open invitations. At this limit, the
+	//     inviter with the most open invitations loses the oldest.
+	//   - NONE removes a member, withdraws an invitation or ends a ban. An inviter below MODERATOR
+	//     cannot withdraw an invitation.
 	//   - BANNED removes a user, who then cannot join or be invited.
-	//   - READER, MEMBER and MODERATOR change the permissions of a member.
+	//   - READER, MEMBER and MODERATOR change the permissions of a member. A READER who leaves and joins
+	//     again is still a READER. Only moderators can invite such a user, who then joins as a MEMBER.
 	//   - OWNER makes a member the owner. The former owner becomes a moderator.
 	//
 	// Moderators can set the roles up to MEMBER for users whose role is below MODERATOR. The owner can
-	// set all roles. All members can lower their own role.
+	// set all roles. Members can lower their own role, even to BANNED. The owner can only leave with
+	// NONE, and must otherwise name another owner first.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
@@ -376,8 +385,9 @@ type RoomServiceServer interface {
 	SearchRooms(context.Context, *SearchRoomsRequest) (*SearchRoomsResponse, error)
 	// ListMembers lists the members of a room, oldest account first.
 	//
-	// Callers: members of the room, and invited users for the owner and the moderators. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED).
+	// Callers: members of the room, who can also list the invited and the banned users. Invited users
+	// can list only the owner and the moderators, and must set role to OWNER or MODERATOR. Reasons:
+	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
 	// ListThreads lists the threads of a room, or those that the caller follows, oldest first.
 	//

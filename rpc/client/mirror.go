@@ -41,7 +41,8 @@ type MirrorOptions struct {
 //
 // A few fields are older than in the results of Client.Room: Members, and for a room to which this user is invited all
 // fields that have changed since the invitation. Room.LastMessage and Message.Quoted are always nil. Messages of
-// blocked users are counted only when another message follows them.
+// blocked users are counted only when another message follows them. The name of a deleted account remains until the mirror reads
+// the room again.
 //
 // A Mirror is safe for concurrent use. Do not modify the slices in the messages that it returns.
 type Mirror struct {

@@ -42,14 +42,27 @@ tags:
       ends through Logout, DeleteAccount, a ChangePassword in another session, an operator, or when 32
       newer sessions exist.
 
-      Changes: A method that changes data returns after a majority of the nodes has the change on disk
-      and the answering node has applied it.
+      Changes: A method that changes data returns after a majority of the voting nodes has the change on
+      disk and the answering node has applied it. Give each call a deadline, because a node that hangs
+      never answers.
 
       Retries: "Retry: safe" means that the request has an operation_id. After any error, the client
       can repeat the call with the same ID on any node for 24 hours. The change takes effect only once,
-      and a repetition after a success returns the same result, with rooms in their current state. Only
-      Logout and DeleteAccount end the session, so that a repetition fails with UNAUTHENTICATED. Calls
-      that only read can always be repeated.
+      and a repetition after a success returns the same result, with rooms and messages in their current
+      state. If the call has ended the session of the caller, a repetition fails with UNAUTHENTICATED.
+      Calls that only read can always be repeated.
+
+      Visibility: If the caller cannot see the result of a change, for example because of a ban or a
+      block, the room in the response has only its ID, and the message is not set. The host program can
+      hide rooms and accounts from lists and streams (Options.Authorizer in Go), so a page can be short or
+      empty although more pages follow.
+
+      Strings: Only names, reactions and the text of messages are checked for control characters. Escape
+      all strings for display.
+
+      Rates: By default, an account can send 250 messages at once and then 50 per second, with 256 KiB per
+      second. Other changes that users see count as messages. It can create 100 rooms per day, including
+      direct rooms. The host program can set other rates.
 
       Consistency: By default, a call reads the state of the answering node, which may be old. The
       metadata "chat-index" makes the node wait until it has applied this log index. To see its own
@@ -58,14 +71,18 @@ tags:
       acknowledged before. With "chat-consistency: local", the node ignores "chat-index". If the node
       has to wait for more than ten seconds, the call fails with NO_LEADER.
 
-      Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a reason. Each method
-      lists its own reasons. The following ones are possible for all methods:
+      Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a reason. Over gRPC, it is
+      in the details of the google.rpc.Status in the trailer "grpc-status-details-bin". In JSON, it is in
+      "details", whose field "debug" has the decoded form. Decide by the reason, because several reasons
+      share a code. Each method lists its own reasons. The following ones are possible for all methods:
 
         - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its documented range, or a
           string is not UTF-8.
         - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended. Log in again.
-        - NOT_ALLOWED (PERMISSION_DENIED): the host program refuses the call. The message says why.
-        - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the account of the caller.
+        - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the caller does not allow
+          the call, or the host program refuses it. The message has the reason of the host program.
+        - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the account of the caller. This
+          ends its sessions, so a caller with a token gets UNAUTHENTICATED instead.
         - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another node.
         - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was removed from the cluster.
           Retry on another node.
@@ -74,8 +91,9 @@ tags:
           after the time in google.rpc.RetryInfo.
         - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does something too often.
           google.rpc.RetryInfo has the time until the next attempt. The metadata of ErrorInfo says what is
-          limited ("limit") and for whom ("scope"). After an earlier attempt with an unknown outcome, the
-          outcome remains unknown.
+          limited ("limit", such as messages, message_bytes, rooms, signals, registrations or
+          failed_logins) and for whom ("scope": account or address). After an earlier attempt with an
+          unknown outcome, the outcome remains unknown.
         - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry with the same
           operation ID.
         - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for another operation.
@@ -94,7 +112,8 @@ tags:
 
       An error without ErrorInfo comes from gRPC, a proxy or the host program:
 
-        - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 4 MiB by default.
+        - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 1 MiB with the
+          recommended server options.
         - UNIMPLEMENTED: the node does not have the method.
         - DEADLINE_EXCEEDED, UNAVAILABLE, UNKNOWN, INTERNAL: the change may have been made. Retry on
           another node with the same operation ID.
@@ -126,8 +145,10 @@ paths:
       summary: Register creates an account. It does not log in.
       description: |-
         The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC 8265), so Alice and
-        alice are the same name. The canonical form has 1 to 64 bytes. Some names, such as admin, are
-        reserved. The password has 8 to 1,024 bytes.
+        alice are the same name. The canonical form has 1 to 64 bytes: letters, digits and ASCII
+        punctuation. For spaces and emoji, use display_name. Some names, such as admin, are reserved. The
+        name of an account cannot begin with "guest-", or mix Latin, Cyrillic and Greek letters. The
+        password has 8 to 1,024 bytes.
 
         Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS (UNIMPLEMENTED) if the
         host program authenticates the users itself, TLS_REQUIRED (FAILED_PRECONDITION) if the connection
@@ -215,10 +236,12 @@ paths:
     post:
       summary: |-
         Logout ends the session of the caller, another session of the account, or all. After it has
-        returned, no node accepts calls or delivers events for these sessions.
+        returned, these sessions can change nothing and see no later change. A node that is behind or cut
+        off from the others still accepts their reads and signals, with its old state. It stops after an
+        hour without a leader.
       description: |-
-        Callers: users. Retry: safe. After a success, a retry with the same token fails with
-        UNAUTHENTICATED, because the session has ended.
+        Callers: users. Retry: safe. If the call has ended the session of the caller, a retry with the
+        same token fails with UNAUTHENTICATED.
       operationId: AccountService_Logout
       responses:
         "200":
@@ -243,9 +266,10 @@ paths:
         ChangePassword replaces the password and ends all other sessions of the account. It requires
         the old password. The new one has 8 to 1,024 bytes.
       description: |-
-        Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an
-        account without a password, RATE_LIMITED and TLS_REQUIRED as for Login, PASSWORD_CHANGED
-        (ABORTED) if a concurrent call has changed the password. Retry: safe, as for Register.
+        Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an account
+        without a password, NOT_ALLOWED for a guest, RATE_LIMITED and TLS_REQUIRED as for Login,
+        PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the password. Retry: safe, as for
+        Register.
       operationId: AccountService_ChangePassword
       responses:
         "200":
@@ -268,11 +292,16 @@ paths:
     post:
       summary: |-
         DeleteAccount deletes the account of the caller. It requires the password. It ends all sessions
-        and all memberships in public rooms, and makes the name available again. The messages of the
-        account remain, without the name of the sender. Guests need no password.
+        and leaves all public and private rooms as RoomService.LeaveRoom does: another member inherits a
+        room of the account, and a private room without members is deleted. The messages of the account
+        remain, without the name of the sender. Guests need no password.
       description: |-
-        Callers: users. Reasons: as for ChangePassword. Retry: safe. After a success, a retry with the
-        same token fails with UNAUTHENTICATED, because the session has ended.
+        Anybody can register the name again at once. The new account has none of the rooms or bans of the
+        old one, and nobody blocks it. So address an existing direct room by its ID, and not by the name
+        of the peer.
+
+        Callers: users. Reasons: as for ChangePassword, except that guests are allowed. Retry: safe. After
+        a success, a retry with the same token fails with UNAUTHENTICATED, because the session has ended.
       operationId: AccountService_DeleteAccount
       responses:
         "200":
@@ -325,9 +354,8 @@ paths:
     post:
       summary: |-
         ListAccounts lists the accounts whose names match a pattern, sorted by name. This needs a
-        public directory, which the operator of the cluster can enable. Without it, users find an
-        account only by its exact name: the list has the account whose name is the pattern, and is
-        otherwise empty.
+        public directory, which only the host program can enable. Without it, users find an account only
+        by its exact name: the list has the account whose name is the pattern, and is otherwise empty.
       description: 'Callers: users.'
       operationId: AccountService_ListAccounts
       responses:
@@ -446,9 +474,12 @@ paths:
     post:
       summary: |-
         BlockAccount blocks a user for the caller, or ends the block. A blocked user cannot write or
-        react in the direct room with the caller, invite or mention the caller, or see when the caller is
-        online. The caller neither receives nor lists the messages of this user in any room, but they
-        still count as unread. The blocked user receives no event.
+        react in the direct room with the caller, react to the messages of the caller, invite or mention
+        the caller, or see when the caller is online. The caller neither receives nor lists the messages
+        of this user in any room, but they still count as unread, and so do their mentions of everyone:
+        call MarkRead with Room.last_seq. Earlier reactions of the user, and reactions to the messages of
+        others, remain visible. A moderator whom the caller blocks can still change the role of the caller
+        in a room where the caller has or had one. The blocked user receives no event.
       description: |-
         Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) for the caller's own
         name, LIMIT (RESOURCE_EXHAUSTED) if the caller blocks 1,000 users. Retry: safe.
@@ -548,8 +579,8 @@ paths:
     post:
       summary: |-
         Send adds a message to a room. If the target is a user, it adds the message to the direct room
-        with that user, and creates the room if necessary. It returns after a majority of the nodes has
-        the message on disk.
+        with that user, and creates the room if necessary. It returns after a majority of the voting nodes
+        has the message on disk.
       description: |-
         Callers: members of the room whose role the rules allow to send, or all users if the target is
         a user. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
@@ -583,7 +614,7 @@ paths:
         a message without a thread.
       description: |-
         Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND).
+        (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
       operationId: MessageService_ListMessages
       responses:
         "200":
@@ -669,9 +700,9 @@ paths:
       description: |-
         Callers: the sender, while the rules allow the caller to send. Reasons: NO_SUCH_ROOM (NOT_FOUND),
         NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also
-        for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window,
-        REVISION_CHANGED (ABORTED) if the request has another revision than the message, NOT_ACCEPTED
-        (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
+        for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a new
+        message), REVISION_CHANGED (ABORTED) if the request has another revision than the message,
+        NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
       operationId: MessageService_UpdateMessage
       responses:
         "200":
@@ -695,11 +726,12 @@ paths:
     post:
       summary: |-
         DeleteMessages deletes messages for all members. Only their number, sender and times remain. It
-        has no effect on messages that are deleted already.
+        has no effect on messages that are deleted already. If it fails for one message, it deletes none.
       description: |-
         Callers: the sender of the messages, and moderators of the room. Reasons: NO_SUCH_ROOM
         (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-        (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window. Retry: safe.
+        (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
+        operator). Retry: safe.
       operationId: MessageService_DeleteMessages
       responses:
         "200":
@@ -801,8 +833,9 @@ paths:
         - MessageService
   /chat.v1.MessageService/SaveMessage:
     post:
-      summary: SaveMessage saves a message for the caller, on all devices, or removes
-        it from the saved ones.
+      summary: |-
+        SaveMessage saves a message for the caller, on all devices, or removes it from the saved ones.
+        There is no event, so other devices must list the saved messages again.
       description: |-
         Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
         NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the caller
@@ -851,9 +884,9 @@ paths:
   /chat.v1.MessageService/ReportMessage:
     post:
       summary: |-
-        ReportMessage sends a complaint about a message to the host program, with a copy of the message
-        and of those around it; see Report. The sender is not informed. The caller can also report a
-        message after hiding it, or after blocking its sender.
+        ReportMessage sends a complaint about a message to the operators and the host program, with a copy
+        of the message and of those around it; see Report. The sender is not informed. The caller can also
+        report a message after hiding it, or after blocking its sender.
       description: |-
         Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
         NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) after 20
@@ -931,10 +964,11 @@ paths:
     post:
       summary: |-
         OpenDirectRoom returns the direct room of the caller and another user, and creates it if
-        necessary. Each pair of users has one direct room, which they cannot leave.
+        necessary. Each pair of users has one direct room, which they cannot leave. Both have the role
+        MEMBER, so neither can mention everyone. A user can also open a direct room with the own name.
       description: |-
-        Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the user
-        blocks the caller or accepts no new contacts. Retry: safe.
+        Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the room
+        does not exist yet, and the user blocks the caller or accepts no new contacts. Retry: safe.
       operationId: RoomService_OpenDirectRoom
       responses:
         "200":
@@ -960,8 +994,8 @@ paths:
         name are those of AccountService.Register.
       description: |-
         Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room, LIMIT
-        (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms.
-        Retry: safe.
+        (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms,
+        RATE_LIMITED by default after 100 rooms per day. Retry: safe.
       operationId: RoomService_CreateRoom
       responses:
         "200":
@@ -1025,7 +1059,7 @@ paths:
       parameters:
         - name: body
           description: UpdateRoomRequest has the limits of CreateRoomRequest. An empty
-            string deletes a field.
+            string deletes a field, except name.
           in: body
           required: true
           schema:
@@ -1125,17 +1159,20 @@ paths:
       summary: 'SetRole sets the role of a user in a room:'
       description: |-
         - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-            LeaveRoom. All members may invite, unless Rules.invite names another role. An invitation gives
-            access only while the inviter is a member; after that, another member can repeat it. A user
-            has at most 100 open invitations; one more replaces the oldest one of the inviter with the
-            most.
-          - NONE removes a member, withdraws an invitation or ends a ban.
+            LeaveRoom. Inviting a member has no effect. The role MEMBER may invite, unless Rules.invite
+            names another role. An invitation gives access only while the inviter is a member; after that,
+            another member can repeat it. A user has at most 100 open invitations. At this limit, the
+            inviter with the most open invitations loses the oldest.
+          - NONE removes a member, withdraws an invitation or ends a ban. An inviter below MODERATOR
+            cannot withdraw an invitation.
           - BANNED removes a user, who then cannot join or be invited.
-          - READER, MEMBER and MODERATOR change the permissions of a member.
+          - READER, MEMBER and MODERATOR change the permissions of a member. A READER who leaves and joins
+            again is still a READER. Only moderators can invite such a user, who then joins as a MEMBER.
           - OWNER makes a member the owner. The former owner becomes a moderator.
 
         Moderators can set the roles up to MEMBER for users whose role is below MODERATOR. The owner can
-        set all roles. All members can lower their own role.
+        set all roles. Members can lower their own role, even to BANNED. The owner can only leave with
+        NONE, and must otherwise name another owner first.
 
         Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
         NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
@@ -1212,8 +1249,9 @@ paths:
     post:
       summary: ListMembers lists the members of a room, oldest account first.
       description: |-
-        Callers: members of the room, and invited users for the owner and the moderators. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED).
+        Callers: members of the room, who can also list the invited and the banned users. Invited users
+        can list only the owner and the moderators, and must set role to OWNER or MODERATOR. Reasons:
+        NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
       operationId: RoomService_ListMembers
       responses:
         "200":
@@ -1413,7 +1451,7 @@ definitions:
       - ACCOUNT_KIND_BOT
     default: ACCOUNT_KIND_UNSPECIFIED
     description: |2-
-       - ACCOUNT_KIND_UNSPECIFIED: A person. Nodes of earlier versions send it, and others for users without an account.
+       - ACCOUNT_KIND_UNSPECIFIED: Treat it as PERSON. It is set for users of the host program who have no account yet.
        - ACCOUNT_KIND_GUEST: A person who has not registered, see CreateGuest.
        - ACCOUNT_KIND_BOT: A program. Only operators create such accounts.
   Attachment:
@@ -1421,7 +1459,7 @@ definitions:
     properties:
       uri:
         type: string
-        description: At most 2,048 bytes.
+        description: 1 to 2,048 bytes.
       name:
         type: string
         description: At most 256 bytes.
@@ -1566,8 +1604,10 @@ definitions:
         type: string
       erase:
         type: boolean
-        description: Also delete all messages and reactions of the account, in all
-          rooms. This takes some minutes.
+        description: |-
+          Also delete all messages and reactions of the account, in all rooms. This takes some minutes.
+          After a deletion without erase, only an operator can erase the account, and needs the ID of one of
+          its messages.
   DeleteAccountResponse:
     type: object
   DeleteMessagesRequest:
@@ -1776,8 +1816,9 @@ definitions:
       pageSize:
         type: integer
         format: int32
-        description: The maximum number of results. 0 means 50, and values above 500
-          mean 500.
+        description: |-
+          The maximum number of results. 0 means 50, and values above 500 mean 500. A negative size is
+          INVALID, and so is a malformed page_token.
       pageToken:
         type: string
         description: The next_page_token of the previous page. Empty for the first
@@ -2027,7 +2068,8 @@ definitions:
         format: uint64
         description: |-
           The read marker of the member, see Room. It is 0 if it is hidden, see Privacy, or if the member
-          blocks the caller or is deleted.
+          blocks the caller or is deleted. A hidden marker is also 0 in the entry of the caller; use
+          Room.read_seq.
       role:
         $ref: '#/definitions/MemberRole'
     description: Member is a user in a room.
@@ -2056,7 +2098,7 @@ definitions:
        - MEMBER_ROLE_MODERATOR: Can change the room, and the roles of users below MODERATOR.
        - MEMBER_ROLE_OWNER: Can change the rules and all roles. A room has one owner, except direct rooms and those whose
       owner has left no members but guests. JoinRoom describes how these rooms get an owner.
-       - MEMBER_ROLE_NOBODY: Only for Rules: nobody can do this.
+       - MEMBER_ROLE_NOBODY: Only for Rules: nobody can do this, except that the owner can always update the room.
   Message:
     type: object
     properties:
@@ -2297,7 +2339,8 @@ definitions:
         type: string
         description: |-
           An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster normalizes it (NFC,
-          without variation selectors), so that each emoji has one key.
+          without variation selectors, spaces and control characters), so that each emoji has one key. A key
+          that is then empty is INVALID.
       remove:
         type: boolean
   ReactResponse:
@@ -2337,11 +2380,12 @@ definitions:
       operationId:
         type: string
         description: |-
-          A ULID (26 characters), which the client creates once and uses for all retries. Its timestamp
-          may be up to 24 hours behind the clock of the cluster and up to five minutes ahead of it, see
-          LoginResponse.server_time. A call that was refused can be corrected and sent with the same ID,
-          unless the host program has refused it. If the ID is empty, the cluster does not detect retries.
-          This applies to operation_id in all requests.
+          A ULID (26 characters), which the client creates once and uses for all retries. A UUID is INVALID.
+          Case is ignored, and each account has its own IDs. Its timestamp may be up to 24 hours behind the
+          clock of the cluster and up to five minutes ahead of it, see LoginResponse.server_time. A call
+          that was refused can be corrected and sent with the same ID, unless the host program has refused
+          it. If the ID is empty, the cluster does not detect retries. This applies to operation_id in all
+          requests.
       name:
         type: string
       password:
@@ -2406,7 +2450,7 @@ definitions:
       members:
         type: string
         format: uint64
-        description: The number of members.
+        description: The number of members. It is 0 for a thread.
       lastSeq:
         type: string
         format: uint64
@@ -2423,7 +2467,11 @@ definitions:
         format: uint64
         description: |-
           The number of unread messages, without messages that are silent, deleted or hidden by the
-          caller. If there are more than 1,000 of the latter, the others of them count, too.
+          caller. At most 1,000 silent or deleted messages, and 1,000 hidden ones, are subtracted.
+
+          No event has the counts. A client counts the messages above read_seq in the same way, or calls
+          GetRoom if it lacks some of them, such as those of blocked users. A message of the caller moves
+          read_seq without marker_moved.
       topic:
         type: string
         description: What the room is about.
@@ -2438,12 +2486,14 @@ definitions:
         type: string
         format: uint64
         description: |-
-          The sequence number of the oldest message, if older ones have expired. Clients should discard
-          older messages.
+          The sequence number of the oldest message, if older ones have expired. It is last_seq + 1 if no
+          message is left. The event room_changed reports each expiry. Clients should discard older
+          messages.
       deleteTime:
         type: string
         format: date-time
-        description: Only set in an event, for a room that was deleted.
+        description: Only set in an event, for a room that was deleted or a thread
+          whose last message has expired.
       role:
         $ref: '#/definitions/MemberRole'
         description: The role of the caller.
@@ -2468,8 +2518,8 @@ definitions:
         description: The message to which a thread belongs.
       notificationSettings:
         $ref: '#/definitions/NotificationSettings'
-        description: The settings of the caller. Not set for the default settings,
-          and in events.
+        description: The settings of the caller. Not set or empty for the default
+          settings. Not set in events.
     description: Room is a conversation.
   RoomKind:
     type: string
@@ -2491,11 +2541,12 @@ definitions:
       fail with NO_SUCH_ROOM for the thread itself.
 
       All members can read a thread, but only its followers receive its events and have unread messages.
-      The author of the root message, the authors of replies and mentioned members follow automatically;
-      see also UpdateNotificationSettings. A user stops following a thread after beginning to follow
-      1,000 others. Threads that a user follows only because of other users count separately, until the
-      user replies, calls MarkRead or changes their settings. The threads of a room end for a user
-      together with the membership, without events of their own, and continue if the user joins again.
+      The author of the root message, the authors of replies and mentioned members follow automatically,
+      and a mention makes a former follower follow again. The caller follows a thread unless its
+      notification level is NONE. A user stops following a thread after beginning to follow 1,000
+      others. Threads that a user follows only because of other users count separately, until the user
+      replies, calls MarkRead or changes their settings. The threads of a room end for a user together
+      with the membership, without events of their own, and continue if the user joins again.
   Rules:
     type: object
     properties:
@@ -2520,17 +2571,22 @@ definitions:
         description: Pin messages. The default is MODERATOR.
       slowMode:
         type: string
-        description: The minimum time between two messages of a member below MODERATOR.
-          At most 6 hours.
+        description: |-
+          The minimum time between two messages of a member below MODERATOR, in the room and its threads
+          together. At most 6 hours.
       hideHistory:
         type: boolean
-        description: New members cannot read the messages from before they joined.
+        description: |-
+          Members cannot read the messages from before they last joined, or the threads of these messages. A
+          change applies to the existing members, too, in both directions; clients then list the messages
+          again. So a member who inherits the room can reveal its history.
       retention:
         type: string
         description: |-
           The lifetime of messages, at least one minute. 0 to keep them forever, and unset for
-          Settings.retention. Messages are removed at most a minute later, or a sixtieth of the lifetime if
-          that is longer.
+          Settings.retention. It can be longer than Settings.retention, unless the host program refuses
+          that. Messages are removed at most a minute later, or a sixtieth of the lifetime if that is
+          longer.
       threadReply:
         $ref: '#/definitions/MemberRole'
         description: Send messages to the threads of the room. The default is the
@@ -2653,7 +2709,8 @@ definitions:
           type: string
         description: |-
           The names of the users whom the message mentions, at most 50. The cluster does not extract them
-          from the text. Users who cannot read the room or who block the caller are omitted.
+          from the text. Users who do not exist, cannot read the room or block the caller are omitted. A
+          malformed name is INVALID.
       mentionsEveryone:
         type: boolean
         description: Mention all members. Rules.mention_everyone says who may do this.
@@ -2747,8 +2804,9 @@ definitions:
           The default is 0.
       retention:
         type: string
-        description: The lifetime of messages in rooms without Rules.retention. The
-          host program sets the default.
+        description: |-
+          The lifetime of messages in rooms without Rules.retention. It is no upper limit: the owner of a
+          room can choose a longer one. The host program sets the default.
       guestsAllowed:
         type: boolean
         description: Whether CreateGuest creates accounts. Existing guests do not
@@ -2871,7 +2929,7 @@ definitions:
       displayName:
         type: string
     description: UpdateRoomRequest has the limits of CreateRoomRequest. An empty string
-      deletes a field.
+      deletes a field, except name.
   UpdateRoomResponse:
     type: object
     properties:

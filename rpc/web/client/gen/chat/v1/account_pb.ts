@@ -171,11 +171,12 @@ export const SessionSchema: GenMessage<Session> = /*@__PURE__*/
  */
 export type RegisterRequest = Message<"chat.v1.RegisterRequest"> & {
   /**
-   * A ULID (26 characters), which the client creates once and uses for all retries. Its timestamp
-   * may be up to 24 hours behind the clock of the cluster and up to five minutes ahead of it, see
-   * LoginResponse.server_time. A call that was refused can be corrected and sent with the same ID,
-   * unless the host program has refused it. If the ID is empty, the cluster does not detect retries.
-   * This applies to operation_id in all requests.
+   * A ULID (26 characters), which the client creates once and uses for all retries. A UUID is INVALID.
+   * Case is ignored, and each account has its own IDs. Its timestamp may be up to 24 hours behind the
+   * clock of the cluster and up to five minutes ahead of it, see LoginResponse.server_time. A call
+   * that was refused can be corrected and sent with the same ID, unless the host program has refused
+   * it. If the ID is empty, the cluster does not detect retries. This applies to operation_id in all
+   * requests.
    *
    * @generated from field: string operation_id = 1;
    */
@@ -419,6 +420,8 @@ export type DeleteAccountRequest = Message<"chat.v1.DeleteAccountRequest"> & {
 
   /**
    * Also delete all messages and reactions of the account, in all rooms. This takes some minutes.
+   * After a deletion without erase, only an operator can erase the account, and needs the ID of one of
+   * its messages.
    *
    * @generated from field: bool erase = 3;
    */
@@ -642,7 +645,8 @@ export type ListAccountsRequest = Message<"chat.v1.ListAccountsRequest"> & {
   pattern: string;
 
   /**
-   * The maximum number of results. 0 means 50, and values above 500 mean 500.
+   * The maximum number of results. 0 means 50, and values above 500 mean 500. A negative size is
+   * INVALID, and so is a malformed page_token.
    *
    * @generated from field: int32 page_size = 2;
    */
@@ -1053,7 +1057,7 @@ export const PresenceSchema: GenMessage<Presence> = /*@__PURE__*/
  */
 export enum AccountKind {
   /**
-   * A person. Nodes of earlier versions send it, and others for users without an account.
+   * Treat it as PERSON. It is set for users of the host program who have no account yet.
    *
    * @generated from enum value: ACCOUNT_KIND_UNSPECIFIED = 0;
    */
@@ -1143,14 +1147,27 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  * ends through Logout, DeleteAccount, a ChangePassword in another session, an operator, or when 32
  * newer sessions exist.
  *
- * Changes: A method that changes data returns after a majority of the nodes has the change on disk
- * and the answering node has applied it.
+ * Changes: A method that changes data returns after a majority of the voting nodes has the change on
+ * disk and the answering node has applied it. Give each call a deadline, because a node that hangs
+ * never answers.
  *
  * Retries: "Retry: safe" means that the request has an operation_id. After any error, the client
  * can repeat the call with the same ID on any node for 24 hours. The change takes effect only once,
- * and a repetition after a success returns the same result, with rooms in their current state. Only
- * Logout and DeleteAccount end the session, so that a repetition fails with UNAUTHENTICATED. Calls
- * that only read can always be repeated.
+ * and a repetition after a success returns the same result, with rooms and messages in their current
+ * state. If the call has ended the session of the caller, a repetition fails with UNAUTHENTICATED.
+ * Calls that only read can always be repeated.
+ *
+ * Visibility: If the caller cannot see the result of a change, for example because of a ban or a
+ * block, the room in the response has only its ID, and the message is not set. The host program can
+ * hide rooms and accounts from lists and streams (Options.Authorizer in Go), so a page can be short or
+ * empty although more pages follow.
+ *
+ * Strings: Only names, reactions and the text of messages are checked for control characters. Escape
+ * all strings for display.
+ *
+ * Rates: By default, an account can send 250 messages at once and then 50 per second, with 256 KiB per
+ * second. Other changes that users see count as messages. It can create 100 rooms per day, including
+ * direct rooms. The host program can set other rates.
  *
  * Consistency: By default, a call reads the state of the answering node, which may be old. The
  * metadata "chat-index" makes the node wait until it has applied this log index. To see its own
@@ -1159,14 +1176,18 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  * acknowledged before. With "chat-consistency: local", the node ignores "chat-index". If the node
  * has to wait for more than ten seconds, the call fails with NO_LEADER.
  *
- * Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a reason. Each method
- * lists its own reasons. The following ones are possible for all methods:
+ * Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a reason. Over gRPC, it is
+ * in the details of the google.rpc.Status in the trailer "grpc-status-details-bin". In JSON, it is in
+ * "details", whose field "debug" has the decoded form. Decide by the reason, because several reasons
+ * share a code. Each method lists its own reasons. The following ones are possible for all methods:
  *
  *   - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its documented range, or a
  *     string is not UTF-8.
  *   - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended. Log in again.
- *   - NOT_ALLOWED (PERMISSION_DENIED): the host program refuses the call. The message says why.
- *   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the account of the caller.
+ *   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the caller does not allow
+ *     the call, or the host program refuses it. The message has the reason of the host program.
+ *   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the account of the caller. This
+ *     ends its sessions, so a caller with a token gets UNAUTHENTICATED instead.
  *   - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another node.
  *   - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was removed from the cluster.
  *     Retry on another node.
@@ -1175,8 +1196,9 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *     after the time in google.rpc.RetryInfo.
  *   - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does something too often.
  *     google.rpc.RetryInfo has the time until the next attempt. The metadata of ErrorInfo says what is
- *     limited ("limit") and for whom ("scope"). After an earlier attempt with an unknown outcome, the
- *     outcome remains unknown.
+ *     limited ("limit", such as messages, message_bytes, rooms, signals, registrations or
+ *     failed_logins) and for whom ("scope": account or address). After an earlier attempt with an
+ *     unknown outcome, the outcome remains unknown.
  *   - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry with the same
  *     operation ID.
  *   - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for another operation.
@@ -1195,7 +1217,8 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *
  * An error without ErrorInfo comes from gRPC, a proxy or the host program:
  *
- *   - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 4 MiB by default.
+ *   - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 1 MiB with the
+ *     recommended server options.
  *   - UNIMPLEMENTED: the node does not have the method.
  *   - DEADLINE_EXCEEDED, UNAVAILABLE, UNKNOWN, INTERNAL: the change may have been made. Retry on
  *     another node with the same operation ID.
@@ -1207,8 +1230,10 @@ export const AccountService: GenService<{
    * Register creates an account. It does not log in.
    *
    * The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC 8265), so Alice and
-   * alice are the same name. The canonical form has 1 to 64 bytes. Some names, such as admin, are
-   * reserved. The password has 8 to 1,024 bytes.
+   * alice are the same name. The canonical form has 1 to 64 bytes: letters, digits and ASCII
+   * punctuation. For spaces and emoji, use display_name. Some names, such as admin, are reserved. The
+   * name of an account cannot begin with "guest-", or mix Latin, Cyrillic and Greek letters. The
+   * password has 8 to 1,024 bytes.
    *
    * Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS (UNIMPLEMENTED) if the
    * host program authenticates the users itself, TLS_REQUIRED (FAILED_PRECONDITION) if the connection
@@ -1258,10 +1283,12 @@ export const AccountService: GenService<{
   },
   /**
    * Logout ends the session of the caller, another session of the account, or all. After it has
-   * returned, no node accepts calls or delivers events for these sessions.
+   * returned, these sessions can change nothing and see no later change. A node that is behind or cut
+   * off from the others still accepts their reads and signals, with its old state. It stops after an
+   * hour without a leader.
    *
-   * Callers: users. Retry: safe. After a success, a retry with the same token fails with
-   * UNAUTHENTICATED, because the session has ended.
+   * Callers: users. Retry: safe. If the call has ended the session of the caller, a retry with the
+   * same token fails with UNAUTHENTICATED.
    *
    * @generated from rpc chat.v1.AccountService.Logout
    */
@@ -1274,9 +1301,10 @@ export const AccountService: GenService<{
    * ChangePassword replaces the password and ends all other sessions of the account. It requires
    * the old password. The new one has 8 to 1,024 bytes.
    *
-   * Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an
-   * account without a password, RATE_LIMITED and TLS_REQUIRED as for Login, PASSWORD_CHANGED
-   * (ABORTED) if a concurrent call has changed the password. Retry: safe, as for Register.
+   * Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an account
+   * without a password, NOT_ALLOWED for a guest, RATE_LIMITED and TLS_REQUIRED as for Login,
+   * PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the password. Retry: safe, as for
+   * Register.
    *
    * @generated from rpc chat.v1.AccountService.ChangePassword
    */
@@ -1287,11 +1315,16 @@ export const AccountService: GenService<{
   },
   /**
    * DeleteAccount deletes the account of the caller. It requires the password. It ends all sessions
-   * and all memberships in public rooms, and makes the name available again. The messages of the
-   * account remain, without the name of the sender. Guests need no password.
+   * and leaves all public and private rooms as RoomService.LeaveRoom does: another member inherits a
+   * room of the account, and a private room without members is deleted. The messages of the account
+   * remain, without the name of the sender. Guests need no password.
    *
-   * Callers: users. Reasons: as for ChangePassword. Retry: safe. After a success, a retry with the
-   * same token fails with UNAUTHENTICATED, because the session has ended.
+   * Anybody can register the name again at once. The new account has none of the rooms or bans of the
+   * old one, and nobody blocks it. So address an existing direct room by its ID, and not by the name
+   * of the peer.
+   *
+   * Callers: users. Reasons: as for ChangePassword, except that guests are allowed. Retry: safe. After
+   * a success, a retry with the same token fails with UNAUTHENTICATED, because the session has ended.
    *
    * @generated from rpc chat.v1.AccountService.DeleteAccount
    */
@@ -1320,9 +1353,8 @@ export const AccountService: GenService<{
   },
   /**
    * ListAccounts lists the accounts whose names match a pattern, sorted by name. This needs a
-   * public directory, which the operator of the cluster can enable. Without it, users find an
-   * account only by its exact name: the list has the account whose name is the pattern, and is
-   * otherwise empty.
+   * public directory, which only the host program can enable. Without it, users find an account only
+   * by its exact name: the list has the account whose name is the pattern, and is otherwise empty.
    *
    * Callers: users.
    *
@@ -1385,9 +1417,12 @@ export const AccountService: GenService<{
   },
   /**
    * BlockAccount blocks a user for the caller, or ends the block. A blocked user cannot write or
-   * react in the direct room with the caller, invite or mention the caller, or see when the caller is
-   * online. The caller neither receives nor lists the messages of this user in any room, but they
-   * still count as unread. The blocked user receives no event.
+   * react in the direct room with the caller, react to the messages of the caller, invite or mention
+   * the caller, or see when the caller is online. The caller neither receives nor lists the messages
+   * of this user in any room, but they still count as unread, and so do their mentions of everyone:
+   * call MarkRead with Room.last_seq. Earlier reactions of the user, and reactions to the messages of
+   * others, remain visible. A moderator whom the caller blocks can still change the role of the caller
+   * in a room where the caller has or had one. The blocked user receives no event.
    *
    * Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) for the caller's own
    * name, LIMIT (RESOURCE_EXHAUSTED) if the caller blocks 1,000 users. Retry: safe.

@@ -148,7 +148,8 @@ export type Settings = Message<"chat.v1.Settings"> & {
   deleteWindow?: Duration | undefined;
 
   /**
-   * The lifetime of messages in rooms without Rules.retention. The host program sets the default.
+   * The lifetime of messages in rooms without Rules.retention. It is no upper limit: the owner of a
+   * room can choose a longer one. The host program sets the default.
    *
    * @generated from field: google.protobuf.Duration retention = 3;
    */

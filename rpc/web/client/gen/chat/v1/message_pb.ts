@@ -190,7 +190,7 @@ export const MessageIdSchema: GenMessage<MessageId> = /*@__PURE__*/
  */
 export type Attachment = Message$1<"chat.v1.Attachment"> & {
   /**
-   * At most 2,048 bytes.
+   * 1 to 2,048 bytes.
    *
    * @generated from field: string uri = 1;
    */
@@ -359,7 +359,8 @@ export type SendRequest = Message$1<"chat.v1.SendRequest"> & {
 
   /**
    * The names of the users whom the message mentions, at most 50. The cluster does not extract them
-   * from the text. Users who cannot read the room or who block the caller are omitted.
+   * from the text. Users who do not exist, cannot read the room or block the caller are omitted. A
+   * malformed name is INVALID.
    *
    * @generated from field: repeated string mentions = 5;
    */
@@ -814,7 +815,8 @@ export type ReactRequest = Message$1<"chat.v1.ReactRequest"> & {
 
   /**
    * An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster normalizes it (NFC,
-   * without variation selectors), so that each emoji has one key.
+   * without variation selectors, spaces and control characters), so that each emoji has one key. A key
+   * that is then empty is INVALID.
    *
    * @generated from field: string key = 4;
    */
@@ -1297,8 +1299,8 @@ export const OrderSchema: GenEnum<Order> = /*@__PURE__*/
 export const MessageService: GenService<{
   /**
    * Send adds a message to a room. If the target is a user, it adds the message to the direct room
-   * with that user, and creates the room if necessary. It returns after a majority of the nodes has
-   * the message on disk.
+   * with that user, and creates the room if necessary. It returns after a majority of the voting nodes
+   * has the message on disk.
    *
    * Callers: members of the room whose role the rules allow to send, or all users if the target is
    * a user. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
@@ -1320,7 +1322,7 @@ export const MessageService: GenService<{
    * a message without a thread.
    *
    * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND).
+   * (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
    *
    * @generated from rpc chat.v1.MessageService.ListMessages
    */
@@ -1370,9 +1372,9 @@ export const MessageService: GenService<{
    *
    * Callers: the sender, while the rules allow the caller to send. Reasons: NO_SUCH_ROOM (NOT_FOUND),
    * NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also
-   * for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window,
-   * REVISION_CHANGED (ABORTED) if the request has another revision than the message, NOT_ACCEPTED
-   * (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
+   * for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a new
+   * message), REVISION_CHANGED (ABORTED) if the request has another revision than the message,
+   * NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.UpdateMessage
    */
@@ -1383,11 +1385,12 @@ export const MessageService: GenService<{
   },
   /**
    * DeleteMessages deletes messages for all members. Only their number, sender and times remain. It
-   * has no effect on messages that are deleted already.
+   * has no effect on messages that are deleted already. If it fails for one message, it deletes none.
    *
    * Callers: the sender of the messages, and moderators of the room. Reasons: NO_SUCH_ROOM
    * (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-   * (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window. Retry: safe.
+   * (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
+   * operator). Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.DeleteMessages
    */
@@ -1443,6 +1446,7 @@ export const MessageService: GenService<{
   },
   /**
    * SaveMessage saves a message for the caller, on all devices, or removes it from the saved ones.
+   * There is no event, so other devices must list the saved messages again.
    *
    * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
    * NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the caller
@@ -1468,9 +1472,9 @@ export const MessageService: GenService<{
     output: typeof ListSavedMessagesResponseSchema;
   },
   /**
-   * ReportMessage sends a complaint about a message to the host program, with a copy of the message
-   * and of those around it; see Report. The sender is not informed. The caller can also report a
-   * message after hiding it, or after blocking its sender.
+   * ReportMessage sends a complaint about a message to the operators and the host program, with a copy
+   * of the message and of those around it; see Report. The sender is not informed. The caller can also
+   * report a message after hiding it, or after blocking its sender.
    *
    * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
    * NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) after 20

@@ -54,7 +54,7 @@ export type Room = Message<"chat.v1.Room"> & {
   createTime?: Timestamp | undefined;
 
   /**
-   * The number of members.
+   * The number of members. It is 0 for a thread.
    *
    * @generated from field: uint64 members = 6;
    */
@@ -77,7 +77,11 @@ export type Room = Message<"chat.v1.Room"> & {
 
   /**
    * The number of unread messages, without messages that are silent, deleted or hidden by the
-   * caller. If there are more than 1,000 of the latter, the others of them count, too.
+   * caller. At most 1,000 silent or deleted messages, and 1,000 hidden ones, are subtracted.
+   *
+   * No event has the counts. A client counts the messages above read_seq in the same way, or calls
+   * GetRoom if it lacks some of them, such as those of blocked users. A message of the caller moves
+   * read_seq without marker_moved.
    *
    * @generated from field: uint64 unread = 9;
    */
@@ -108,15 +112,16 @@ export type Room = Message<"chat.v1.Room"> & {
   rules?: Rules | undefined;
 
   /**
-   * The sequence number of the oldest message, if older ones have expired. Clients should discard
-   * older messages.
+   * The sequence number of the oldest message, if older ones have expired. It is last_seq + 1 if no
+   * message is left. The event room_changed reports each expiry. Clients should discard older
+   * messages.
    *
    * @generated from field: uint64 first_seq = 15;
    */
   firstSeq: bigint;
 
   /**
-   * Only set in an event, for a room that was deleted.
+   * Only set in an event, for a room that was deleted or a thread whose last message has expired.
    *
    * @generated from field: google.protobuf.Timestamp delete_time = 17;
    */
@@ -166,7 +171,7 @@ export type Room = Message<"chat.v1.Room"> & {
   threadRoot?: MessageId | undefined;
 
   /**
-   * The settings of the caller. Not set for the default settings, and in events.
+   * The settings of the caller. Not set or empty for the default settings. Not set in events.
    *
    * @generated from field: chat.v1.NotificationSettings notification_settings = 20;
    */
@@ -271,14 +276,17 @@ export type Rules = Message<"chat.v1.Rules"> & {
   pin: MemberRole;
 
   /**
-   * The minimum time between two messages of a member below MODERATOR. At most 6 hours.
+   * The minimum time between two messages of a member below MODERATOR, in the room and its threads
+   * together. At most 6 hours.
    *
    * @generated from field: google.protobuf.Duration slow_mode = 7;
    */
   slowMode?: Duration | undefined;
 
   /**
-   * New members cannot read the messages from before they joined.
+   * Members cannot read the messages from before they last joined, or the threads of these messages. A
+   * change applies to the existing members, too, in both directions; clients then list the messages
+   * again. So a member who inherits the room can reveal its history.
    *
    * @generated from field: bool hide_history = 8;
    */
@@ -286,8 +294,9 @@ export type Rules = Message<"chat.v1.Rules"> & {
 
   /**
    * The lifetime of messages, at least one minute. 0 to keep them forever, and unset for
-   * Settings.retention. Messages are removed at most a minute later, or a sixtieth of the lifetime if
-   * that is longer.
+   * Settings.retention. It can be longer than Settings.retention, unless the host program refuses
+   * that. Messages are removed at most a minute later, or a sixtieth of the lifetime if that is
+   * longer.
    *
    * @generated from field: google.protobuf.Duration retention = 9;
    */
@@ -470,7 +479,7 @@ export const GetRoomResponseSchema: GenMessage<GetRoomResponse> = /*@__PURE__*/
   messageDesc(file_chat_v1_room, 8);
 
 /**
- * UpdateRoomRequest has the limits of CreateRoomRequest. An empty string deletes a field.
+ * UpdateRoomRequest has the limits of CreateRoomRequest. An empty string deletes a field, except name.
  *
  * @generated from message chat.v1.UpdateRoomRequest
  */
@@ -986,7 +995,8 @@ export type Member = Message<"chat.v1.Member"> & {
 
   /**
    * The read marker of the member, see Room. It is 0 if it is hidden, see Privacy, or if the member
-   * blocks the caller or is deleted.
+   * blocks the caller or is deleted. A hidden marker is also 0 in the entry of the caller; use
+   * Room.read_seq.
    *
    * @generated from field: uint64 read_seq = 2;
    */
@@ -1084,11 +1094,12 @@ export enum RoomKind {
    * fail with NO_SUCH_ROOM for the thread itself.
    *
    * All members can read a thread, but only its followers receive its events and have unread messages.
-   * The author of the root message, the authors of replies and mentioned members follow automatically;
-   * see also UpdateNotificationSettings. A user stops following a thread after beginning to follow
-   * 1,000 others. Threads that a user follows only because of other users count separately, until the
-   * user replies, calls MarkRead or changes their settings. The threads of a room end for a user
-   * together with the membership, without events of their own, and continue if the user joins again.
+   * The author of the root message, the authors of replies and mentioned members follow automatically,
+   * and a mention makes a former follower follow again. The caller follows a thread unless its
+   * notification level is NONE. A user stops following a thread after beginning to follow 1,000
+   * others. Threads that a user follows only because of other users count separately, until the user
+   * replies, calls MarkRead or changes their settings. The threads of a room end for a user together
+   * with the membership, without events of their own, and continue if the user joins again.
    *
    * @generated from enum value: ROOM_KIND_THREAD = 4;
    */
@@ -1164,7 +1175,7 @@ export enum MemberRole {
   OWNER = 7,
 
   /**
-   * Only for Rules: nobody can do this.
+   * Only for Rules: nobody can do this, except that the owner can always update the room.
    *
    * @generated from enum value: MEMBER_ROLE_NOBODY = 8;
    */
@@ -1188,10 +1199,11 @@ export const MemberRoleSchema: GenEnum<MemberRole> = /*@__PURE__*/
 export const RoomService: GenService<{
   /**
    * OpenDirectRoom returns the direct room of the caller and another user, and creates it if
-   * necessary. Each pair of users has one direct room, which they cannot leave.
+   * necessary. Each pair of users has one direct room, which they cannot leave. Both have the role
+   * MEMBER, so neither can mention everyone. A user can also open a direct room with the own name.
    *
-   * Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the user
-   * blocks the caller or accepts no new contacts. Retry: safe.
+   * Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the room
+   * does not exist yet, and the user blocks the caller or accepts no new contacts. Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.OpenDirectRoom
    */
@@ -1205,8 +1217,8 @@ export const RoomService: GenService<{
    * name are those of AccountService.Register.
    *
    * Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room, LIMIT
-   * (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms.
-   * Retry: safe.
+   * (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms,
+   * RATE_LIMITED by default after 100 rooms per day. Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.CreateRoom
    */
@@ -1298,17 +1310,20 @@ export const RoomService: GenService<{
    * SetRole sets the role of a user in a room:
    *
    *   - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-   *     LeaveRoom. All members may invite, unless Rules.invite names another role. An invitation gives
-   *     access only while the inviter is a member; after that, another member can repeat it. A user
-   *     has at most 100 open invitations; one more replaces the oldest one of the inviter with the
-   *     most.
-   *   - NONE removes a member, withdraws an invitation or ends a ban.
+   *     LeaveRoom. Inviting a member has no effect. The role MEMBER may invite, unless Rules.invite
+   *     names another role. An invitation gives access only while the inviter is a member; after that,
+   *     another member can repeat it. A user has at most 100 open invitations. At this limit, the
+   *     inviter with the most open invitations loses the oldest.
+   *   - NONE removes a member, withdraws an invitation or ends a ban. An inviter below MODERATOR
+   *     cannot withdraw an invitation.
    *   - BANNED removes a user, who then cannot join or be invited.
-   *   - READER, MEMBER and MODERATOR change the permissions of a member.
+   *   - READER, MEMBER and MODERATOR change the permissions of a member. A READER who leaves and joins
+   *     again is still a READER. Only moderators can invite such a user, who then joins as a MEMBER.
    *   - OWNER makes a member the owner. The former owner becomes a moderator.
    *
    * Moderators can set the roles up to MEMBER for users whose role is below MODERATOR. The owner can
-   * set all roles. All members can lower their own role.
+   * set all roles. Members can lower their own role, even to BANNED. The owner can only leave with
+   * NONE, and must otherwise name another owner first.
    *
    * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
    * NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
@@ -1352,8 +1367,9 @@ export const RoomService: GenService<{
   /**
    * ListMembers lists the members of a room, oldest account first.
    *
-   * Callers: members of the room, and invited users for the owner and the moderators. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED).
+   * Callers: members of the room, who can also list the invited and the banned users. Invited users
+   * can list only the owner and the moderators, and must set role to OWNER or MODERATOR. Reasons:
+   * NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
    *
    * @generated from rpc chat.v1.RoomService.ListMembers
    */

@@ -1244,7 +1244,8 @@ export const AdminService: GenService<{
   /**
    * ResolveReport marks a report as resolved. It has no effect on one that is resolved already.
    *
-   * Reasons: NO_SUCH_REPORT (NOT_FOUND). Retry: safe.
+   * Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the reports again. Retry:
+   * safe.
    *
    * @generated from rpc chat.admin.v1.AdminService.ResolveReport
    */
