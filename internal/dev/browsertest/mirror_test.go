@@ -30,7 +30,7 @@ func openMirror(t *testing.T) (tab, other context.Context, texts string) {
 }
 
 // TestMirror_JoinedAgain: the mirror has no connection while the user leaves a room and joins it again. It can still load the
-// message that was sent between, although no event contains it.
+// message that was sent between, although no event contains it, and the only event of the user has another role than MEMBER.
 func TestMirror_JoinedAgain(t *testing.T) {
 	tab, other, texts := openMirror(t)
 	eval[any](t, tab, `mirror.loadEarlier(roomId)`)
@@ -38,8 +38,9 @@ func TestMirror_JoinedAgain(t *testing.T) {
 	setOffline(t, tab, true)
 	waitFor(t, tab, `mirror.state === "lost"`)
 	eval[any](t, other, `alice.rooms.leaveRoom({ roomId }).then(() => say("three")).then(join).then(() => say("four")).then(() => 0)`)
+	eval[any](t, other, `bob.rooms.setRole({ roomId, user: "alice", role: 4 /* READER */ }).then(() => 0)`)
 	setOffline(t, tab, false)
-	waitFor(t, tab, texts+`.endsWith("four")`)
+	waitFor(t, tab, texts+`.endsWith("four") && mirror.get(roomId).room.role === 4`)
 	eval[any](t, tab, `mirror.loadEarlier(roomId)`)
 	waitFor(t, tab, texts+` === "one,two,three,four"`)
 }

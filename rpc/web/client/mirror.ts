@@ -39,7 +39,8 @@ export interface MirrorOptions {
  *
  *     const rooms = useSyncExternalStore(mirror.subscribe, () => mirror.rooms);
  *
- * Changes that the program makes with the client, such as an edit, appear in the copy through their events.
+ * Changes that the program makes with the client, such as an edit, appear in the copy through their events. The name of a deleted
+ * account remains until the mirror reads the room and its messages again.
  */
 export class Mirror {
   readonly user: string;
@@ -297,10 +298,11 @@ export class Mirror {
         return this.#reload(kind.value.room!.id);
       case "memberChanged": {
         const { roomId, member } = kind.value;
-        // The user may have left the room and joined it again, and never receives the events between.
-        const isJoin = member!.name === this.user && member!.role === MemberRole.MEMBER;
-        if (isJoin) this.#store.update(roomId, { messages: [], complete: false });
-        return this.#reload(roomId, isJoin); // also for the number of members
+        // The user may have left the room and joined it again, and never receives the events between. With another role than
+        // MEMBER, that is rare, so the old messages remain until the new ones are read.
+        const isOwn = member!.name === this.user;
+        if (isOwn && member!.role === MemberRole.MEMBER) this.#store.update(roomId, { messages: [], complete: false });
+        return this.#reload(roomId, isOwn); // also for the number of members
       }
       case "settingsChanged": {
         const { roomId, notificationSettings } = kind.value;
