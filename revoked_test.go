@@ -89,3 +89,27 @@ func TestSubscribe_CutOffNode(t *testing.T) {
 		}
 	})
 }
+
+// TestSubscribe_CutOffMinority: a subscription does not alternate between two nodes that are cut off, and remains live meanwhile.
+func TestSubscribe_CutOffMinority(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 5)
+		leader := c.Leader()
+		minority := c.Others(leader)[:2]
+		bob, alice := c.Client("bob", minority[0], minority[1], leader), c.Client("alice", leader)
+		events := mustGet(bob.Subscribe(t.Context(), client.SubscribeOptions{OnLive: func(live bool) {
+			if !live {
+				t.Error("the connection is reported as lost")
+			}
+		}}))
+		defer func() { _ = events.Close() }()
+		time.Sleep(time.Second) // until all nodes have the session
+		for _, n := range minority {
+			c.Isolate(n)
+		}
+		mustGet(alice.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: "hello"}))
+		time.Sleep(40 * time.Second)
+		expectTexts(t, takeEvents(t, events), "hello")
+	})
+}

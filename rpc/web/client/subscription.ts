@@ -1,5 +1,6 @@
 import { createClient } from "@connectrpc/connect";
 import { EventService, type SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
+import type { Endpoint } from "./endpoints.ts";
 import { toFailure } from "./errors.ts";
 import type { SignalRequest } from "./signals.ts";
 import { onReturn } from "./sleep.ts";
@@ -28,8 +29,10 @@ export async function* subscribe(t: FailoverTransport, token: string, o: Subscri
   let cursor = o.cursor ?? "";
   let accepted = false; // by any node
   let limitedSince = 0; // time of the first of the last consecutive refusals with LIMIT
+  let leaderless: Endpoint | undefined; // has ended the last working stream with NO_LEADER, and has not been tried again
   while (!o.signal.aborted) {
     const endpoint = t.endpoints.pick();
+    if (endpoint === leaderless) leaderless = undefined;
     const watchdog = new Watchdog();
     endpoint.watchdogs.add(watchdog.cancelIfSilent);
     const { fields, changed } = o.request;
@@ -40,6 +43,7 @@ export async function* subscribe(t: FailoverTransport, token: string, o: Subscri
         t.endpoints.markWorking(endpoint);
         t.session.updateFromFrame(frame);
         accepted = true;
+        leaderless = undefined;
         limitedSince = 0;
         cursor = frame.cursor;
         if (isNewStream || frame.signals.length) o.request.deliver(frame.signals, isNewStream);
@@ -57,12 +61,15 @@ export async function* subscribe(t: FailoverTransport, token: string, o: Subscri
       limitedSince = error.reason === "LIMIT" ? limitedSince || Date.now() : 0;
       const limitIsTemporary = accepted && limitedSince && Date.now() - limitedSince < maxLimitedTime;
       if (errorClass === "refused" && !limitIsTemporary) throw error;
+      if (!isNewStream && error.reason === "NO_LEADER") leaderless = endpoint;
       t.endpoints.markFailed(endpoint, errorClass === "notDone");
     } finally {
       endpoint.watchdogs.delete(watchdog.cancelIfSilent);
       watchdog.stop();
     }
-    o.onLost();
+    // A node without a leader still answers, so the subscription remains live while it tries each other node once.
+    if (leaderless) t.endpoints.moveToBack(endpoint);
+    else o.onLost();
     await t.endpoints.waitForRetry(o.signal, 20).catch(() => {}); // aborted
   }
 }
