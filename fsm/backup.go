@@ -30,7 +30,7 @@ import (
 const (
 	backupFormat = 3
 	// backupLevel is the first feature level at which all nodes can read backupFormat.
-	backupLevel = 6
+	backupLevel = 7
 	// A chunk ends after chunkSize bytes of records. maxChunkSize leaves room for any last record.
 	chunkSize, maxChunkSize = 256 << 10, 16 << 20
 )
