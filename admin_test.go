@@ -323,10 +323,13 @@ func TestGuest_Expires(t *testing.T) {
 			n.Stop() // a running node would make the days slow
 			time.Sleep(20 * 24 * time.Hour)
 			n.Restart()
-			time.Sleep(90 * time.Second)
+			must(n.Ready(ctx))
 			reader = mustGet(client.Dial(ctx, []string{n.Addr}, client.WithDialer(c.Dialer("guest")), client.WithToken(reader.Token())))
 			mustGet(reader.OwnAccount(ctx))
 			time.Sleep(time.Second)
+			n.Stop() // after a long pause, a single node deletes nothing for an hour
+			n.Restart()
+			time.Sleep(90 * time.Second)
 			if got := mustGet(n.Cluster().Admin().ListAccounts(ctx, nil)).Accounts; len(got) != want {
 				t.Errorf("the accounts are %v, want %d", got, want)
 			}
