@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	gstatus "google.golang.org/grpc/status"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
@@ -62,7 +64,26 @@ func (s eventService) Subscribe(r *chatpb.SubscribeRequest, stream grpc.ServerSt
 		return err
 	}
 	defer func() { events.close(err) }()
-	return events.run(ctx, r.Cursor)
+	return events.resumeIfHostUser(ctx, events.run(ctx, r.Cursor))
+}
+
+// errAuthenticateAgain makes clients resume a subscription with a new stream.
+var errAuthenticateAgain = gstatus.Error(codes.Unavailable, "the stream must be authenticated again; subscribe with the last cursor")
+
+// resumeIfHostUser returns the error for a stream that has ended with err. The devices of a host user share their sessions, so only
+// the Authenticator knows which device has logged out. The streams of a deleted account do not resume: that would create it again.
+func (s *eventStream) resumeIfHostUser(ctx context.Context, err error) error {
+	if _, local := localUser(ctx); local || s.options.Authenticator == nil || !errors.Is(err, chaterr.ErrUnauthenticated) {
+		return err
+	}
+	if s.withView(func(v *state.View) error { return requireSession(v, s.caller) }) == nil { // the Authenticator has refused
+		return err
+	}
+	a, readErr := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.Account(s.caller.Account) })
+	if readErr != nil || a.Name == "" || a.Disabled {
+		return err
+	}
+	return errAuthenticateAgain
 }
 
 // openEventStream checks a request, and makes the caller online or away. The stream must be closed.

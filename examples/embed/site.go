@@ -93,7 +93,7 @@ func (s *site) signIn(w http.ResponseWriter, r *http.Request) {
 }
 
 // signOut ends the session of the browser, and then the chat of the user on all nodes. Otherwise an event stream
-// would continue for up to a minute.
+// would continue for up to a minute. The other devices of the user authenticate again, and continue.
 func (s *site) signOut(w http.ResponseWriter, r *http.Request) {
 	user, _ := userFromContext(r.Context())
 	cookie, _ := r.Cookie(sessionCookie)
