@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc/metadata"
+
 	"example.com/chat"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -45,6 +47,20 @@ func TestAuthenticator_LogoutOnOtherDevice(t *testing.T) {
 		}
 		if e, err := phone.Next(ctx); !errors.Is(err, client.ErrUnauthenticated) {
 			t.Errorf("the phone got %v, %v, want ErrUnauthenticated", e.Kind, err)
+		}
+	})
+}
+
+// TestAuthenticator_ExpectedUser: the page of one user cannot act as another one after the cookie has changed.
+func TestAuthenticator_ExpectedUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		zoe := newHostCluster(t, 1).Client("zoe")
+		refused := client.ErrUnauthenticated
+		for expected, want := range map[string]error{"zoe": nil, "Zo%65": nil, "bob": refused, "%": refused} {
+			ctx := metadata.AppendToOutgoingContext(t.Context(), "chat-user", expected)
+			if _, err := zoe.CreatePrivateRoom(ctx, "plans"); !errors.Is(err, want) {
+				t.Errorf("zoe calls as %q: got %v, want %v", expected, err, want)
+			}
 		}
 	})
 }

@@ -606,6 +606,9 @@ func (s *Service) authenticateCaller(ctx context.Context, access access) (state.
 	if user, byHost, err := s.identifyByHost(ctx); err != nil {
 		return state.Actor{}, err
 	} else if byHost {
+		if err := checkExpectedUser(ctx, user); err != nil {
+			return state.Actor{}, err
+		}
 		if wait != nil {
 			if err := wait(ctx); err != nil {
 				return state.Actor{}, err

@@ -24,7 +24,7 @@ Object.assign(texts, {
 const response = await fetch(`../session.json${location.search}`).catch(() => null);
 const session = response?.ok ? await response.json() : {};
 const { user, token } = session.user ? session : JSON.parse(sessionStorage.getItem("chat session") ?? "{}");
-const chat = new Client({ endpoints: session.endpoints, token });
+const chat = new Client({ endpoints: session.endpoints, token, user });
 const app = { admin: createAdminClient(chat), me: user, open };
 
 /** A section is a function of app and history.state that returns the content of the page. */

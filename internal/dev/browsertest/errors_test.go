@@ -107,3 +107,17 @@ func TestClient_Errors(t *testing.T) {
 		}
 	}
 }
+
+// TestClient_ExpectedUser: a call with cookies names its user, so that the node can refuse the cookies of another one.
+func TestClient_ExpectedUser(t *testing.T) {
+	got := eval[string](t, newProfile(t).openTab(t, "/me/session.json"), `(async () => {
+	  const { Client } = await import("/chat/client.js");
+	  return new Promise((resolve) => {
+	    globalThis.fetch = (url, { headers }) => new Promise(() => resolve(String(headers.get("Chat-User"))));
+	    new Client({ user: "zoë" }).rooms.listRooms({});
+	  });
+	})()`)
+	if want := "zo%C3%AB"; got != want {
+		t.Errorf("Chat-User is %q, want %q", got, want)
+	}
+}

@@ -50,7 +50,10 @@ export interface Options {
   endpoints?: string[];
   /** Token of an earlier login, or of the host program. Without a token, the cookies of the page authenticate calls. */
   token?: string;
-  /** Name of the user whom the cookies authenticate. With it, the tabs of the user share one connection for events. */
+  /**
+   * Name of the user whom the cookies authenticate. With it, calls fail with UNAUTHENTICATED if the cookies belong to another
+   * user, and the tabs of the user share one connection for events.
+   */
   user?: string;
 }
 
@@ -105,13 +108,12 @@ export class Client {
   #session = new Session();
   #transport: FailoverTransport;
   #endpoints: string[];
-  #user: string;
 
   constructor(o: Options = {}) {
     this.#endpoints = (o.endpoints ?? ["/chat"]).map(toAbsoluteURL);
     if (!this.#endpoints.length) throw new TypeError("endpoints is empty; it needs the URL of at least one node");
     this.#session.token = o.token ?? "";
-    this.#user = o.user ?? "";
+    this.#session.user = o.user ?? "";
     const transports = this.#endpoints.map((baseUrl) => createConnectTransport({ baseUrl, useBinaryFormat: true }));
     this.#transport = new FailoverTransport(new EndpointList(transports), this.#session);
     this.accounts = createClient(AccountService, this.#transport);
@@ -220,9 +222,9 @@ export class Client {
     const open = (options: SubscriptionOptions) => subscribe(this.#transport, token, options);
     const options = { cursor: o.cursor, signal: o.signal ?? new AbortController().signal, request, onLost: () => setLive(false) };
     let frames;
-    if (canShare() && (token || this.#user)) {
+    if (canShare() && (token || this.#session.user)) {
       // The number changes with the protocol between the tabs, because an open tab may run an earlier version.
-      const name = JSON.stringify(["chat", 2, token || this.#user, ...this.#endpoints.toSorted()]);
+      const name = JSON.stringify(["chat", 2, token || this.#session.user, ...this.#endpoints.toSorted()]);
       const stream = new SharedStream(name, open, options, (frame) => this.#session.updateFromFrame(frame));
       frames = subscribeShared(stream, open, options);
     } else {

@@ -5,6 +5,7 @@ import type { SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
 /** Session is the state that all calls of a client share. */
 export class Session {
   token = "";
+  user = ""; // whom the cookies must authenticate
   #lastIndex = 0; // log index of the newest state that this client has seen
   #clockOffset = 0; // clock of the cluster minus clock of this device, in ms
 
@@ -13,10 +14,11 @@ export class Session {
     return Date.now() + this.#clockOffset;
   }
 
-  /** headers adds the token to the headers of a call, and the index, so that a read includes all that this client has seen. */
+  /** headers adds the token or the user to the headers of a call, and the index, so that a read includes all that this client has seen. */
   headers(token: string, init?: HeadersInit): Headers {
     const h = new Headers(init);
     if (token) h.set("Authorization", `Bearer ${token}`);
+    else if (this.user) h.set("Chat-User", encodeURIComponent(this.user));
     if (this.#lastIndex && !h.has("Chat-Consistency")) h.set("Chat-Index", String(this.#lastIndex));
     return h;
   }

@@ -1,0 +1,36 @@
+package rpc
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+
+	"google.golang.org/grpc/metadata"
+
+	"example.com/chat/internal/chaterr"
+)
+
+// expectedUserKey is the key of the optional request metadata with the percent-encoded name of the user whom a page shows.
+const expectedUserKey = "chat-user"
+
+// checkExpectedUser refuses a call that expects another user than the host program has identified. All tabs of a browser share
+// their cookies, so a login in one tab changes the caller of the others.
+func checkExpectedUser(ctx context.Context, user string) error {
+	values := metadata.ValueFromIncomingContext(ctx, expectedUserKey)
+	if len(values) == 0 {
+		return nil
+	}
+	name, err := canonicalName("user", user)
+	if err != nil {
+		return err
+	}
+	expected, err := url.PathUnescape(values[0])
+	if err == nil {
+		expected, err = canonicalName(expectedUserKey, expected)
+	}
+	if err != nil || expected != name {
+		return fmt.Errorf("%w: the credentials belong to another user than %s names; load the page again",
+			chaterr.ErrUnauthenticated, expectedUserKey)
+	}
+	return nil
+}
