@@ -6,8 +6,9 @@ import { MemberList } from "./members.js";
 import { closePanel, openPanel } from "./panel.js";
 import { blockItem } from "./privacy.js";
 import { isDirect, may, names, title } from "./room.js";
+import { changeRules } from "./rules.js";
 
-const { READER, MEMBER, MODERATOR, OWNER, NOBODY } = MemberRole;
+const { OWNER } = MemberRole;
 
 /** showDetails shows the topic, the settings and the members of the open room in the panel. */
 export function showDetails(app) {
@@ -60,68 +61,6 @@ function changeRoom({ chat }, room) {
   ];
   ask({ title: "Change name and topic", fields, action: "Save" }, ({ name, topic }) =>
     chat.rooms.updateRoom({ roomId: room.id, topic, ...(name !== title(room) && names(name)) }),
-  );
-}
-
-const roles = [
-  [MEMBER, "Members"],
-  [MODERATOR, "Moderators"],
-  [OWNER, "The owner"],
-  [NOBODY, "Nobody"],
-];
-const pauses = [
-  [0, "Off"],
-  [10, "10 seconds"],
-  [30, "30 seconds"],
-  [60, "1 minute"],
-  [300, "5 minutes"],
-  [3600, "1 hour"],
-];
-const lifetimes = [
-  ["", "Default"],
-  [0, "Never"],
-  [86400, "After a day"],
-  [604800, "After a week"],
-  [2592000, "After 30 days"],
-];
-
-function changeRules({ chat }, room) {
-  const { rules } = room;
-  const select = (name, label, options, value) => ({ name, label, type: "select", options, value: String(value) });
-  const fields = [
-    select("send", "Who may write", roles, rules?.send || MEMBER),
-    select(
-      "threadReply",
-      "Who may reply in threads",
-      [[0, "All who may write"], [READER, "Everybody"], ...roles],
-      rules?.threadReply ?? 0,
-    ),
-    select("invite", "Who may invite", roles, rules?.invite || MEMBER),
-    {
-      ...select("slowMode", "Slow mode", pauses, rules?.slowMode?.seconds ?? 0),
-      hint: "The pause between two messages of a member.",
-    },
-    select("retention", "Messages expire", lifetimes, rules?.retention?.seconds ?? ""),
-    { name: "hideHistory", type: "checkbox", label: "New members do not see earlier messages", value: rules?.hideHistory },
-  ];
-  if (room.kind === RoomKind.PUBLIC)
-    fields.push({ name: "guestsAllowed", type: "checkbox", label: "Guests can join without an invitation", value: rules?.guestsAllowed });
-  const seconds = (text) => (text === "" ? undefined : { seconds: BigInt(text) });
-  ask({ title: "Change rules", fields, action: "Save" }, (v) =>
-    chat.rooms.updateRoom({
-      roomId: room.id,
-      rules: {
-        ...rules,
-        $typeName: undefined, // otherwise the client expects complete messages in the fields
-        send: +v.send,
-        threadReply: +v.threadReply,
-        invite: +v.invite,
-        slowMode: seconds(v.slowMode),
-        retention: seconds(v.retention),
-        hideHistory: v.hideHistory,
-        guestsAllowed: v.guestsAllowed,
-      },
-    }),
   );
 }
 

@@ -21,6 +21,7 @@
 //	messages.js       the messages of a view; message.js draws one, and actions.js has its menu
 //	composer.js       the field for new messages
 //	details.js        the panel with the settings of a room; members.js lists its members, and collection.js its pinned messages
+//	rules.js          the dialog for the rules of a room
 //	search.js         the panel that finds messages
 //	notifications.js  the settings of the user for a room
 //	person.js         the name, the picture and the presence of a user

@@ -1,6 +1,6 @@
 import { h } from "../dom.js";
-import { button, formatCount, heading, list, Loader, notice, row, tag } from "./elements.js";
-import { formatLimit, toSeconds } from "./settings.js";
+import { formatCount, formatLimit, toSeconds } from "../format.js";
+import { button, heading, list, Loader, notice, row, tag } from "./elements.js";
 
 /** clusterSection shows the findings, the servers and the sinks. Only the sinks need a leader. */
 export function clusterSection({ admin }) {

@@ -8,7 +8,6 @@ const pageSize = 50;
 const dateAndTime = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 
 export const formatTime = (timestamp) => dateAndTime.format(timestampDate(timestamp));
-export const formatCount = (n, noun) => `${n} ${noun}${Number(n) === 1 ? "" : "s"}`;
 
 export const button = (label, onclick, className = "") => h("button", { type: "button", className, onclick }, label);
 export const buttons = (...all) => h("div", { className: "buttons" }, ...all.filter(Boolean));

@@ -1,7 +1,8 @@
 import { RoomKind } from "/chat/client.js";
 import { ask } from "../dialog.js";
+import { formatCount } from "../format.js";
 import { isDirect } from "../room.js";
-import { button, createPagedList, formatCount, heading, menuButton, row, searchField, tag } from "./elements.js";
+import { button, createPagedList, heading, menuButton, row, searchField, tag } from "./elements.js";
 import { roleTag } from "./members.js";
 import { deleteMessageById } from "./reports.js";
 

@@ -1,14 +1,8 @@
 // Each dialog sends one setting, so that it does not undo the changes of other operators.
 import { ask } from "../dialog.js";
 import { h } from "../dom.js";
-import { button, formatCount, heading, list, Loader, row } from "./elements.js";
-
-const units = [
-  [86400, "day"],
-  [3600, "hour"],
-  [60, "minute"],
-  [1, "second"],
-];
+import { formatLimit, largestUnit, toSeconds, units } from "../format.js";
+import { button, heading, list, Loader, row } from "./elements.js";
 
 /** labels are those of false and true. A setting without them is a duration. */
 const allSettings = [
@@ -81,14 +75,4 @@ async function describeLoss(admin, { retention, resetRetention }) {
   const { settings } = await admin.getSettings({}); // another operator may have changed them
   const isShorter = toSeconds(retention) < (toSeconds(settings.retention) || Infinity);
   return isShorter ? `Messages older than ${formatLimit(retention)} ${effect}` : "";
-}
-
-export const toSeconds = (duration) => Number(duration?.seconds ?? 0);
-const largestUnit = (seconds) => units.find(([size]) => seconds % size === 0);
-
-/** formatLimit returns a duration in the largest unit that needs no rounding. */
-export function formatLimit(duration) {
-  const seconds = toSeconds(duration);
-  const [size, noun] = largestUnit(seconds);
-  return seconds ? formatCount(seconds / size, noun) : "No limit";
 }
