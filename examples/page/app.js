@@ -136,7 +136,7 @@ function drawAccount({ mirror, me }) {
 function documentTitle({ mirror, roomId }) {
   const unread = [...mirror.rooms, ...mirror.threads].reduce((n, { room }) => n + countNotifying(room), 0n);
   const room = mirror.get(roomId)?.room;
-  return `${unread ? `(${unread}) ` : ""}${room ? `${title(room)} – ` : ""}chat`;
+  return `${unread ? `(${unread}) ` : ""}${room ? `${title(room, mirror)} – ` : ""}chat`;
 }
 
 /** announce lets screen readers read a new message of another person. */

@@ -58,13 +58,13 @@ export class Composer {
     this.#input.disabled = !maySend;
     const placeholder = this.#describeInput();
     if (this.#input.placeholder !== placeholder) this.#input.placeholder = placeholder;
-    setText(this.view.$(".typing"), typingText(mirrored.typing));
+    setText(this.view.$(".typing"), typingText(this.app.mirror, mirrored.typing));
     this.#drawPause(room, mirrored.messages);
   }
 
   #describeInput() {
     const { room, maySend, isThread } = this.view;
-    if (maySend) return isThread ? "Reply in thread" : `Write to ${title(room)}`;
+    if (maySend) return isThread ? "Reply in thread" : `Write to ${title(room, this.app.mirror)}`;
     if (isDirect(room)) return room.peer ? `You have blocked ${room.peer}.` : "This account is deleted.";
     return `Your role in this room does not allow you to ${isThread ? "reply" : "write"}.`;
   }

@@ -33,7 +33,7 @@ export function showDetails(app) {
     if (event?.kind.case === "memberChanged" && event.kind.value.roomId === roomId) members.load();
     draw();
   });
-  openPanel(title(mirror.get(roomId).room), [about, settings, members.element], { whenClosed: unsubscribe });
+  openPanel(title(mirror.get(roomId).room, mirror), [about, settings, members.element], { whenClosed: unsubscribe });
   draw();
   members.load();
 }

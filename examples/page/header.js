@@ -43,7 +43,7 @@ export class ViewHeaders {
     $("#title").classList.toggle("with-topic", $("#topic").textContent !== "");
     setIcon(this.#bell, isMuted(room) ? "muted" : "bell");
     if (!thread.mirrored) return;
-    setText($("#thread > header p"), `${isDirect(room) ? "with" : "in"} ${title(room)}`);
+    setText($("#thread > header p"), `${isDirect(room) ? "with" : "in"} ${title(room, mirror)}`);
     $("#follow").hidden = !thread.mirrored.room.id; // the first reply creates the thread
     setText($("#follow"), isFollowed(thread.mirrored.room) ? "Unfollow" : "Follow");
   }

@@ -1,7 +1,7 @@
 import { timestampDate } from "/chat/client.js";
 import { dayAndTime, h, icon, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
-import { drawAvatar, drawName } from "./person.js";
+import { drawAvatar, drawName, nameText } from "./person.js";
 import { fileLink, render } from "./text.js";
 
 export const time = new Intl.DateTimeFormat(undefined, { hour: "numeric", minute: "2-digit" });
@@ -47,7 +47,7 @@ export function updateMessage(e, item, { mirror, me }) {
     drawAvatar(parts.avatar, mirror, m.sender);
     drawName(parts.by, mirror, m.sender);
   }
-  const inputs = [outgoing ? "outgoing" : "m", "quoted", "day", "isNew", "starts", "isLate", "unreadReplies"];
+  const inputs = [outgoing ? "outgoing" : "m", "quoted", "quotedProfile", "day", "isNew", "starts", "isLate", "unreadReplies"];
   if (!inputs.some(hasChanged)) return;
   const isDeleted = !!m.deleteTime;
   const classes = {
@@ -84,9 +84,9 @@ export function updateMessage(e, item, { mirror, me }) {
   setText(parts.note, outgoing?.error ? `Not sent. ${explain(outgoing.error)}` : item.isLate ? "Sending…" : "");
 }
 
-function drawQuote(e, { m, quoted, isRoot }) {
+function drawQuote(e, { m, quoted, quotedProfile, isRoot }) {
   e.hidden = !m.replyTo || !!m.deleteTime || !!isRoot;
-  setText(e.firstChild, quoted?.sender ?? "");
+  setText(e.firstChild, nameText(quoted?.sender ?? "", quotedProfile));
   setText(
     e.lastChild,
     !quoted ? "An earlier message" : quoted.deleteTime ? "Message deleted" : quoted.text || quoted.attachments[0]?.name || "",

@@ -79,7 +79,7 @@ export class Messages {
     const isOwn = last?.sender === this.app.me && !last.deleteTime && !outgoing.length;
     const readers = isOwn ? [...readMarkers.keys()].filter((user) => readMarkers.get(user) >= last.seq) : [];
     const e = this.view.$(".receipt");
-    setText(e, !readers.length ? "" : isDirect(room) ? "Read" : `Read by ${listNames(readers)}`);
+    setText(e, !readers.length ? "" : isDirect(room) ? "Read" : `Read by ${listNames(this.app.mirror, readers)}`);
     e.title = readers.join(", ");
   }
 
@@ -87,7 +87,7 @@ export class Messages {
   #drawBeginning({ key, room, complete, messages }) {
     this.view.$(".beginning button").hidden = complete || this.#loading === key;
     this.view.$(".beginning h2").hidden = this.view.$(".beginning p").hidden = !complete || this.view.isThread;
-    setText(this.view.$(".beginning h2"), title(room));
+    setText(this.view.$(".beginning h2"), title(room, this.app.mirror));
     setText(
       this.view.$(".beginning p"),
       messages.length ? "The conversation begins here." : "There are no messages yet. Write the first one.",
@@ -121,6 +121,7 @@ export class Messages {
         !!m.deleteTime !== !!before.m.deleteTime;
       item.quoted = m.replyTo ? (messages.find((q) => q.seq === m.replyTo) ?? quoted.get(m.replyTo)) : undefined;
       item.profile = mirror.profile(m.sender);
+      item.quotedProfile = item.quoted && mirror.profile(item.quoted.sender);
       item.presence = mirror.presence(m.sender);
       item.unreadReplies = m.threadId && mirror.get(m.threadId)?.room.unread;
       return (before = item);

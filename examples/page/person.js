@@ -16,7 +16,7 @@ export const isGuest = (mirror) => mirror.profile(mirror.user)?.kind === Account
 
 /** drawName shows the name of a user. Anybody can choose any display name, so the unique name always follows it. */
 export function drawName(e, mirror, user) {
-  const chosen = cleanName(mirror.profile(user)?.displayName ?? "");
+  const chosen = displayName(mirror.profile(user));
   const unique = chosen ? ` @${user}` : user || "deleted account";
   const kind = kindLabels[mirror.profile(user)?.kind];
   const label = kind ? ` ${kind}` : "";
@@ -24,6 +24,15 @@ export function drawName(e, mirror, user) {
   e.replaceChildren(h("span", { className: `person${label}` }, chosen && h("bdi", {}, chosen), h("bdi", {}, unique)));
   if (label) e.firstChild.append(h("span", { className: "tag" }, label));
 }
+
+/** nameText is drawName for plain text. It shortens the display name, so that the unique name remains visible. */
+export function nameText(user, account) {
+  const letters = [...displayName(account)];
+  if (!letters.length) return user;
+  return `\u2068${letters.slice(0, 24).join("")}${letters.length > 24 ? "…" : ""}\u2069 @${user}`; // isolated as with <bdi>
+}
+
+export const displayName = (account) => cleanName(account?.displayName ?? "");
 
 /** cleanName removes the characters with which a display name could imitate the unique name, reverse it or move it far away. */
 const cleanName = (name) => name.replace(/[@＠﹫\s\p{Cc}\p{Bidi_Control}\u115f\u1160\u2800\u3164\uffa0]+/gu, " ").trim();
@@ -34,10 +43,11 @@ export function drawAvatar(e, mirror, user) {
   const src = picturePath.test(uri) ? uri : "";
   const state = presenceState(mirror, user);
   if (e.dataset.presence !== state) e.dataset.presence = state;
-  if (e.dataset.sign === `${user} ${src}`) return;
-  e.dataset.sign = `${user} ${src}`;
+  const label = displayName(mirror.profile(user)) || user;
+  if (e.dataset.sign === `${user} ${src} ${label}`) return;
+  e.dataset.sign = `${user} ${src} ${label}`;
   e.replaceChildren();
-  avatar(e, user);
+  avatar(e, user, label);
   if (src) e.append(h("img", { src, alt: "", onerror: ({ target }) => target.remove() }));
 }
 
@@ -64,6 +74,9 @@ export function watchPeople({ mirror, main }) {
 const list = new Intl.ListFormat("en-GB");
 
 /** listNames returns a text such as "alice, bob and 3 others". */
-export const listNames = (users) => list.format(users.length > 3 ? [...users.slice(0, 2), `${users.length - 2} others`] : users);
+export function listNames(mirror, users) {
+  const names = users.slice(0, 3).map((user) => nameText(user, mirror.profile(user)));
+  return list.format(users.length > 3 ? [...names.slice(0, 2), `${users.length - 2} others`] : names);
+}
 
-export const typingText = (users) => (users.length ? `${listNames(users)} ${users.length > 1 ? "are" : "is"} typing…` : "");
+export const typingText = (mirror, users) => (users.length ? `${listNames(mirror, users)} ${users.length > 1 ? "are" : "is"} typing…` : "");

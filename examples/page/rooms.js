@@ -4,7 +4,7 @@ import { $, h, icon, iconButton, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
 import { openMenu } from "./menu.js";
 import { isMuted } from "./notifications.js";
-import { isGuest, presenceState, typingText } from "./person.js";
+import { displayName, isGuest, nameText, presenceState, typingText } from "./person.js";
 import { drawLabel, isDirect, names, title } from "./room.js";
 import { showSearch } from "./search.js";
 
@@ -83,15 +83,16 @@ export class Rooms {
   }
 
   #update(e, room) {
-    const { mirror, me } = this.app;
+    const { mirror } = this.app;
     const b = e.firstElementChild;
     const r = mirror.get(room.id);
     const [isOpen, muted] = [this.#isOpen(room), isMuted(room)];
-    const inputs = [r, isOpen, muted, mirror.profile(room.peer), mirror.presence(room.peer)];
+    const preview = previewText(mirror, r);
+    const inputs = [r, preview, isOpen, muted, mirror.profile(room.peer), mirror.presence(room.peer)];
     if (e.inputs?.every((old, i) => old === inputs[i])) return;
     e.inputs = inputs;
     drawLabel(b, mirror, room);
-    setText($(".preview", b), previewText(r, me));
+    setText($(".preview", b), preview);
     setText($(".status", b), ` ${presenceState(mirror, room.peer)}${muted ? " muted" : ""}`);
     const isMarked = !!room.notificationSettings?.markedUnread;
     const mentions = isDirect(room) ? room.unread : room.unreadMentions;
@@ -147,23 +148,21 @@ export class Rooms {
   /** #find lists people and rooms whose names contain the text, and offers to search messages and to create a room. */
   async #find(text) {
     const number = ++this.#search;
-    const { chat, me } = this.app;
+    const { chat, mirror, me } = this.app;
     const [people, rooms] = await Promise.all([
       search(chat.accounts.listAccounts, text).catch(() => ({ accounts: [] })),
       search(chat.rooms.searchRooms, text).catch(() => ({ rooms: [] })),
     ]);
     if (number !== this.#search) return;
+    const matches = (r) => [title(r), displayName(mirror.profile(r.peer))].some((name) => name.toLowerCase().includes(text.toLowerCase()));
+    const own = mirror.rooms.map((r) => r.room).filter((r) => r.role !== MemberRole.INVITED && matches(r));
     const found = [
-      ...this.app.mirror.rooms
-        .map((r) => r.room)
-        .filter(
-          (r) =>
-            r.kind === RoomKind.PRIVATE && r.role >= MemberRole.READER && title(r).toLowerCase().includes(text.toLowerCase()),
-        )
-        .map((room) => ({ room, open: async () => ({ room }) })),
-      ...rooms.rooms.map((room) => ({ room, open: () => chat.rooms.joinRoom({ room: { case: "name", value: room.name } }) })),
+      ...own.map((room) => ({ room, open: async () => ({ room }) })),
+      ...rooms.rooms
+        .filter(({ id }) => !own.some((r) => r.id === id))
+        .map((room) => ({ room, open: () => chat.rooms.joinRoom({ room: { case: "name", value: room.name } }) })),
       ...people.accounts
-        .filter((a) => a.name !== me && !isGuest(this.app.mirror))
+        .filter((a) => a.name !== me && !isGuest(mirror) && !own.some((r) => r.peer === a.name))
         .map(({ name }) => ({
           room: { id: `@${name}`, kind: RoomKind.DIRECT, peer: name },
           open: () => chat.rooms.openDirectRoom({ name }),
@@ -248,11 +247,11 @@ const conversation = () =>
   );
 
 /** previewText returns the newest message of a room as one line. */
-function previewText({ room, messages, typing }, me) {
-  if (typing.length) return typingText(typing);
+function previewText(mirror, { room, messages, typing }) {
+  if (typing.length) return typingText(mirror, typing);
   const m = messages.at(-1);
   if (!m) return "";
   if (m.deleteTime) return "Message deleted";
-  const sender = m.sender === me ? "You" : isDirect(room) ? "" : m.sender;
+  const sender = m.sender === mirror.user ? "You" : isDirect(room) ? "" : nameText(m.sender, mirror.profile(m.sender));
   return [sender, m.text.slice(0, 200) || m.attachments[0]?.name].filter(Boolean).join(": ");
 }

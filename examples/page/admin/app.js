@@ -25,7 +25,7 @@ const response = await fetch(`../session.json${location.search}`).catch(() => nu
 const session = response?.ok ? await response.json() : {};
 const { user, token } = session.user ? session : JSON.parse(sessionStorage.getItem("chat session") ?? "{}");
 const chat = new Client({ endpoints: session.endpoints, token, user });
-const app = { admin: createAdminClient(chat), me: user, open };
+const app = { admin: createAdminClient(chat), chat, me: user, open };
 
 /** A section is a function of app and history.state that returns the content of the page. */
 const sections = {

@@ -1,5 +1,6 @@
 import { ask } from "../dialog.js";
 import { h } from "../dom.js";
+import { nameText } from "../person.js";
 import { isDirect } from "../room.js";
 import { button, buttons, createPagedList, formatTime, heading, selectField, tag } from "./elements.js";
 
@@ -9,15 +10,25 @@ const filters = [
   ["resolved", "Resolved reports"],
 ];
 
+const accounts = new Map(); // of reporters and reported users, by name
+
 export function reportsSection(app) {
   const filter = selectField("State", filters, () => reports.restart());
   const reports = createPagedList({
-    read: (page, options) => app.admin.listReports({ ...page, resolved: !!filter.value }, options),
+    read: (page, options) => readReports(app, { ...page, resolved: !!filter.value }, options),
     field: "reports",
     createRow: (r) => createReport(app, r, reports.reload),
     emptyText: "There are no such reports. Users report messages in the chat, and each report remains for 30 days.",
   });
   return [heading("Reports"), filter, reports.element];
+}
+
+async function readReports({ admin, chat }, request, options) {
+  const page = await admin.listReports(request, options);
+  const names = [...new Set(page.reports.flatMap(({ report }) => [report.reporter, report.message.sender]))].filter(Boolean);
+  const found = names.length ? await chat.accounts.batchGetAccounts({ names }, options).catch(() => null) : null; // names are enough
+  for (const account of found?.accounts ?? []) accounts.set(account.name, account);
+  return page;
 }
 
 function createReport(app, { report, room, createTime, messageDeleted, resolveTime, resolver, resolution }, reload) {
@@ -53,7 +64,7 @@ function createCopy(m, isReported) {
 }
 
 const messageId = (m) => `${m.roomId}:${m.seq}`;
-const userName = (name) => h("bdi", {}, name || "deleted account");
+const userName = (name) => h("bdi", {}, nameText(name, accounts.get(name)) || "deleted account");
 
 /** userText shows a text in a box that it cannot leave. Characters that change the order of the text become visible. */
 function userText(text) {
