@@ -2,7 +2,7 @@ import { timestampDate } from "/chat/client.js";
 import { dayAndTime, h, icon, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
 import { drawAvatar, drawName, nameText } from "./person.js";
-import { fileLink, render } from "./text.js";
+import { attachmentName, fileLink, render } from "./text.js";
 
 export const time = new Intl.DateTimeFormat(undefined, { hour: "numeric", minute: "2-digit" });
 const onlyEmoji = /^[\p{Extended_Pictographic}\p{Emoji_Modifier}\u200d\ufe0f ]{1,12}$/u;
@@ -89,7 +89,7 @@ function drawQuote(e, { m, quoted, quotedProfile, isRoot }) {
   setText(e.firstChild, nameText(quoted?.sender ?? "", quotedProfile));
   setText(
     e.lastChild,
-    !quoted ? "An earlier message" : quoted.deleteTime ? "Message deleted" : quoted.text || quoted.attachments[0]?.name || "",
+    !quoted ? "An earlier message" : quoted.deleteTime ? "Message deleted" : quoted.text || attachmentName(quoted.attachments[0]),
   );
 }
 

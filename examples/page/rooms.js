@@ -7,6 +7,7 @@ import { isMuted } from "./notifications.js";
 import { displayName, isGuest, nameText, presenceState, typingText } from "./person.js";
 import { drawLabel, isDirect, names, title } from "./room.js";
 import { showSearch } from "./search.js";
+import { attachmentName } from "./text.js";
 
 const recentThreads = 3; // that the list has although they are read
 const guestHint = "Search for the exact name of a room that allows guests, or wait for an invitation.";
@@ -253,5 +254,5 @@ function previewText(mirror, { room, messages, typing }) {
   if (!m) return "";
   if (m.deleteTime) return "Message deleted";
   const sender = m.sender === mirror.user ? "You" : isDirect(room) ? "" : nameText(m.sender, mirror.profile(m.sender));
-  return [sender, m.text.slice(0, 200) || m.attachments[0]?.name].filter(Boolean).join(": ");
+  return [sender, m.text.slice(0, 200) || attachmentName(m.attachments[0])].filter(Boolean).join(": ");
 }

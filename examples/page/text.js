@@ -1,6 +1,6 @@
 import { h } from "./dom.js";
 
-const link = /https?:\/\/[^\s<>"]+/;
+const link = /https?:\/\/[^\s<>"\p{Bidi_Control}]+/u;
 const name = /(?<![\p{L}\p{N}@._-])@[\p{L}\p{N}][\p{L}\p{N}._-]*/u;
 const tokens = new RegExp(`${link.source}|${name.source}`, "gu");
 
@@ -25,7 +25,7 @@ function trim(token) {
 }
 
 function anchor(href) {
-  return URL.canParse(href) && h("a", { href, target: "_blank", rel: "noopener noreferrer" }, href);
+  return URL.canParse(href) && h("a", { href, dir: "ltr", target: "_blank", rel: "noopener noreferrer" }, href);
 }
 
 function mention(token, mentions, me) {
@@ -44,7 +44,9 @@ export const mentionsIn = (text) => [
 export function fileLink({ uri, name }) {
   const url = URL.canParse(uri, location.href) && new URL(uri, location.href);
   const isSafe = url && ["http:", "https:"].includes(url.protocol);
-  return isSafe
-    ? h("a", { href: url.href, target: "_blank", rel: "noopener noreferrer" }, name || uri)
-    : h("span", {}, name || uri);
+  const text = attachmentName({ uri, name });
+  return isSafe ? h("a", { href: url.href, dir: "ltr", target: "_blank", rel: "noopener noreferrer" }, text) : h("bdi", {}, text);
 }
+
+/** attachmentName omits the characters that reverse text, with which "fdp.exe" could look like "exe.pdf". */
+export const attachmentName = (a) => (a?.name || a?.uri || "").replace(/\p{Bidi_Control}/gu, "");

@@ -13,3 +13,11 @@ func TestPage_DisplayNames(t *testing.T) {
 	ann.run(`const e = document.querySelector("#find"); e.value = "quent"; e.oninput()`)
 	ann.sees("#found li", "Quentin Acme @"+ben.name)
 }
+
+// TestPage_AttachmentName: U+202E cannot make a program look like a document.
+func TestPage_AttachmentName(t *testing.T) {
+	ann, ben, room := registerPair(t)
+	ben.run(`await chat.messages.send({ target: toRoom(roomId), attachments: [{ uri: "https://example.com/1", name: "bill\u202efdp.exe" }] })`)
+	ann.loadPage(room)
+	ann.sees(".files a", "billfdp.exe")
+}
