@@ -8,7 +8,7 @@ export const texts = {
   LIMIT: "The limit is reached. Remove something first.",
   NAME_TAKEN: "This name is taken. Choose another one.",
   NOT_ACCEPTED: "This person does not accept messages or invitations from you.",
-  NOT_ALLOWED: "Your role in this room does not allow this.",
+  NOT_ALLOWED: "You may not do this in this room.",
   NOT_MEMBER: "You are no longer a member of this room.",
   NO_SUCH_MESSAGE: "This message no longer exists.",
   NO_SUCH_ROOM: "This room no longer exists.",
@@ -22,8 +22,9 @@ export const texts = {
 
 /** explain says in plain words why a call has failed. */
 export function explain(err) {
-  if (texts[reason(err)]) return texts[reason(err)];
+  const hasDetails = err.message.startsWith("not allowed: "); // such as the text of the host program
+  if (texts[reason(err)] && !hasDetails) return texts[reason(err)];
   if (retryable(err)) return "The chat cannot be reached at the moment. Try again.";
-  const text = err.message.replace(/^invalid argument: /, "");
+  const text = err.message.replace(/^(invalid argument|not allowed): (?=.)/, "");
   return text[0].toUpperCase() + text.slice(1);
 }

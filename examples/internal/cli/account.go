@@ -166,7 +166,7 @@ func listUsers(ctx context.Context, s *session, in arguments) error {
 			"%-12s %s", markedName(a), strings.TrimSpace(a.DisplayName+"  "+last))
 	}
 	if shown == 0 {
-		s.out.hint("no users")
+		s.out.hint("no users; without a public directory, only the exact name finds a user")
 	}
 	return nil
 }

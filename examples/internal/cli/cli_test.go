@@ -190,7 +190,7 @@ func TestRun_Commands(t *testing.T) {
 		{"--json list", "", 0, `"user":"alice"`},
 		{"send alice -", "one\n\nlast", 0, "sent alice:1\nsent alice:2\n"},
 		{"messages alice", "", 0, "alice: last\n"},
-		{"--json send nobody hello", "", 1, `{"error":{"message":"there is no such user","next":"list shows all`},
+		{"--json send nobody hello", "", 1, `{"error":{"message":"there is no such user","next":"check the name with list`},
 		{"--json read r999:1", "", 1, `"reason":"NO_SUCH_ROOM"`},
 		{"send --json", "", 2, "usage: send NAME|#ROOM TEXT"},
 		{"--json send", "", 2, `"reason":"USAGE"`},

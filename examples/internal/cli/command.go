@@ -48,7 +48,7 @@ func init() { // in init, because showHelp refers to the table
 		{"Account", "block", "[NAME] [--remove]", "block a user, and list the blocked ones", changes, blockUser},
 		{"Account", "delete_account", "", "delete your account, but not its messages; asks for the password unless you are a guest", changes, deleteAccount},
 		{"Account", "export", "FILE", "write your profile, messages and other data to a new file, as lines of JSON", changes, exportAccount},
-		{"Account", "list", "[PATTERN] [PAGE] [PER_PAGE]", "list users; * matches any text", reads, listUsers},
+		{"Account", "list", "[PATTERN] [PAGE] [PER_PAGE]", "find a user by name; with a public directory, list users, and * matches any text", reads, listUsers},
 		{"Account", "presence", "NAME...", "show whether users are online", reads, showPresence},
 
 		{"Conversations", "join", "ROOM", "join a public room, or accept an invitation, and open the room", changes, joinRoom},
@@ -78,7 +78,7 @@ func init() { // in init, because showHelp refers to the table
 		{"Messages", "read", "ID...", "mark messages and earlier ones as read", changes, markRead},
 		{"Messages", "report", "ID TEXT", "report a message to the operators; the text is the reason", changes, reportMessage},
 
-		{"Rooms", "rooms", "[PATTERN]", "list your rooms and invitations, or public rooms; * matches any text", reads, listRooms},
+		{"Rooms", "rooms", "[PATTERN]", "list your rooms and invitations, or find public rooms as list finds users", reads, listRooms},
 		{"Rooms", "create", "ROOM [--private]", "create a room, which users can join freely or only after an invitation", changes, createRoom},
 		{"Rooms", "members", "#ROOM", "list the members of a conversation, their roles, and how far they have read", reads, listMembers},
 		{"Rooms", "topic", "#ROOM TEXT", "set the topic of a room", changes, setTopic},

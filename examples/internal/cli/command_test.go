@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -102,7 +103,7 @@ func TestCommands(t *testing.T) {
 			{bob, "/delete 1", "delete: 1\n"},
 			{bob, "/unsend 4", "* 4 was deleted\n"},
 			{alice, "messages bob 1 --json", `"deleted":true`},
-			{alice, "edit bob:2 no", "your role in the room does not allow this"},
+			{alice, "edit bob:2 no", "your role or a ban does not allow this"},
 			{alice, "edit 2 no", "open its conversation first"},
 			{alice, "edit bob no", `"bob" is not the ID of a message`},
 			{bob, "/topic x", "this is not possible in a conversation of two users"},
@@ -263,5 +264,21 @@ func TestTyping(t *testing.T) {
 		expectPrompt(time.Second, "(alice to bob, bob is typing) ")
 		bob.enter("hi", "bob: hi")
 		expectPrompt(0, "(alice to bob) ")
+	})
+}
+
+// TestCommands_HostRefuses: the user sees the reason of the host program.
+func TestCommands_HostRefuses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		alice := newTestUser(t, chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Authorizer = func(_ context.Context, a chat.Action) error {
+				if strings.HasSuffix(a.Method, "CreateRoom") {
+					return errors.New("rooms need a paid plan")
+				}
+				return nil
+			}
+		})))
+		alice.enter("register alice", "registered")
+		alice.enter("create lobby", "not allowed: rooms need a paid plan\n")
 	})
 }

@@ -31,10 +31,10 @@ var explanations = []struct {
 	{client.ErrAccountDisabled, "the account is disabled", "ask an operator to enable it"},
 	{client.ErrRegistrationClosed, "the cluster accepts no new accounts of this kind", "ask an operator for an account"},
 	{client.ErrNameTaken, "the name is taken", "choose another name"},
-	{client.ErrNoSuchUser, "there is no such user", "/list shows all users, and the names of rooms begin with #"},
-	{client.ErrNoSuchRoom, "there is no such room or conversation", "/rooms * and /list show all"},
+	{client.ErrNoSuchUser, "there is no such user", "check the name with /list NAME; the names of rooms begin with #"},
+	{client.ErrNoSuchRoom, "there is no such room or conversation", "/rooms shows your rooms, and /rooms NAME finds a public one"},
 	{client.ErrNotMember, "you are not a member of this room", "join the room first: /join ROOM"},
-	{client.ErrNotAllowed, "your role in the room does not allow this", "/members shows the moderators, and /help guest the limits of guests"},
+	{client.ErrNotAllowed, "your role or a ban does not allow this", "ask a moderator of the room; /help guest shows the limits of guests"},
 	{client.ErrNotAccepted, "the user does not accept messages or invitations from you", ""},
 	{client.ErrDirectRoom, "this is not possible in a conversation of two users", "/create ROOM creates a room"},
 	{client.ErrNoSuchMessage, "there is no such message", "/messages shows the messages and their IDs"},
@@ -55,11 +55,12 @@ func explain(err error) (text, next string) {
 		if !errors.Is(err, e.err) {
 			continue
 		}
-		if e.text != "" {
-			return e.text, e.next
-		}
 		text, details, ok := strings.Cut(err.Error(), e.err.Error()+": ")
 		switch {
+		case ok && e.err == client.ErrNotAllowed: // the host program or the node has given its own reason
+			return "not allowed: " + details, ""
+		case e.text != "":
+			return e.text, e.next
 		case !ok:
 			return e.err.Error(), e.next
 		case e.err == client.ErrInvalid:

@@ -180,7 +180,7 @@ func listRooms(ctx context.Context, s *session, in arguments) error {
 			"%-12s %s  %s", placeName(r), strings.Join(details, ", "), r.Topic)
 	}
 	if shown == 0 {
-		s.out.hint("no rooms; /rooms * shows the public ones, /create ROOM creates one")
+		s.out.hint("no rooms; /rooms NAME finds a public one, /create ROOM creates one")
 	}
 	return nil
 }

@@ -11,7 +11,6 @@ import { settingsSection } from "./settings.js";
 
 Object.assign(texts, {
   HOST_ACCOUNTS: "The host program signs in its users itself, so accounts have neither passwords nor tokens.",
-  NOT_ALLOWED: "Only operators may use this page. Another operator can make you one.",
   NO_SUCH_MESSAGE: "There is no message with this ID.",
   NO_SUCH_REPORT: "This report has expired.",
   NO_SUCH_USER: "There is no account with this name.",
