@@ -83,9 +83,9 @@ func init() { // in init, because showHelp refers to the table
 		{"Rooms", "members", "#ROOM", "list the members of a conversation, their roles, and how far they have read", reads, listMembers},
 		{"Rooms", "topic", "#ROOM TEXT", "set the topic of a room", changes, setTopic},
 		{"Rooms", "invite", "#ROOM NAME", "invite a user", changes, roleSetter(client.RoleInvited)},
-		{"Rooms", "kick", "#ROOM NAME", "remove a user; joining a public room again is possible", changes, roleSetter(client.RoleNone)},
+		{"Rooms", "remove", "#ROOM NAME", "remove a member or an invitation; the user can join a public room again", changes, removeMember},
 		{"Rooms", "ban", "#ROOM NAME", "remove a user, and refuse to let the user join again", changes, roleSetter(client.RoleBanned)},
-		{"Rooms", "unban", "#ROOM NAME", "end a ban", changes, roleSetter(client.RoleNone)},
+		{"Rooms", "unban", "#ROOM NAME", "end a ban", changes, endBan},
 		{"Rooms", "role", "#ROOM NAME ROLE", "make a member a reader, member, moderator or owner", changes, setRole},
 		{"Rooms", "rules", "#ROOM [KEY=ROLE...]", "show or change which role each action needs; slow_mode=30s, hide_history=true and guests_allowed=true are rules, too", changes, showRules},
 
@@ -98,7 +98,7 @@ func init() { // in init, because showHelp refers to the table
 }
 
 // aliases are other names of commands.
-var aliases = map[string]string{"?": "help", "quit": "exit", "accept": "join", "decline": "leave", "msg": "send"}
+var aliases = map[string]string{"?": "help", "quit": "exit", "accept": "join", "decline": "leave", "msg": "send", "kick": "remove"}
 
 // findCommand returns the command with a name. The name may begin with a slash.
 func findCommand(name string) (command, error) {

@@ -141,10 +141,13 @@ func TestCommands(t *testing.T) {
 			{alice, "/rules send=moderator slow_mode=10s", "send=moderator invite=member"},
 			{alice, "/rules send=x", `"x" is not a role`},
 			{alice, "/rules sing=member", `"sing=member" is not a rule`},
+			{alice, "/unban bob", "bob is not banned from #lobby"},
+			{alice, "/members", "bob          moderator"},
 			{alice, "/ban bob", "* bob is banned from #lobby\n"},
 			{bob, "hello?", `there is no command "hello?"`}, // the conversation is closed
+			{alice, "/kick Bob", "Bob is already banned from #lobby"},
 			{bob, "join lobby", "your role"},
-			{alice, "/unban bob", "* bob is not in #lobby any more\n"},
+			{alice, "/unban bob", "bob is no longer banned from #lobby\n"},
 
 			{alice, "/create plans --private", "you are in #plans"},
 			{alice, "/invite bob", "* bob is invited to #plans\n"},
@@ -154,7 +157,7 @@ func TestCommands(t *testing.T) {
 			{bob, "decline plans", "you have left #plans"},
 			{alice, "/invite bob", "is invited"},
 			{bob, "accept plans", "you are in #plans (2 members)"},
-			{alice, "/kick bob", "* bob is not in #plans any more\n"},
+			{alice, "/remove bob", "* bob is not in #plans any more\n"},
 			{alice, "/leave #plans", "you have left #plans"},
 
 			{alice, "profile display_name=Alice Lee hide_read_markers=true", "display_name=Alice Lee\navatar_uri=\nhide_presence=false hide_read_markers=true"},

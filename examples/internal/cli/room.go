@@ -264,6 +264,47 @@ func roleSetter(role client.Role) func(context.Context, *session, arguments) err
 	}
 }
 
+func removeMember(ctx context.Context, s *session, in arguments) error {
+	r, banned, err := s.findBan(ctx, in.args[0], in.args[1])
+	if err != nil {
+		return err
+	}
+	if banned {
+		return usagef("%s is already banned from %s; /unban ends the ban", in.args[1], placeName(r))
+	}
+	return roleSetter(client.RoleNone)(ctx, s, in)
+}
+
+func endBan(ctx context.Context, s *session, in arguments) error {
+	user := in.args[1]
+	r, banned, err := s.findBan(ctx, in.args[0], user)
+	if err != nil {
+		return err
+	}
+	if !banned {
+		return usagef("%s is not banned from %s; /members shows the bans", user, placeName(r))
+	}
+	if err := s.client.Remove(ctx, r.ID, user); err != nil {
+		return err
+	}
+	object := map[string]any{"room": r.Name, "user": user, "role": client.RoleNone.String()}
+	s.out.print(object, "%s is no longer banned from %s", user, placeName(r))
+	return nil
+}
+
+// findBan returns a room, and whether a user is banned from it. RoleNone ends both a membership and a ban, so commands check first.
+func (s *session) findBan(ctx context.Context, room, user string) (r client.Room, banned bool, err error) {
+	if r, err = s.findRoom(ctx, room); err != nil {
+		return r, false, err
+	}
+	for m, err := range s.client.MembersWithRole(ctx, r.ID, client.RoleBanned) {
+		if err != nil || strings.EqualFold(m.Name, user) {
+			return r, err == nil, err
+		}
+	}
+	return r, false, nil
+}
+
 // describeRole returns the end of a sentence about a user who has got a role.
 func describeRole(role client.Role, place string) string {
 	switch role {
