@@ -67,8 +67,9 @@ func init() { // in init, because showHelp refers to the table
 		{"Messages", "search", "WORD... [--all]", "find messages with all words; in:#lobby, in:bob and from:bob restrict the search", changes, searchMessages},
 		{"Messages", "reply", "ID TEXT", "reply to a message", changes, replyToMessage},
 		{"Messages", "edit", "ID TEXT", "replace the text of your message", changes, editMessage},
-		{"Messages", "unsend", "ID...", "delete messages for everyone", changes, unsendMessages},
-		{"Messages", "delete", "ID...", "hide messages from yourself", changes, hideMessages},
+		{"Messages", "delete", "ID... [--everybody]", "delete your own messages for everybody, and hide received ones for you only; " +
+			"with --everybody, a moderator deletes received ones, too", changes, deleteMessages},
+		{"Messages", "hide", "ID...", "hide messages for you only", changes, hideMessages},
 		{"Messages", "react", "ID KEY [--remove]", "react with an emoji or a short text", changes, reactToMessage},
 		{"Messages", "pin", "ID [--remove]", "pin a message for all members", changes, pinMessage},
 		{"Messages", "pins", "NAME|#ROOM", "show the pinned messages", reads, filteredMessages(client.PinnedMessages)},

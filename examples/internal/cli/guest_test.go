@@ -42,7 +42,7 @@ func TestCommands_GuestsAndSettings(t *testing.T) {
 		guest.enter("join lobby", "you are in #lobby")
 		guest.enter("hello", guest.user+": hello\n")
 		time.Sleep(time.Minute)
-		guest.enter("/unsend 1", "the message is too old for this change; ")
+		guest.enter("/delete 1", "the message is too old for this change; ")
 		guest.enter("/delete_account", "deleted the account guest-")
 
 		must(admin.UpdateAccount(t.Context(), &adminpb.UpdateAccountRequest{User: "alice", Disabled: new(true)}))

@@ -175,19 +175,42 @@ func replyToMessage(ctx context.Context, s *session, in arguments) error {
 }
 
 func markRead(ctx context.Context, s *session, in arguments) error {
-	return s.forEachRoom(ctx, in.args, "read", private, func(room string, seqs []uint64) error { return s.client.MarkRead(ctx, room, slices.Max(seqs)) })
+	return s.forEachRoom(ctx, in.args, "read", func(ctx context.Context, room string, seqs ...uint64) error {
+		return s.client.MarkRead(ctx, room, slices.Max(seqs))
+	})
 }
 
 func hideMessages(ctx context.Context, s *session, in arguments) error {
-	return s.forEachRoom(ctx, in.args, "delete", private, func(room string, seqs []uint64) error { return s.client.Hide(ctx, room, seqs...) })
+	return s.forEachRoom(ctx, in.args, "hidden for you only", s.client.Hide)
 }
 
-func unsendMessages(ctx context.Context, s *session, in arguments) error {
-	return s.forEachRoom(ctx, in.args, "unsend", public, func(room string, seqs []uint64) error { return s.client.Delete(ctx, room, seqs...) })
+// deleteMessages only hides received messages unless the line has the flag, so that moderators who empty their inbox do not
+// delete the messages of others.
+func deleteMessages(ctx context.Context, s *session, in arguments) error {
+	var toDelete, toHide []string
+	for _, id := range in.args {
+		room, seq, err := s.findMessage(ctx, id)
+		if err != nil {
+			return err
+		}
+		switch found, err := s.client.Messages(ctx, room, seq); {
+		case err != nil:
+			return err
+		case in.flag || len(found) > 0 && found[0].Sender == s.user:
+			toDelete = append(toDelete, id)
+		default:
+			toHide = append(toHide, id)
+		}
+	}
+	if err := s.forEachRoom(ctx, toDelete, "deleted for everybody", s.client.Delete); err != nil {
+		return err
+	}
+	return hideMessages(ctx, s, arguments{args: toHide})
 }
 
-// forEachRoom groups messages by room and calls do for each room. It finds all messages before the first call.
-func (s *session) forEachRoom(ctx context.Context, ids []string, name string, v visibility, do func(room string, seqs []uint64) error) error {
+// forEachRoom groups messages by room, calls do for each room, and prints done, whose first word is the key in JSON. It finds all
+// messages before the first call.
+func (s *session) forEachRoom(ctx context.Context, ids []string, done string, do func(context.Context, string, ...uint64) error) error {
 	var rooms []string
 	seqs := map[string][]uint64{}
 	for _, id := range ids {
@@ -201,12 +224,12 @@ func (s *session) forEachRoom(ctx context.Context, ids []string, name string, v 
 		seqs[room] = append(seqs[room], seq)
 	}
 	for _, room := range rooms {
-		if err := do(room, seqs[room]); err != nil {
+		if err := do(ctx, room, seqs[room]...); err != nil {
 			return err
 		}
 	}
-	if v == private || len(rooms) > 1 || s.openName() != rooms[0] {
-		s.out.print(map[string]any{name: ids}, "%s: %s", name, strings.Join(ids, " "))
+	if key, _ := cutWord(done); len(ids) > 0 {
+		s.out.print(map[string]any{key: ids}, "%s: %s", done, strings.Join(ids, " "))
 	}
 	return nil
 }
