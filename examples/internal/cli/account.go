@@ -121,7 +121,7 @@ func logout(ctx context.Context, s *session, in arguments) error {
 	return nil
 }
 
-func deleteAccount(ctx context.Context, s *session, _ arguments) error {
+func deleteAccount(ctx context.Context, s *session, in arguments) error {
 	if s.user == "" {
 		return client.ErrUnauthenticated
 	}
@@ -133,10 +133,14 @@ func deleteAccount(ctx context.Context, s *session, _ arguments) error {
 	if err != nil {
 		return err
 	}
-	if err := s.client.DeleteAccount(ctx, password); err != nil {
+	remove, effect := s.client.DeleteAccount, "remain without the name"
+	if in.flag {
+		remove, effect = s.client.EraseAccount, "are erased within some minutes"
+	}
+	if err := remove(ctx, password); err != nil {
 		return err
 	}
-	s.out.print(map[string]any{"deleted": s.user}, "deleted the account %s", s.user)
+	s.out.print(map[string]any{"deleted": s.user, "erased": in.flag}, "deleted the account %s; its messages %s", s.user, effect)
 	s.endSession()
 	return nil
 }

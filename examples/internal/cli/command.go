@@ -46,7 +46,8 @@ func init() { // in init, because showHelp refers to the table
 		{"Account", "sessions", "", "list the devices on which you are logged in", reads, listSessions},
 		{"Account", "profile", "[KEY=VALUE...]", "show or change your display name and privacy settings", changes, showProfile},
 		{"Account", "block", "[NAME] [--remove]", "block a user, and list the blocked ones", changes, blockUser},
-		{"Account", "delete_account", "", "delete your account, but not its messages; asks for the password unless you are a guest", changes, deleteAccount},
+		{"Account", "delete_account", "[--erase]", "delete your account; --erase also erases its messages and reactions; " +
+			"asks for the password unless you are a guest", changes, deleteAccount},
 		{"Account", "export", "FILE", "write your profile, messages and other data to a new file, as lines of JSON", changes, exportAccount},
 		{"Account", "list", "[PATTERN] [PAGE] [PER_PAGE]", "find a user by name; with a public directory, list users, and * matches any text", reads, listUsers},
 		{"Account", "presence", "NAME...", "show whether users are online", reads, showPresence},
@@ -81,6 +82,7 @@ func init() { // in init, because showHelp refers to the table
 
 		{"Rooms", "rooms", "[PATTERN]", "list your rooms and invitations, or find public rooms as list finds users", reads, listRooms},
 		{"Rooms", "create", "ROOM [--private]", "create a room, which users can join freely or only after an invitation", changes, createRoom},
+		{"Rooms", "delete_room", "ROOM [--yes]", "delete a room that you own, with all messages; --yes confirms this", changes, deleteRoom},
 		{"Rooms", "members", "#ROOM", "list the members of a conversation, their roles, and how far they have read", reads, listMembers},
 		{"Rooms", "topic", "#ROOM TEXT", "set the topic of a room", changes, setTopic},
 		{"Rooms", "invite", "#ROOM NAME", "invite a user", changes, roleSetter(client.RoleInvited)},

@@ -165,6 +165,9 @@ func TestCommands(t *testing.T) {
 			{bob, "accept plans", "you are in #plans (2 members)"},
 			{alice, "/remove bob", "* bob is not in #plans any more\n"},
 			{alice, "/leave #plans", "you have left #plans"},
+			{alice, "delete_room lobby", "add --yes"},
+			{alice, "delete_room lobby --yes", "deleted the room #lobby\n"},
+			{bob, "join lobby", "there is no such room"},
 
 			{alice, "profile display_name=Alice Lee hide_read_markers=true", "display_name=Alice Lee\navatar_uri=\nhide_presence=false hide_read_markers=true"},
 			{alice, "profile age=5", `"age=5" is not a field of the profile`},
@@ -289,5 +292,18 @@ func TestCommands_HostRefuses(t *testing.T) {
 		})))
 		alice.enter("register alice", "registered")
 		alice.enter("create lobby", "not allowed: rooms need a paid plan\n")
+	})
+}
+
+func TestCommands_Erase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		alice, bob := newTestUser(t, c), newTestUser(t, c)
+		alice.enter("register alice", "registered")
+		bob.enter("register bob", "registered")
+		alice.enter("send bob hello", "sent")
+		alice.enter("delete_account --erase", "its messages are erased")
+		time.Sleep(3 * time.Minute)
+		bob.enter("messages --json", `"deleted":true`)
 	})
 }

@@ -150,6 +150,24 @@ func leaveRoom(ctx context.Context, s *session, in arguments) error {
 	return nil
 }
 
+func deleteRoom(ctx context.Context, s *session, in arguments) error {
+	r, err := s.findRoom(ctx, in.args[0])
+	if err != nil {
+		return err
+	}
+	if !in.flag {
+		return usagef("this deletes %s with all messages for everybody, and cannot be undone; add --yes to confirm it", placeName(r))
+	}
+	if err := s.client.DeleteRoom(ctx, r.ID); err != nil {
+		return err
+	}
+	if s.openName() == r.ID {
+		s.open.Store(nil)
+	}
+	s.out.print(map[string]any{"deleted": r.Name, "id": r.ID}, "deleted the room %s", placeName(r))
+	return nil
+}
+
 // listRooms lists the rooms of the user, or the public rooms that match a pattern.
 func listRooms(ctx context.Context, s *session, in arguments) error {
 	all := s.client.Rooms(ctx)
