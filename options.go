@@ -222,7 +222,7 @@ type Options struct {
 	// client.ErrOverloaded for its newest ones. Both may differ between nodes and may change at a restart.
 	MaxPending, MaxPendingBytes int
 
-	// Retention is the lifetime of messages, at least one minute. The leader removes older ones. The owner of a room can set another
+	// Retention is the age at which the leader removes messages, at least one minute. The owner of a room can set another
 	// retention in its rules, also a longer or an unlimited one. To prevent that, let Authorizer check the rules in the
 	// Action.Request of CreateRoom and UpdateRoom. The default 0 keeps all messages. Set it to the same value on all nodes. While
 	// the voters that answer disagree, the longest value applies. A time that an operator has set with Cluster.Admin replaces it.

@@ -5,14 +5,14 @@
 //
 //	go run ./examples/embed
 //
-// The program prints a link. Sign in there with any name, and order a book. Safari cannot sign in, because it needs HTTPS for
+// The program prints a link. Log in there with any name, and order a book. Safari cannot log in, because it needs HTTPS for
 // the cookie of the shop.
 //
 // Read the files in this order:
 //
 //   - main.go starts the chat node and the servers, and shuts them down.
 //   - sessions.go authenticates the users of the shop, in its own services and in chat.
-//   - site.go contains the pages of the shop, the chat for browsers, and the sign-out.
+//   - site.go contains the pages of the shop, the chat for browsers, and the logout.
 //   - orders.go sends chat messages from a service of the shop.
 //   - feed.go indexes and moderates all messages, and notifies users who are not online.
 //   - moderation.go deletes messages of the users of the shop.

@@ -23,7 +23,7 @@ const sessionCookie = "session"
 // which all nodes share.
 type sessionStore struct {
 	mu     sync.Mutex        // guards the maps
-	users  map[string]bool   // everybody who has signed in
+	users  map[string]bool   // everybody who has logged in
 	tokens map[string]string // the user of each token
 }
 
@@ -68,7 +68,7 @@ func userFromContext(ctx context.Context) (string, error) {
 			return user, nil
 		}
 	}
-	return "", status.Error(codes.Unauthenticated, "you are not signed in to the shop")
+	return "", status.Error(codes.Unauthenticated, "you are not logged in to the shop")
 }
 
 // userExists is the chat.Options.UserExists of the shop. A real shop asks its database. The user "orders" is the shop

@@ -34,7 +34,7 @@ func (s *site) newHandler() http.Handler {
 	return http.NewCrossOriginProtection().Handler(s.sessions.middleware(mux))
 }
 
-// requireUser redirects visitors who are not signed in to the form.
+// requireUser redirects visitors who are not logged in to the form.
 func requireUser(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if _, err := userFromContext(r.Context()); err != nil {
@@ -45,7 +45,7 @@ func requireUser(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// shopPage shows a form to sign in, or the shop and the chat of the user.
+// shopPage shows a form to log in, or the shop and the chat of the user.
 var shopPage = template.Must(template.New("").Parse(`<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -60,12 +60,12 @@ iframe { width: 100%; height: 32rem; margin-top: 1rem; border: 1px solid gray }
 <h1>Shop</h1>
 {{if .}}
 <form method="post" action="/orders"><button name="item" value="a book">Order a book</button></form>
-<form method="post" action="/logout"><button>Sign out {{.}}</button></form>
+<form method="post" action="/logout"><button>Log out {{.}}</button></form>
 <iframe src="/messages/" title="Messages"></iframe>
 {{else}}
 <form method="post" action="/login">
 <label>Name <input name="user" placeholder="alice" required maxlength="64" pattern="\w+" autocapitalize="none"></label>
-<button>Sign in</button>
+<button>Log in</button>
 </form>
 {{end}}
 `))
@@ -75,7 +75,7 @@ func (s *site) serveShop(w http.ResponseWriter, r *http.Request) {
 	_ = shopPage.Execute(w, user) // fails if the browser has disconnected
 }
 
-// serveUser tells the chat page who is signed in.
+// serveUser tells the chat page who is logged in.
 func serveUser(w http.ResponseWriter, r *http.Request) {
 	user, _ := userFromContext(r.Context())
 	w.Header().Set("Cache-Control", "no-store")

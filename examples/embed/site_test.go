@@ -18,7 +18,7 @@ import (
 	"example.com/chat/rpc/chattest"
 )
 
-// TestSite: a browser uses the shop and chat with one cookie, until the user signs out. Pages of other origins cannot
+// TestSite: a browser uses the shop and chat with one cookie, until the user logs out. Pages of other origins cannot
 // use the cookie.
 func TestSite(t *testing.T) {
 	sessions := newSessionStore()
@@ -102,6 +102,6 @@ func TestSite(t *testing.T) {
 	}
 	expectStatus(call("/chat/events", server.URL, nil), http.StatusUnauthorized)
 	if at := call("/messages/", server.URL, nil).Request.URL.Path; at != "/" {
-		t.Errorf("a visitor who is not signed in sees %s", at)
+		t.Errorf("a visitor who is not logged in sees %s", at)
 	}
 }

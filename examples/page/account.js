@@ -12,21 +12,21 @@ import { describeDevice, showSessions } from "./sessions.js";
 const key = "chat session";
 export const remembered = () => JSON.parse(sessionStorage.getItem(key) ?? "{}");
 
-/** endSession loads the page again, which then shows the form to sign in. */
+/** endSession loads the page again, which then shows the form to log in. */
 export function endSession(notice = "") {
   sessionStorage.setItem(key, JSON.stringify({ notice }));
   history.replaceState(null, "", location.pathname + location.search);
   location.reload();
 }
 
-/** signIn shows the form for people with a password. After the login, the page is loaded again. */
-export function signIn(endpoints) {
-  $("#signin").hidden = false;
-  const form = $("#signin form");
+/** logIn shows the form for people with a password. After the login, the page is loaded again. */
+export function logIn(endpoints) {
+  $("#login").hidden = false;
+  const form = $("#login form");
   setText($(".error", form), remembered().notice ?? "");
   form.elements.name.focus();
   const chat = new Client({ endpoints });
-  drawSignInChoices(chat);
+  drawLoginChoices(chat);
   form.onsubmit = async (e) => {
     e.preventDefault();
     const { name, password } = Object.fromEntries(new FormData(form));
@@ -41,11 +41,11 @@ export function signIn(endpoints) {
   };
 }
 
-/** drawSignInChoices offers the kinds of new accounts that the settings of the cluster allow. */
-async function drawSignInChoices(chat) {
+/** drawLoginChoices offers the kinds of new accounts that the settings of the cluster allow. */
+async function drawLoginChoices(chat) {
   const { settings } = await chat.cluster.getSettings({}).catch(() => ({})); // the form works without them
-  $("#signin [value=register]").hidden = !!settings?.registrationClosed;
-  if (settings?.registrationClosed) setText($("#signin .intro"), "Sign in. Only operators create new accounts.");
+  $("#login [value=register]").hidden = !!settings?.registrationClosed;
+  if (settings?.registrationClosed) setText($("#login .intro"), "Log in. Only operators create new accounts.");
   $("#guest").hidden = !settings?.guestsAllowed;
   const text = "Guests need no password, and join only rooms that allow guests or invite them. You lose the account when you close this tab.";
   const fields = [{ name: "displayName", label: "Your name", maxLength: 64, hint: "Optional." }];
@@ -68,14 +68,14 @@ export function accountItems(app, hasOwnSession) {
     { label: "Saved messages", run: () => showSaved(app) },
     pushItem(app),
     app.mirror.profile(app.me) && { label: "Profile and privacy…", run: () => editProfile(app) },
-    { label: "Blocked people", run: () => showBlocked(app) },
+    { label: "Blocked users", run: () => showBlocked(app) },
     { label: "Download my data…", run: () => downloadData(app) },
     app.mirror.profile(app.me)?.operator && { label: "Administration", run: () => location.assign(`admin/${location.search}`) },
-    hasPassword && { label: "Devices", run: () => showSessions(app) },
+    hasPassword && { label: "Sessions", run: () => showSessions(app) },
     hasPassword && { label: "Change password…", run: () => changePassword(app) },
     hasOwnSession && { label: "Delete account…", run: () => deleteAccount(app), danger: true },
-    hasPassword && { label: "Sign out", run: () => stopPush(app).then(() => signOut(app)) },
-    hasOwnSession && !hasPassword && { label: "Sign out…", run: () => confirmGuestSignOut(app) },
+    hasPassword && { label: "Log out", run: () => stopPush(app).then(() => logOut(app)) },
+    hasOwnSession && !hasPassword && { label: "Log out…", run: () => confirmGuestLogout(app) },
   ];
 }
 
@@ -94,7 +94,7 @@ function changePassword({ chat }) {
     { name: "old", type: "password", label: "Current password", autocomplete: "current-password", required: true },
     newPassword,
   ];
-  const text = "All other devices are signed out.";
+  const text = "All your other sessions end.";
   ask({ title: "Change password", text, fields, action: "Change password" }, ({ old, password }) =>
     chat.accounts.changePassword({ oldPassword: old, newPassword: password }),
   );
@@ -103,7 +103,7 @@ function changePassword({ chat }) {
 function deleteAccount({ chat, mirror }) {
   const fields = [
     { name: "password", type: "password", label: "Password", autocomplete: "current-password", required: true },
-    { name: "erase", type: "checkbox", label: "Also delete all my messages and reactions" },
+    { name: "erase", type: "checkbox", label: "Also erase all my messages and reactions" },
   ];
   if (isGuest(mirror)) fields.shift(); // a guest has no password
   const text = "Your name becomes available to others. Your messages remain without your name. This cannot be undone.";
@@ -114,12 +114,12 @@ function deleteAccount({ chat, mirror }) {
   });
 }
 
-function confirmGuestSignOut(app) {
-  const text = "A guest cannot sign in again. You lose this account and its conversations. Your messages remain.";
-  ask({ title: "Sign out?", text, action: "Sign out", danger: true }, () => stopPush(app).then(() => signOut(app)));
+function confirmGuestLogout(app) {
+  const text = "A guest cannot log in again. You lose this account and its conversations. Your messages remain.";
+  ask({ title: "Log out?", text, action: "Log out", danger: true }, () => stopPush(app).then(() => logOut(app)));
 }
 
-async function signOut({ chat, mirror }) {
+async function logOut({ chat, mirror }) {
   mirror.close();
   await chat.logout().catch(() => {}); // the session expires
   endSession();

@@ -1,5 +1,5 @@
 import { Client, Mirror, threadKey } from "/chat/client.js";
-import { accountItems, endSession, remembered, signIn } from "./account.js";
+import { accountItems, endSession, remembered, logIn } from "./account.js";
 import { $, isTouch, setText } from "./dom.js";
 import { explain } from "./errors.js";
 import { ViewHeaders } from "./header.js";
@@ -12,12 +12,12 @@ import { describePlace, title } from "./room.js";
 import { Rooms } from "./rooms.js";
 import { View } from "./view.js";
 
-// The host program says who is signed in, see page.go. Otherwise, the page has its own form.
+// The host program says who is logged in, see page.go. Otherwise, the page has its own form.
 const response = await fetch(`session.json${location.search}`).catch(() => null);
 const session = response?.ok ? await response.json() : {};
 const { user, token } = session.user ? session : remembered();
 if (user) show(new Client({ endpoints: session.endpoints, token, user }), user);
-else signIn(session.endpoints);
+else logIn(session.endpoints);
 
 /** show opens the chat of a user. It lasts until the page is loaded again. */
 function show(chat, me) {
@@ -109,7 +109,7 @@ function show(chat, me) {
 
   function end(err) {
     if (session.user)
-      setText($("#state"), explain(err)); // the host program signs in its users
+      setText($("#state"), explain(err)); // the host program logs in its users
     else endSession(explain(err));
   }
 }

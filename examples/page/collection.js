@@ -7,7 +7,7 @@ import { fileLink } from "./text.js";
 
 const filters = {
   PINNED: ["Pinned messages", "Nothing is pinned. The menu of a message pins it for everybody."],
-  FILES: ["Files", "Nobody has sent a file."],
+  FILES: ["Attachments", "Nobody has sent an attachment."],
   MENTIONS: ["Mentions of you", "Nobody has mentioned you here."],
 };
 

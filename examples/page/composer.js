@@ -64,9 +64,9 @@ export class Composer {
 
   #describeInput() {
     const { room, maySend, isThread } = this.view;
-    if (maySend) return isThread ? "Reply in thread" : `Write to ${title(room, this.app.mirror)}`;
+    if (maySend) return isThread ? "Reply in thread" : `Send to ${title(room, this.app.mirror)}`;
     if (isDirect(room)) return room.peer ? `You have blocked ${room.peer}.` : "This account is deleted.";
-    return `Your role in this room does not allow you to ${isThread ? "reply" : "write"}.`;
+    return `Your role in this room does not allow you to ${isThread ? "reply" : "send messages"}.`;
   }
 
   /** #drawPause says how long the user has to wait in a room with a slow mode. */
@@ -76,7 +76,7 @@ export class Composer {
     this.#form.classList.toggle("paused", rest > 0);
     $("button.primary", this.#form).disabled = rest > 0 && !this.#subject?.isEdit;
     this.view.$(".hint").ariaLive = rest > 0 ? "off" : "assertive"; // screen readers do not read each second
-    if (rest > 0) setText(this.view.$(".hint"), `Slow mode: you can write again in ${rest} s.`);
+    if (rest > 0) setText(this.view.$(".hint"), `Slow mode: you can send again in ${rest} s.`);
     else if (this.view.$(".hint").textContent.startsWith("Slow mode")) setText(this.view.$(".hint"), "");
     clearTimeout(this.#timer);
     if (rest > 0) this.#timer = setTimeout(() => this.view.draw(), 1000);

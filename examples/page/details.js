@@ -43,7 +43,7 @@ function rows(app, room) {
   const goBack = () => showDetails(app);
   const all = [
     { icon: "pin", label: "Pinned messages", run: () => showFiltered(app, "PINNED", goBack) },
-    { icon: "file", label: "Files", run: () => showFiltered(app, "FILES", goBack) },
+    { icon: "file", label: "Attachments", run: () => showFiltered(app, "FILES", goBack) },
     { icon: "mention", label: "Mentions of you", run: () => showFiltered(app, "MENTIONS", goBack) },
     may(room, "update") && { icon: "pencil", label: "Change name and topic…", run: () => changeRoom(app, room) },
     room.role === OWNER && { icon: "rules", label: "Change rules…", run: () => changeRules(app, room) },

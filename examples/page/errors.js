@@ -4,20 +4,20 @@ import { reason, retryable } from "/chat/client.js";
 export const texts = {
   ACCOUNT_DISABLED: "An operator has disabled this account.",
   BAD_CREDENTIALS: "The name or the password is wrong.",
-  DIRECT_ROOM: "This is not possible in a conversation of two people.",
+  DIRECT_ROOM: "This is not possible in a direct room.",
   LIMIT: "The limit is reached. Remove something first.",
   NAME_TAKEN: "This name is taken. Choose another one.",
-  NOT_ACCEPTED: "This person does not accept messages or invitations from you.",
+  NOT_ACCEPTED: "This user does not accept messages or invitations from you.",
   NOT_ALLOWED: "You may not do this in this room.",
   NOT_MEMBER: "You are no longer a member of this room.",
   NO_SUCH_MESSAGE: "This message no longer exists.",
   NO_SUCH_ROOM: "This room no longer exists.",
-  NO_SUCH_USER: "There is no person with this name.",
+  NO_SUCH_USER: "There is no user with this name.",
   REGISTRATION_CLOSED: "The registration is closed. Ask an operator for an account.",
   REVISION_CHANGED: "This message was edited elsewhere in the meantime. Close the edit and start again.",
-  SLOW_DOWN: "This room is in slow mode. Wait a moment before you write again.",
+  SLOW_DOWN: "This room is in slow mode. Wait a moment before you send again.",
   TOO_LATE: "This message is too old for this change.",
-  UNAUTHENTICATED: "Your session has ended. Sign in again.",
+  UNAUTHENTICATED: "Your session has ended. Log in again.",
 };
 
 /** explain says in plain words why a call has failed. */

@@ -12,7 +12,7 @@ const { BANNED, NONE, INVITED, READER, MEMBER, MODERATOR, OWNER } = MemberRole;
 const roleNames = {
   [BANNED]: "banned",
   [INVITED]: "invited",
-  [READER]: "reads only",
+  [READER]: "reader",
   [MODERATOR]: "moderator",
   [OWNER]: "owner",
 };
@@ -86,10 +86,10 @@ export class MemberList {
     if (role === BANNED) return [set("End the ban", NONE)];
     if (role === INVITED) return [set("Withdraw the invitation", NONE)];
     return [
-      role !== MEMBER && set(role === READER ? "Allow to write" : "Make a member", MEMBER),
+      role !== MEMBER && set("Make a member", MEMBER),
       isOwner && role !== MODERATOR && set("Make a moderator", MODERATOR),
       isOwner && { label: "Make the owner…", run: () => this.#transfer(name) },
-      role !== READER && set("Only allow to read", READER),
+      role !== READER && set("Make a reader", READER),
       set("Remove from the room", NONE, true),
       set("Ban from the room", BANNED, true),
     ].filter(Boolean);
@@ -110,7 +110,7 @@ export class MemberList {
     const { chat } = this.app;
     const suggest = async (text) => (await search(chat.accounts.listAccounts, text)).accounts.map((a) => a.name);
     ask(
-      { title: "Invite a person", fields: [{ name: "user", label: "Name", required: true, suggest }], action: "Invite" },
+      { title: "Invite a user", fields: [{ name: "user", label: "Name", required: true, suggest }], action: "Invite" },
       ({ user }) => chat.rooms.setRole({ roomId: this.roomId, user, role: INVITED }),
     );
   }

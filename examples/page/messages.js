@@ -90,7 +90,7 @@ export class Messages {
     setText(this.view.$(".beginning h2"), title(room, this.app.mirror));
     setText(
       this.view.$(".beginning p"),
-      messages.length ? "The conversation begins here." : "There are no messages yet. Write the first one.",
+      messages.length ? "The conversation begins here." : "There are no messages yet. Send the first one.",
     );
   }
 

@@ -8,9 +8,9 @@
 //
 //	{"user": "alice", "token": "…", "endpoints": ["https://node1.example/chat", …]}
 //
-// All fields are optional. user is the signed-in user. token is the token of that user; without it, the cookies of the host
+// All fields are optional. user is the logged-in user. token is the token of that user; without it, the cookies of the host
 // program authenticate the calls. endpoints lists the nodes; without it, the page calls /chat/ on its own server. Without
-// session.json or user, the page shows a form to sign in.
+// session.json or user, the page shows a form to log in.
 // With the further field pushKey, the public key of package webpush, users with a password can turn on notifications (push.js).
 //
 // app.js starts the page. It reads everything from a Mirror of client.js, which is a current copy of the rooms and messages of
@@ -25,7 +25,7 @@
 //	search.js         the panel that finds messages
 //	notifications.js  the settings of the user for a room
 //	person.js         the name, the picture and the presence of a user
-//	account.js        the form to sign in, and the menu of the user; privacy.js and sessions.js have its other items
+//	account.js        the form to log in, and the menu of the user; privacy.js and sessions.js have its other items
 //
 // The other files have functions for them. chat.css defines all colors at its beginning.
 //

@@ -8,13 +8,13 @@ export function editProfile({ chat, mirror, me }) {
   const old = { displayName: account.displayName, ...account.privacy };
   const checkbox = (name, label, hint) => ({ name, label, hint, type: "checkbox", value: !!old[name] });
   const fields = [
-    { name: "displayName", label: "Display name", value: old.displayName, maxLength: 64, hint: `People also see @${me}.` },
+    { name: "displayName", label: "Display name", value: old.displayName, maxLength: 64, hint: `Others also see @${me}.` },
     checkbox("hidePresence", "Hide when I am online", "You then do not see when others are."),
     checkbox("hideReadMarkers", "Hide what I have read", "You then do not see what others have read."),
     checkbox(
       "refuseNewContacts",
       "Refuse new contacts",
-      "Only people who have a conversation with you can write to you or invite you.",
+      "Only users who have a direct room with you can send to you or invite you.",
     ),
   ];
   ask({ title: "Profile and privacy", fields, action: "Save" }, (values) => chat.accounts.updateAccount(values));
@@ -34,7 +34,7 @@ export function downloadData({ chat, me }) {
 export function blockItem({ chat, mirror, me }, user) {
   if (!user || user === me) return undefined;
   if (mirror.blocked.includes(user)) return { icon: "block", label: `Unblock ${user}`, run: () => unblock(chat, user) };
-  const text = `You no longer see messages of ${user} in any room. ${user} cannot write to you, invite you or see when you are online.`;
+  const text = `You no longer see messages of ${user} in any room. ${user} cannot send to you, invite you or see when you are online.`;
   const run = () =>
     ask({ title: `Block ${user}?`, text, action: "Block", danger: true }, () => chat.accounts.blockAccount({ user }));
   return { icon: "block", label: `Block ${user}…`, run, danger: true };
@@ -72,6 +72,6 @@ export function showBlocked({ chat, mirror }) {
     sync(list, mirror.blocked, String, createEntry, () => {});
     empty.hidden = mirror.blocked.length > 0;
   };
-  openPanel("Blocked people", [empty, list], { whenClosed: mirror.subscribe(draw) });
+  openPanel("Blocked users", [empty, list], { whenClosed: mirror.subscribe(draw) });
   draw();
 }

@@ -20,7 +20,7 @@ export function startPush(app, key) {
 /** pushItem returns the item for the menu of the user, or nothing without Web Push. */
 export function pushItem(app) {
   if (isOn(app)) return { label: "Turn off notifications", run: () => stopPush(app) };
-  const text = "This browser shows new messages while the chat is closed, until you sign out.";
+  const text = "This browser shows new messages while the chat is closed, until you log out.";
   const run = () => ask({ title: "Turn on notifications", text, action: "Turn on" }, () => turnOn(app));
   return serverKey && { label: "Turn on notifications…", run };
 }

@@ -27,7 +27,7 @@ export class Rooms {
     };
     const items = [
       { label: "Create room…", run: () => this.#create("") },
-      { label: "Show all rooms and people", run: () => ($("#find").focus(), this.#find("")) },
+      { label: "Show all rooms and users", run: () => ($("#find").focus(), this.#find("")) },
     ];
     const add = iconButton("plus", "Add rooms", () => openMenu(add, items));
     $("#rooms > header").append(add);
@@ -201,7 +201,7 @@ export class Rooms {
     const fields = [
       { name: "name", label: "Name", value: name, required: true, maxLength: 64 },
       { name: "topic", label: "Topic", maxLength: 250, hint: "What the room is about. You can change it later." },
-      { name: "isPrivate", type: "checkbox", label: "Private: people need an invitation" },
+      { name: "isPrivate", type: "checkbox", label: "Private: users need an invitation" },
     ];
     ask({ title: "Create room", fields, action: "Create room" }, async ({ name, topic, isPrivate }) => {
       const { room } = await this.app.chat.rooms.createRoom({

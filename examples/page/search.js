@@ -31,7 +31,7 @@ export function showSearch(app, words = lastWords) {
     lastWords = input.value.trim();
     list.replaceChildren();
     more.hidden = true;
-    if (!lastWords) return setText(note, "Write whole words and press Enter. Quotes find a phrase.");
+    if (!lastWords) return setText(note, "Type whole words and press Enter. Quotes find a phrase.");
     const { signal } = running;
     load(app.chat.search({ words: lastWords, target: onlyHere.checked ? toRoom(room.id) : undefined, pageSize }, { signal }), signal);
   }

@@ -23,22 +23,22 @@ export function showSessions({ chat }) {
       const { sessions } = await chat.accounts.listSessions({});
       sessions.reverse().sort((a, b) => b.current - a.current);
       list.replaceChildren(...sessions.map((s) => createEntry(chat, s, load)));
-      setText(note, "If you do not know a device, change your password.");
+      setText(note, "If you do not know a session, change your password.");
     } catch (err) {
       setText(note, explain(err));
     }
   };
-  openPanel("Devices", [list, note], {});
+  openPanel("Sessions", [list, note], {});
   load();
 }
 
 function createEntry(chat, { id, label, current, createTime }, reload) {
-  const name = label || "Device without a name";
+  const name = label || "Session without a name";
   const fields = [{ name: "label", label: "Name", value: label, required: true, maxLength: 64 }];
   const rename = () =>
-    ask({ title: "Rename this device", fields, action: "Save" }, (v) => chat.accounts.updateSession(v).then(reload));
-  const signOut = () => chat.accounts.logout({ sessionId: id }).then(reload, showError);
-  const detail = current ? "This device" : `Since ${dayAndTime.format(timestampDate(createTime))}`;
+    ask({ title: "Rename this session", fields, action: "Save" }, (v) => chat.accounts.updateSession(v).then(reload));
+  const end = () => chat.accounts.logout({ sessionId: id }).then(reload, showError);
+  const detail = current ? "This session" : `Since ${dayAndTime.format(timestampDate(createTime))}`;
   return h(
     "li",
     {},
@@ -46,6 +46,6 @@ function createEntry(chat, { id, label, current, createTime }, reload) {
     h("span", { className: "name" }, name, h("small", {}, detail)),
     current
       ? h("button", { type: "button", onclick: rename }, "Rename…")
-      : h("button", { type: "button", ariaLabel: `Sign out ${name}`, onclick: signOut }, "Sign out"),
+      : h("button", { type: "button", ariaLabel: `End session ${name}`, onclick: end }, "End"),
   );
 }

@@ -55,7 +55,7 @@ var adminCommands = []adminCommand{
 	{"delete-account", "NAME [--erase] [--yes]", "delete an account", deleteAccount},
 	{"list-rooms", "[PATTERN] [--user NAME]", "list public and private rooms, or the rooms of a user", listRooms},
 	{"list-members", "ROOM [--role ROLE]", "list the members of a room", listRoomMembers},
-	{"set-role", "ROOM NAME ROLE [--yes]", "add, remove, ban, silence or promote a user in a room", setRole},
+	{"set-role", "ROOM NAME ROLE [--yes]", "add, remove or ban a member, or change the role", setRole},
 	{"delete-room", "ROOM [--yes]", "delete a room with its messages", deleteRoom},
 	{"delete-messages", "MESSAGE... [--erase] [--yes]", "delete messages of one room for everybody", deleteMessages},
 	{"list-reports", "[--resolved]", "list the open reports of the last 30 days", listReports},
@@ -64,7 +64,7 @@ var adminCommands = []adminCommand{
 	{"update-settings", "[--edit-window TIME] [--delete-window TIME] [--retention TIME] [--reset-retention] [--guests-allowed] [--registration-closed] [--yes]", "change settings of the cluster", updateSettings},
 	{"list-attachments", "", "list the URIs to which messages refer", listAttachments},
 	{"list-sinks", "", "show the progress of sinks, such as push notifications", listSinks},
-	{"get-cluster", "", "show the servers and the problems of the cluster", getCluster},
+	{"get-cluster", "", "show the nodes and the findings of the cluster", getCluster},
 }
 
 // runAdmin runs the command that args[0] names.

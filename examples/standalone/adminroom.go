@@ -183,7 +183,7 @@ func listReports(ctx context.Context, a *adminCall) error {
 func describeMessage(m *chatpb.Message) string {
 	words := []string{fmt.Sprintf("%s:%d %s: %s", m.GetRoomId(), m.GetSeq(), cmp.Or(m.GetSender(), deletedUser), m.GetText())}
 	for _, file := range m.GetAttachments() {
-		words = append(words, "[file "+file.Uri+"]")
+		words = append(words, "[attachment "+file.Uri+"]")
 	}
 	return strings.Join(words, " ")
 }

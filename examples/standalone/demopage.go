@@ -28,7 +28,7 @@ const demoPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img
 // demoPage serves a web page with two users side by side, and with the state of the demo cluster above them.
 //
 //	GET  /              the page
-//	GET  /me/           the chat of one person: a user of the demo with ?as=alice, otherwise with a form to sign in
+//	GET  /me/           the chat of one person: a user of the demo with ?as=alice, otherwise with a form to log in
 //	GET  /demo/status   the state of the cluster
 //	POST /demo/kill     kills the leader
 type demoPage struct {
@@ -112,7 +112,7 @@ func (p *demoPage) serveSession(w http.ResponseWriter, r *http.Request) {
 	s := pageSession{Endpoints: chatURLs(p.nodeURLs())}
 	name := r.FormValue("as")
 	if c := p.conversations.users[name]; c != nil {
-		if _, err := c.Room(r.Context(), p.conversations.rooms[launch]); errors.Is(err, client.ErrUnauthenticated) { // signed out on the page
+		if _, err := c.Room(r.Context(), p.conversations.rooms[launch]); errors.Is(err, client.ErrUnauthenticated) { // logged out on the page
 			_, _ = c.Login(r.Context(), name, password) // if it fails, the page shows the error of its first call
 		}
 		s.User, s.Token = name, c.Token()

@@ -116,12 +116,12 @@ func TestDemo_Host(t *testing.T) {
 	}
 }
 
-// TestDemoPage checks that the page gets sessions for its users, also after they have signed out, that the nodes accept its
+// TestDemoPage checks that the page gets sessions for its users, also after they have logged out, that the nodes accept its
 // calls, and that a second start with the same data creates nothing again.
 func TestDemoPage(t *testing.T) {
 	t.Parallel()
 	url, stop := startDemoPage(t)
-	for path, want := range map[string]string{"/": "Kill the leader", "/demo.js": "demo/kill", "/me/": "signin", "/me/session.json": "endpoints", "/chat/client.js": "export"} {
+	for path, want := range map[string]string{"/": "Kill the leader", "/demo.js": "demo/kill", "/me/": "login", "/me/session.json": "endpoints", "/chat/client.js": "export"} {
 		if code, text, _ := request(t, "GET", url+path, ""); code != http.StatusOK || !strings.Contains(text, want) {
 			t.Errorf("%s: status %d, want %q in\n%.300s", path, code, want, text)
 		}
@@ -143,10 +143,10 @@ func TestDemoPage(t *testing.T) {
 		return code, text
 	}
 	if code, text := call(session("alice"), "AccountService/Logout", "{}"); code != http.StatusOK {
-		t.Errorf("alice cannot sign out: %s", text)
+		t.Errorf("alice cannot log out: %s", text)
 	}
 	if code, text := call(session("alice"), "RoomService/ListRooms", "{}"); code != http.StatusOK || !strings.Contains(text, launch) {
-		t.Errorf("alice cannot sign in again: %s", text)
+		t.Errorf("alice cannot log in again: %s", text)
 	}
 	_, before := call(session("bob"), "RoomService/ListRooms", "{}")
 	if !strings.Contains(before, notes) || !strings.Contains(before, "INVITED") {
@@ -193,7 +193,7 @@ func TestRunNode_Web(t *testing.T) {
 		}
 	}
 	go func() { _, _ = io.Copy(io.Discard, out) }() // ends with the node
-	if code, text, _ := request(t, "GET", url+"/", ""); code != http.StatusOK || !strings.Contains(text, "signin") {
+	if code, text, _ := request(t, "GET", url+"/", ""); code != http.StatusOK || !strings.Contains(text, "login") {
 		t.Errorf("the page: status %d\n%.300s", code, text)
 	}
 	for host, want := range map[string]string{"localhost:" + port: `{"endpoints":["` + url + `/chat"],"pushKey":"B`, "127.0.0.1:" + port: `{"pushKey":"B`} {

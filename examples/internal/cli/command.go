@@ -53,7 +53,7 @@ func init() { // in init, because showHelp refers to the table
 		{"Account", "presence", "NAME...", "show whether users are online", reads, showPresence},
 
 		{"Conversations", "join", "ROOM", "join a public room, or accept an invitation, and open the room", changes, joinRoom},
-		{"Conversations", "query", "NAME", "open the conversation with a user", changes, openDirect},
+		{"Conversations", "query", "NAME", "open the direct room with a user", changes, openDirect},
 		{"Conversations", "leave", "[#ROOM]", "close the open conversation; with #ROOM, end your membership or decline an invitation", changes, leaveRoom},
 		{"Conversations", "messages", "[NAME|#ROOM] [COUNT]", "show the latest messages, 10 by default, of one conversation or of all", reads, showMessages},
 		{"Conversations", "send", "NAME|#ROOM TEXT", "send a message; the text - reads one message per line from standard input", changes, sendMessage},
@@ -76,7 +76,7 @@ func init() { // in init, because showHelp refers to the table
 		{"Messages", "pins", "NAME|#ROOM", "show the pinned messages", reads, filteredMessages(client.PinnedMessages)},
 		{"Messages", "save", "ID [--remove]", "save a message for yourself", changes, saveMessage},
 		{"Messages", "saved", "", "show your saved messages", reads, showSaved},
-		{"Messages", "files", "NAME|#ROOM", "show the messages with attachments", reads, filteredMessages(client.MessagesWithFiles)},
+		{"Messages", "attachments", "NAME|#ROOM", "show the messages with attachments", reads, filteredMessages(client.MessagesWithFiles)},
 		{"Messages", "read", "ID...", "mark messages and earlier ones as read", changes, markRead},
 		{"Messages", "report", "ID TEXT", "report a message to the operators; the text is the reason", changes, reportMessage},
 

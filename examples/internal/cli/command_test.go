@@ -74,7 +74,7 @@ func TestCommands(t *testing.T) {
 			{alice, "send bob hello  there", "sent bob:1\n"},
 			{bob, "", " alice:1 00:0"},
 			{bob, "unread", "alice        1 unread"},
-			{bob, "query alice", "alice: hello  there\nwrite to alice; /leave goes back\n"},
+			{bob, "query alice", "alice: hello  there\neach line is sent to alice; /leave goes back\n"},
 			{alice, "unread", "no unread messages"},
 			{bob, "hi @alice", "bob: hi @alice\n"},
 			{bob, "/members", "has read up to 1\n"},
@@ -99,7 +99,7 @@ func TestCommands(t *testing.T) {
 			{bob, "/saved", "no saved messages"},
 			{bob, "/search THERE hello in:alice", "alice:1 "},
 			{bob, "/search hello from:bob --all", "no messages; the search compares whole words"},
-			{bob, "/files", "no messages"},
+			{bob, "/attachments", "no messages"},
 			{bob, "/delete 1 --everybody", "does not allow this"},
 			{bob, "/delete 1", "hidden for you only: 1\n"},
 			{bob, "/hide 3", "hidden for you only: 3\n"},
@@ -109,11 +109,11 @@ func TestCommands(t *testing.T) {
 			{alice, "edit bob:2 no", "your role or a ban does not allow this"},
 			{alice, "edit 2 no", "open its conversation first"},
 			{alice, "edit bob no", `"bob" is not the ID of a message`},
-			{bob, "/topic x", "this is not possible in a conversation of two users"},
+			{bob, "/topic x", "this is not possible in a direct room"},
 			{bob, "/leave", ""},
 			{bob, "leave", "no conversation is open"},
 
-			{alice, "create lobby", "you are in #lobby (1 member)\nwrite to #lobby; /leave goes back\n"},
+			{alice, "create lobby", "you are in #lobby (1 member)\neach line is sent to #lobby; /leave goes back\n"},
 			{alice, "/topic Everything else", "* the topic of #lobby is now: Everything else\n"},
 			{bob, "rooms", "no rooms"},
 			{bob, "rooms *", "#lobby       1 member  Everything else\n"},
@@ -127,7 +127,7 @@ func TestCommands(t *testing.T) {
 			{alice, "/threads", "#lobby:1     1 unread  bob: Tuesday\n"},
 			{alice, "/unread", "#lobby:1     1 unread\n"},
 			{alice, "/messages", "alice: Monday? [thread: 1 message]\n"},
-			{alice, "/thread 1", "bob: Tuesday\nwrite to #lobby:1;"},
+			{alice, "/thread 1", "bob: Tuesday\neach line is sent to #lobby:1;"},
 			{alice, "fine", "alice: fine\n"},
 			{alice, "/thread 1 deeper", "a thread cannot contain threads"},
 			{alice, "/members", "#lobby:1 is a thread; name its room #lobby\n"},
@@ -136,7 +136,7 @@ func TestCommands(t *testing.T) {
 			{bob, "/threads", "no threads"},
 			{bob, "/mute 1h", "notifications of #lobby: default, muted until "},
 			{bob, "/mute --remove", "notifications of #lobby: default\n"},
-			{alice, "/join lobby", "write to #lobby;"},
+			{alice, "/join lobby", "each line is sent to #lobby;"},
 			{alice, "/members", "bob          member     has read up to 1\n"},
 			{alice, "/role bob moderator", "* bob is now a moderator of #lobby\n"},
 			{bob, "/delete #lobby:1:2", "hidden for you only"},
@@ -201,7 +201,7 @@ func TestCommands_WithoutMajority(t *testing.T) {
 		c := chattest.New(t, 3, withDirectory)
 		alice := newTestUser(t, c)
 		alice.enter("register alice", "registered")
-		alice.enter("query alice", "write to alice")
+		alice.enter("query alice", "each line is sent to alice")
 		alice.enter("a note", "a note")
 		c.Nodes[1].Kill()
 		c.Nodes[2].Kill()
@@ -255,8 +255,8 @@ func TestTyping(t *testing.T) {
 		alice, bob := newTestUser(t, c), newTestUser(t, c)
 		alice.enter("register alice", "registered")
 		bob.enter("register bob", "registered")
-		alice.enter("query bob", "write to bob")
-		bob.enter("query alice", "write to alice")
+		alice.enter("query bob", "each line is sent to bob")
+		bob.enter("query alice", "each line is sent to alice")
 		alice.prompt.setUser("alice", "bob")
 		expectPrompt := func(after time.Duration, want string) {
 			t.Helper()

@@ -173,7 +173,7 @@ func TestMessageText(t *testing.T) {
 		"hello":                  {Text: "hello"},
 		"(deleted)":              {DeleteTime: time.Now(), Sender: "bob"},
 		"hello (edited) +12 :x:": {Text: "hello", Revision: 3, Reactions: []client.Reaction{{Key: "+1", Count: 2}, {Key: ":x:", Count: 1}}},
-		"[file plan.pdf]":        {Attachments: []client.Attachment{{URI: "https://files/1", Name: "plan.pdf"}}},
+		"[attachment plan.pdf]":  {Attachments: []client.Attachment{{URI: "https://files/1", Name: "plan.pdf"}}},
 		"[re 7] yes":             {Text: "yes", ReplyTo: 7},
 		"[re 7 bob: a question that g...] yes": {
 			Text: "yes", ReplyTo: 7, Quoted: &client.Message{Seq: 7, Sender: "bob", Text: "a question that goes on"},

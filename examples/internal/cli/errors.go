@@ -36,7 +36,7 @@ var explanations = []struct {
 	{client.ErrNotMember, "you are not a member of this room", "join the room first: /join ROOM"},
 	{client.ErrNotAllowed, "your role or a ban does not allow this", "ask a moderator of the room; /help guest shows the limits of guests"},
 	{client.ErrNotAccepted, "the user does not accept messages or invitations from you", ""},
-	{client.ErrDirectRoom, "this is not possible in a conversation of two users", "/create ROOM creates a room"},
+	{client.ErrDirectRoom, "this is not possible in a direct room", "/create ROOM creates a room"},
 	{client.ErrNoSuchMessage, "there is no such message", "/messages shows the messages and their IDs"},
 	{client.ErrTooLate, "the message is too old for this change", "send a new one, or ask a moderator or an operator to delete it"},
 	{client.ErrRevisionChanged, "the message has just been edited", "read it before you try again"},

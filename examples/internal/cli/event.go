@@ -51,7 +51,7 @@ func (s *session) openConversation(ctx context.Context, r client.Room) error {
 	}
 	s.open.Store(&conversation{room: r, shown: last})
 	s.out.names.add(placeName(r))
-	s.out.hint("write to %s; /leave goes back", placeName(r))
+	s.out.hint("each line is sent to %s; /leave goes back", placeName(r))
 	return nil
 }
 

@@ -213,7 +213,7 @@ func messageText(m client.Message) string {
 		text = fmt.Sprintf("[re %d] %s", m.ReplyTo, text)
 	}
 	for _, a := range m.Attachments {
-		text += fmt.Sprintf(" [file %s]", cmp.Or(a.Name, a.URI))
+		text += fmt.Sprintf(" [attachment %s]", cmp.Or(a.Name, a.URI))
 	}
 	if m.Revision > 0 {
 		text += " (edited)"
@@ -268,7 +268,7 @@ func messageObject(m client.Message, r client.Room) map[string]any {
 		files = append(files, map[string]any{"uri": a.URI, "name": a.Name, "media_type": a.MediaType, "size": a.Size})
 	}
 	if files != nil {
-		o["files"] = files
+		o["attachments"] = files
 	}
 	return o
 }

@@ -125,7 +125,7 @@ func TestRun_Terminal(t *testing.T) {
 		t.Fatal(err)
 	}
 	out.waitFor(t, "(alice) half a li")
-	typed("\x15query bob\r", "write to bob")
+	typed("\x15query bob\r", "each line is sent to bob")
 	typed("hi\r", "(alice to bob) hi\r\n\x1b[1A\x1b[J") // the message replaces the typed line
 	out.waitFor(t, string(colourName("alice"))+": hi")
 	typed("ne\x15/quit\r", "logged out")

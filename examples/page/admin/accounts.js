@@ -26,7 +26,7 @@ function createRow(app, managed, reload) {
   return row(
     name,
     [...tags, managed.disabled && tag("disabled", "bad")],
-    [displayName, `created ${formatTime(createTime)}`, loginTime && `signed in ${formatTime(loginTime)}`],
+    [displayName, `created ${formatTime(createTime)}`, loginTime && `logged in ${formatTime(loginTime)}`],
     menuButton(name, accountItems(app, managed, reload)),
   );
 }
@@ -42,8 +42,8 @@ function accountItems(app, { account: { name: user, kind, operator }, disabled }
       ),
   });
   const endText =
-    { [BOT]: "All its tokens become invalid.", [GUEST]: "The guest is signed out, and can never sign in again." }[kind] ??
-    "All its devices are signed out.";
+    { [BOT]: "All its tokens become invalid.", [GUEST]: "The guest is logged out, and can never log in again." }[kind] ??
+    "All its sessions end.";
   const fields = [{ ...passwordField, label: "New password", required: true, hint: "At least 8 characters." }];
   const danger = true;
   return [
@@ -54,7 +54,7 @@ function accountItems(app, { account: { name: user, kind, operator }, disabled }
       ? item("Remove operator rights", "The account can no longer use this page.", { operator: false })
       : kind !== GUEST && item("Make operator", "Operators manage all accounts, rooms and settings, also yours.", { operator: true }),
     separator,
-    item(kind === BOT ? "Revoke tokens" : "Sign out everywhere", endText, { endSessions: true }, { danger }),
+    item("End sessions", endText, { endSessions: true }, { danger }),
     disabled
       ? item("Enable account", "Its earlier sessions and tokens remain invalid.", { disabled: false })
       : item("Disable account", `The account keeps its data, but cannot be used. ${endText}`, { disabled: true }, { danger }),
@@ -65,7 +65,7 @@ function accountItems(app, { account: { name: user, kind, operator }, disabled }
 function createPerson(app) {
   const fields = [
     nameField,
-    { ...passwordField, hint: "At least 8 characters. Leave it empty if the host program signs in its users." },
+    { ...passwordField, hint: "At least 8 characters. Leave it empty if the host program authenticates its users." },
     { name: "operator", type: "checkbox", label: "Operator: manages all accounts, rooms and settings" },
   ];
   ask({ title: "Create account", fields, action: "Create account" }, (values) => createAccount(app, values));

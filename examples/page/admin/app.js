@@ -10,11 +10,11 @@ import { roomsSection } from "./rooms.js";
 import { settingsSection } from "./settings.js";
 
 Object.assign(texts, {
-  HOST_ACCOUNTS: "The host program signs in its users itself, so accounts have neither passwords nor tokens.",
+  HOST_ACCOUNTS: "The host program authenticates its users itself, so accounts have neither passwords nor tokens.",
   NO_SUCH_MESSAGE: "There is no message with this ID.",
   NO_SUCH_REPORT: "This report has expired.",
   NO_SUCH_USER: "There is no account with this name.",
-  UNAUTHENTICATED: "You are not signed in. Sign in to the chat as an operator, and choose Administration in the menu of your name.",
+  UNAUTHENTICATED: "You are not logged in. Log in to the chat as an operator, and choose Administration in the menu of your name.",
   UNIMPLEMENTED: "This server does not offer the administration. Its program has to set web.Options.RegisterAdmin.",
   UNKNOWN_OUTCOME: "The cluster has not answered, and may have made the change. Load the page again to check it.",
 });

@@ -9,8 +9,8 @@ export function clusterSection({ admin }) {
     return [
       createSummary(cluster),
       h("h2", {}, "Findings"),
-      cluster.findings.length ? list(cluster.findings.map(createFinding)) : notice("No problems were found."),
-      h("h2", {}, "Servers"),
+      cluster.findings.length ? list(cluster.findings.map(createFinding)) : notice("There are no findings."),
+      h("h2", {}, "Nodes"),
       list(cluster.servers.map((s) => createServer(s, cluster.leaderId))),
       h("h2", {}, "Sinks"),
       cluster.leaderId ? new Loader((o) => readSinks(admin, o)).element : notice("The list of sinks needs a leader."),

@@ -3,7 +3,7 @@ import { ask } from "../dialog.js";
 import { button, createPagedList, heading, menuButton, row, selectField, tag } from "./elements.js";
 
 const { UNSPECIFIED, BANNED, NONE, INVITED, READER, MEMBER, MODERATOR, OWNER } = MemberRole;
-const roleNames = { [BANNED]: "banned", [INVITED]: "invited", [READER]: "reads only", [MODERATOR]: "moderator", [OWNER]: "owner" };
+const roleNames = { [BANNED]: "banned", [INVITED]: "invited", [READER]: "reader", [MODERATOR]: "moderator", [OWNER]: "owner" };
 const filters = [
   [UNSPECIFIED, "Members"],
   [INVITED, "Invited users"],
@@ -15,7 +15,7 @@ const roleField = {
   label: "Role",
   hint: "With a new owner, the former one becomes a moderator.",
   options: [
-    [READER, "Reads only"],
+    [READER, "Reader"],
     [MEMBER, "Member"],
     [MODERATOR, "Moderator"],
     [OWNER, "Owner"],

@@ -33,7 +33,7 @@ async function readReports({ admin, chat }, request, options) {
 
 function createReport(app, { report, room, createTime, messageDeleted, resolveTime, resolver, resolution }, reload) {
   const { message, context } = report;
-  const place = isDirect(room) ? "a direct conversation" : h("bdi", {}, room.name || "a deleted room");
+  const place = isDirect(room) ? "a direct room" : h("bdi", {}, room.name || "a deleted room");
   const around = [...context, message].sort((a, b) => Number(a.seq - b.seq)).map((m) => createCopy(m, m === message));
   const parts = [
     h("h2", {}, userName(report.reporter), " has reported a message in ", place),
@@ -53,7 +53,7 @@ function createReport(app, { report, room, createTime, messageDeleted, resolveTi
 
 /** createCopy shows a message of a report. Addresses are no links, because their servers would learn of the report. */
 function createCopy(m, isReported) {
-  const other = [...m.attachments.map((a) => ["File", `${a.name}\n${a.uri}`.trim()]), ["Data", m.data]].filter(([, text]) => text);
+  const other = [...m.attachments.map((a) => ["Attachment", `${a.name}\n${a.uri}`.trim()]), ["Data", m.data]].filter(([, text]) => text);
   return h(
     "blockquote",
     { className: isReported ? "reported" : "" },

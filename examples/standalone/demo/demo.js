@@ -8,7 +8,7 @@ let room = ""; // the ID of the room that both people see
 let lastKilled = 0;
 let ended = false;
 
-/** update shows the state of the servers, again and again. */
+/** update shows the state of the nodes, again and again. */
 async function update() {
   if (!document.hidden) {
     const response = await fetch("demo/status").catch(() => null);

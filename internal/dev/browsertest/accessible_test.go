@@ -63,7 +63,7 @@ func TestPage_Accessible(t *testing.T) {
 	ann := register(t, "ann")
 	ann.run(`await chat.accounts.updateAccount({ displayName: "Ann" })`)
 	ann.loadPage(eval[string](t, ann, `chat.rooms.openDirectRoom({ name: "bob" }).then((r) => r.room.id)`))
-	for _, item := range []string{"Devices", "Profile and privacy"} {
+	for _, item := range []string{"Sessions", "Profile and privacy"} {
 		ann.choose("#account", item)
 		ann.sees("#panel li", "")
 		check(ann, item)
@@ -71,8 +71,8 @@ func TestPage_Accessible(t *testing.T) {
 
 	p := newProfile(t)
 	visitor := person{p.openTab(t, "/me/"), t, "visitor"}
-	visitor.sees("#signin", "Sign in")
-	check(visitor, "sign in")
+	visitor.sees("#login", "Log in")
+	check(visitor, "log in")
 	demo := person{p.openTab(t, "/"), t, "demo"}
 	demo.sees("#nodes li", "")
 	check(demo, "demo")

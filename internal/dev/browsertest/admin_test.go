@@ -76,7 +76,7 @@ func (a adminTest) testAccounts() {
 	  await bot.rooms.joinRoom({ room: { case: "name", value: "lobby" } });
 	  await bot.messages.send({ target: toRoom(roomId), text: "version 2 runs" })`, eval[string](a.t, a.page, `document.querySelector("[name=token]").value`))
 	a.page.click("dialog button", "Close")
-	a.act("deploy", "Revoke tokens")
+	a.act("deploy", "End sessions")
 	a.olga.expect(`bot.messages.send({ target: toRoom(roomId), text: "again" }).catch(reason)`, "UNAUTHENTICATED")
 
 	// The answer to the first attempt is lost. Without an operation ID, the second one would fail with NAME_TAKEN.
@@ -179,12 +179,12 @@ func (a adminTest) testGuest() {
 	a.page.click("dialog button", "Close")
 	guest.sees(".mine", "Message deleted")
 
-	guest.choose("#account", "Sign out")
-	guest.sees("dialog", "cannot sign in again")
+	guest.choose("#account", "Log out")
+	guest.sees("dialog", "cannot log in again")
 	guest.click("dialog button", "Cancel")
 	guest.choose("#account", "Delete account")
 	guest.submit("Delete account") // without a password
-	guest.sees("#signin", "")
+	guest.sees("#login", "")
 }
 
 func (a adminTest) testRefusals() {
@@ -195,7 +195,7 @@ func (a adminTest) testRefusals() {
 	ben.click("nav a", "Cluster")
 	ben.sees(".notice", "does not offer")
 	ben.run(`sessionStorage.clear(); setTimeout(() => location.reload())`)
-	ben.sees(".notice", "not signed in")
+	ben.sees(".notice", "not logged in")
 }
 
 func (a adminTest) testDeletion() {

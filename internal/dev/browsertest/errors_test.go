@@ -57,7 +57,7 @@ func TestClient_Errors(t *testing.T) {
 		{"session ends after an unknown outcome", []response{refuse("UNKNOWN_OUTCOME", 0), refuse("UNAUTHENTICATED", 0)},
 			"UNKNOWN_OUTCOME: the outcome is unknown: the session has ended since the first attempt"},
 		{"proxy", []response{{502, "text/plain", "bad gateway"}, sent}, "sent"},
-		{"host program", []response{{401, "text/plain", "sign in first"}}, "UNAUTHENTICATED: HTTP 401"},
+		{"host program", []response{{401, "text/plain", "log in first"}}, "UNAUTHENTICATED: HTTP 401"},
 		{"wrong URL", []response{{200, "text/html", "<!doctype html>"}}, "UNKNOWN: unsupported content type text/html"},
 	}
 	for _, reason := range []string{"NO_LEADER", "DRAINING", "CLOSED", "NODE_REMOVED", "FAULT", "DIVERGED", "OVERLOADED", "UNKNOWN_OUTCOME"} {

@@ -85,20 +85,20 @@ func TestPage_Features(t *testing.T) {
 	alice.misses("#rooms li", room)
 }
 
-// TestPage_Account: a person creates an account, changes the password, signs in again and deletes the account.
+// TestPage_Account: a person creates an account, changes the password, logs in again and deletes the account.
 func TestPage_Account(t *testing.T) {
 	carl := person{newProfile(t).openTab(t, "/me/"), t, "carl"}
 	name := fmt.Sprintf("carl-%d", time.Now().UnixNano())
 	const newPassword = "ends with a space "
-	signIn := func(button, password string) {
+	logIn := func(button, password string) {
 		t.Helper()
-		carl.sees("#signin", "")
-		eval[any](t, carl, fmt.Sprintf(`(() => { const f = document.querySelector("#signin form"); f.elements.name.value = %q; f.elements.password.value = %q; })()`, name, password))
+		carl.sees("#login", "")
+		eval[any](t, carl, fmt.Sprintf(`(() => { const f = document.querySelector("#login form"); f.elements.name.value = %q; f.elements.password.value = %q; })()`, name, password))
 		if button != kb.Enter {
-			carl.click("#signin button", button)
+			carl.click("#login button", button)
 			return
 		}
-		eval[any](t, carl, `document.querySelector("#signin [name=password]").focus()`)
+		eval[any](t, carl, `document.querySelector("#login [name=password]").focus()`)
 		if err := chromedp.Do(carl, chromedp.KeyEvent(kb.Enter)); err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +109,7 @@ func TestPage_Account(t *testing.T) {
 		carl.click("#account", name)
 		carl.click(".menu button", item)
 	}
-	signIn("Create account", "password1")
+	logIn("Create account", "password1")
 	carl.sees("#start", "No conversations yet")
 	choose("Change password")
 	eval[any](t, carl, `document.querySelector("dialog [name=old]").value = "wrong password"`)
@@ -118,12 +118,12 @@ func TestPage_Account(t *testing.T) {
 	eval[any](t, carl, `document.querySelector("dialog [name=old]").value = "password1"`)
 	carl.fill("dialog [name=password]", newPassword)
 	carl.misses("dialog", "")
-	choose("Sign out")
-	signIn("Sign in", "password1")
-	carl.sees("#signin .error", "The name or the password is wrong.")
-	signIn(kb.Enter, newPassword)
+	choose("Log out")
+	logIn("Log in", "password1")
+	carl.sees("#login .error", "The name or the password is wrong.")
+	logIn(kb.Enter, newPassword)
 	choose("Delete account")
 	carl.fill("dialog [name=password]", newPassword)
-	signIn("Sign in", newPassword)
-	carl.sees("#signin .error", "The name or the password is wrong.")
+	logIn("Log in", newPassword)
+	carl.sees("#login .error", "The name or the password is wrong.")
 }

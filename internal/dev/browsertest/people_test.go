@@ -137,7 +137,7 @@ func TestPage_Block(t *testing.T) {
 	ann.loadPage("none")
 	ann.sees("#rooms li > button:not(.unread)", "room-")
 	ann.click("#rooms li > button", "room-")
-	ann.choose("#account", "Blocked people")
+	ann.choose("#account", "Blocked users")
 	ann.click("#panel button", "Unblock")
 	ann.sees("#panel .empty", "You block nobody")
 	ann.hasOnce("buy now")
@@ -191,23 +191,23 @@ func TestPage_Profile(t *testing.T) {
 	ann.misses(".messages [data-presence=online]", "")
 }
 
-// TestPage_Sessions: a person names a device, and signs out another one.
+// TestPage_Sessions: a person names a session, and ends another one.
 func TestPage_Sessions(t *testing.T) {
 	laptop := register(t, "ann")
 	phone := person{newProfile(t).openTab(t, "/me/"), t, laptop.name}
-	phone.sees("#signin", "")
-	phone.run(`const { name, password } = document.querySelector("#signin form").elements; name.value = %q; password.value = "password"`, phone.name)
-	phone.click("#signin button", "Sign in")
+	phone.sees("#login", "")
+	phone.run(`const { name, password } = document.querySelector("#login form").elements; name.value = %q; password.value = "password"`, phone.name)
+	phone.click("#login button", "Log in")
 	phone.sees("#state.live", "")
 
 	laptop.loadPage("")
-	laptop.choose("#account", "Devices")
+	laptop.choose("#account", "Sessions")
 	laptop.click("#panel button", "Rename")
 	laptop.fill("dialog [name=label]", "My laptop")
 	laptop.sees("#panel li", "My laptop")
-	laptop.click("#panel [aria-label^='Sign out Chrome on']", "")
+	laptop.click("#panel [aria-label^='End session Chrome on']", "")
 	laptop.misses("#panel li", "Chrome on")
-	phone.sees("#signin .error", "Your session has ended")
+	phone.sees("#login .error", "Your session has ended")
 }
 
 // TestTabs_Presence: tabs that share a stream watch different users. Each one receives only its own, also after the tab with the
