@@ -36,7 +36,7 @@ func (s *Service) send(ctx context.Context, r *chatpb.SendRequest) (*state.Resul
 // newSendCommand validates a request and returns its command.
 func newSendCommand(caller state.Actor, r *chatpb.SendRequest) (*state.Command, error) {
 	if r == nil { // see decodeSends
-		return nil, grpcerr.Invalid("send", "cannot be decoded, for example because a string is not UTF-8")
+		return nil, grpcerr.Invalid("send", "cannot be decoded, for example because a string is not UTF-8 or a list is too long")
 	}
 	command := &state.SendMessage{Text: r.Text, ReplyTo: r.ReplyTo, MentionsEveryone: r.MentionsEveryone, Silent: r.Silent, Data: r.Data}
 	var err error

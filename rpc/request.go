@@ -1,6 +1,9 @@
 package rpc
 
 import (
+	"errors"
+	"fmt"
+
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -8,6 +11,13 @@ import (
 
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/rpc/chatpb"
+)
+
+// Limits of the content of a request, and of each send in a frame. They are checked before decoding, because two bytes can become
+// a struct of 150. A valid request has less: the longest list has maxPresenceUsers names, and a send has about 130 values in 12 messages.
+const (
+	maxRequestValues, maxSendValues = 1024, 160
+	maxNestedMessages               = 16
 )
 
 // receiveRequest receives a request with a function of gRPC. If the request cannot be decoded, it returns ErrInvalid.
@@ -30,14 +40,11 @@ func (r *requestDecoder) ProtoReflect() protoreflect.Message { return r }
 
 func (r *requestDecoder) ProtoMethods() *protoiface.Methods {
 	return &protoiface.Methods{Unmarshal: func(in protoiface.UnmarshalInput) (protoiface.UnmarshalOutput, error) {
-		frame, isFrame := r.Interface().(*chatpb.ConnectRequest)
-		if isFrame && countFields(in.Buf) > maxFrameSends { // its messages could need a hundred times the memory of the frame
-			r.err = grpcerr.ToStatus(grpcerr.Invalid("sends", "has more than %d messages", maxFrameSends))
-			return protoiface.UnmarshalOutput{Flags: protoiface.UnmarshalInitialized}, nil
-		}
-		err := proto.Unmarshal(in.Buf, r.Interface())
-		if isFrame && err != nil {
+		var err error
+		if frame, ok := r.Interface().(*chatpb.ConnectRequest); ok {
 			err = decodeSends(in.Buf, frame)
+		} else {
+			err = decodeRequest(in.Buf, r.Interface(), maxRequestValues)
 		}
 		if err != nil {
 			r.err = grpcerr.ToStatus(grpcerr.Invalid("request", "cannot be decoded: %v", err))
@@ -46,29 +53,89 @@ func (r *requestDecoder) ProtoMethods() *protoiface.Methods {
 	}}
 }
 
-// countFields returns the number of fields in an encoded message, up to the first malformed one.
-func countFields(data []byte) (count int) {
-	for ; len(data) > 0; count++ {
-		_, _, n := protowire.ConsumeField(data)
-		if n < 0 {
-			break
-		}
-		data = data[n:]
-	}
-	return count
-}
-
 // decodeSends decodes each send of a frame on its own. A send that cannot be decoded becomes nil, which newSendCommand
 // refuses.
 func decodeSends(data []byte, frame *chatpb.ConnectRequest) error {
-	frame.Reset()
+	const sendsField = 1
+	count := 0
+	if err := visitFields(data, func(protowire.Number, []byte) error {
+		if count++; count > maxFrameSends {
+			return fmt.Errorf("the frame has more than %d sends", maxFrameSends)
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	frame.Sends = make([]*chatpb.SendRequest, 0, count)
+	return visitFields(data, func(number protowire.Number, content []byte) error {
+		if number == sendsField {
+			send := &chatpb.SendRequest{}
+			if decodeRequest(content, send, maxSendValues) != nil {
+				send = nil
+			}
+			frame.Sends = append(frame.Sends, send)
+		}
+		return nil
+	})
+}
+
+// decodeRequest decodes data into an empty message, unless the data has too many values.
+func decodeRequest(data []byte, m proto.Message, maxValues int) error {
+	left := contentLimit{values: maxValues, messages: maxNestedMessages}
+	if err := left.subtract(data, m.ProtoReflect().Descriptor().Fields()); err != nil {
+		return err
+	}
+	return proto.UnmarshalOptions{Merge: true, DiscardUnknown: true}.Unmarshal(data, m)
+}
+
+// contentLimit is the number of values and of nested messages that the rest of a request may have.
+type contentLimit struct{ values, messages int }
+
+var errTooManyValues = errors.New("a list is longer than the method allows")
+
+// subtract counts the content of an encoded message.
+func (l *contentLimit) subtract(data []byte, fields protoreflect.FieldDescriptors) error {
+	return visitFields(data, func(number protowire.Number, content []byte) error {
+		l.values--
+		switch f := fields.ByNumber(number); {
+		case f == nil || f.Kind() == protoreflect.StringKind || f.Kind() == protoreflect.BytesKind:
+		case f.Kind() == protoreflect.MessageKind:
+			if l.messages--; l.messages < 0 {
+				return errTooManyValues
+			}
+			return l.subtract(content, f.Message().Fields())
+		default: // a list of numbers, each of which has at least one byte
+			l.values -= len(content)
+		}
+		if l.values < 0 {
+			return errTooManyValues
+		}
+		return nil
+	})
+}
+
+// visitFields calls visit for each field of an encoded message. content is nil for a single number.
+func visitFields(data []byte, visit func(number protowire.Number, content []byte) error) error {
 	for len(data) > 0 {
-		_, _, n := protowire.ConsumeField(data)
+		number, kind, n := protowire.ConsumeTag(data)
 		if n < 0 {
 			return protowire.ParseError(n)
 		}
-		if (proto.UnmarshalOptions{Merge: true}).Unmarshal(data[:n], frame) != nil {
-			frame.Sends = append(frame.Sends, nil)
+		data = data[n:]
+		var content []byte
+		switch kind {
+		case protowire.StartGroupType: // each byte of nested groups would need a stack frame
+			return errors.New("proto3 has no groups")
+		case protowire.BytesType:
+			content, n = protowire.ConsumeBytes(data)
+		default:
+			n = protowire.ConsumeFieldValue(number, kind, data)
+		}
+		if n < 0 {
+			return protowire.ParseError(n)
+		}
+		if err := visit(number, content); err != nil {
+			return err
 		}
 		data = data[n:]
 	}

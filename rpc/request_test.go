@@ -3,6 +3,8 @@ package rpc
 import (
 	"bytes"
 	"io"
+	"math"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -12,8 +14,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"example.com/chat/fsm/state"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -107,6 +113,80 @@ func TestRequest_ManySends(t *testing.T) {
 			t.Errorf("the refusal needs %.0f allocations", allocs)
 		}
 	})
+}
+
+func receiveBytes(data []byte, request proto.Message) error {
+	return receiveRequest(func(r any) error { return proto.Unmarshal(data, r.(proto.Message)) }, request)
+}
+
+// repeatedFields returns encoded messages in which one field, at any depth, has very many values.
+func repeatedFields(d protoreflect.MessageDescriptor) (messages [][]byte) {
+	for i := range d.Fields().Len() {
+		f := d.Fields().Get(i)
+		encode := func(content []byte) []byte {
+			return protowire.AppendBytes(protowire.AppendTag(nil, f.Number(), protowire.BytesType), content)
+		}
+		if f.Cardinality() == protoreflect.Repeated || f.ContainingOneof() != nil {
+			number := append(protowire.AppendTag(nil, f.Number(), protowire.VarintType), 0)
+			for _, n := range []int{1000, 50_000} {
+				messages = append(messages, bytes.Repeat(encode(nil), n), bytes.Repeat(number, n), encode(make([]byte, n)))
+			}
+		}
+		if f.Message() != nil {
+			for _, inner := range repeatedFields(f.Message()) {
+				messages = append(messages, bytes.Repeat(encode(inner), 1+50_000/len(inner)))
+			}
+		}
+	}
+	return messages
+}
+
+// TestRequest_Memory: no request of the schema needs much more memory than its encoding. Package web has this test for JSON.
+func TestRequest_Memory(t *testing.T) {
+	protoregistry.GlobalTypes.RangeMessages(func(m protoreflect.MessageType) bool {
+		name := string(m.Descriptor().FullName())
+		if !strings.HasPrefix(name, "chat.") || !strings.HasSuffix(name, "Request") {
+			return true
+		}
+		for _, data := range repeatedFields(m.Descriptor()) {
+			var before, after runtime.MemStats
+			used, allowed := ^uint64(0), uint64(2*len(data)+256<<10)
+			for attempt := 0; attempt < 3 && used > allowed; attempt++ { // the first use of a type allocates, as do other goroutines
+				runtime.ReadMemStats(&before)
+				_ = receiveBytes(data, m.New().Interface()) // may refuse it
+				runtime.ReadMemStats(&after)
+				used = after.TotalAlloc - before.TotalAlloc
+			}
+			if used > allowed {
+				t.Errorf("%s %.8x: %d bytes need %d", name, data, len(data), used)
+			}
+		}
+		return true
+	})
+}
+
+// TestRequest_Largest: the valid requests with the most values are decoded completely.
+func TestRequest_Largest(t *testing.T) {
+	file := &chatpb.Attachment{Uri: "x", Name: "x", MediaType: "x", SizeBytes: 1, Sha256: make([]byte, 32), Data: "x"}
+	send := &chatpb.SendRequest{
+		OperationId: "x", Target: &chatpb.Target{To: &chatpb.Target_ThreadRoot{ThreadRoot: &chatpb.MessageId{RoomId: "r1", Seq: 1}}},
+		Text: "x", ReplyTo: 1, MentionsEveryone: true, Silent: true, Data: "x",
+		Mentions: make([]string, state.MaxMentions), Attachments: slices.Repeat([]*chatpb.Attachment{file}, state.MaxAttachments),
+	}
+	frame := &chatpb.ConnectRequest{Sends: []*chatpb.SendRequest{send, send}}
+	if frame.ProtoReflect().Descriptor().Fields().Len() != 1 {
+		t.Error("ConnectRequest has a field that decodeSends omits")
+	}
+	for _, want := range []proto.Message{
+		send, frame, &chatpb.SubscribeRequest{PresenceUsers: make([]string, maxPresenceUsers)},
+		&chatpb.DeleteMessagesRequest{Seqs: slices.Repeat([]uint64{math.MaxUint64}, state.MaxDelete)},
+	} {
+		data, _ := proto.Marshal(want)
+		got := want.ProtoReflect().New().Interface()
+		if err := receiveBytes(data, got); err != nil || !proto.Equal(got, want) {
+			t.Errorf("%T is not decoded completely: %v", want, err)
+		}
+	}
 }
 
 // recordingStream records the types of the received messages.
