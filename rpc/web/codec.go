@@ -27,7 +27,7 @@ func (m *message) decode(to any) error {
 		return nil
 	}
 	if err := m.unmarshal(m.data, to.(proto.Message)); err != nil {
-		return grpcerr.ToStatus(grpcerr.Invalid("request", "cannot be decoded: %v", err))
+		return grpcerr.ToStatus(grpcerr.Invalid("request", "cannot be decoded: %.200s", err.Error()))
 	}
 	return nil
 }
@@ -41,12 +41,37 @@ type codec struct {
 
 var _ connect.Codec = codec{}
 
-// JSON omits unset fields. It ignores unknown fields, so that a newer client can call an older node.
+// JSON omits unset fields. The binary format ignores unknown fields, so that a newer client can call an older node.
 var (
 	protoCodec    = codec{"proto", proto.MarshalOptions{}.MarshalAppend, proto.Unmarshal}
-	jsonCodec     = codec{"json", protojson.MarshalOptions{}.MarshalAppend, protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal}
+	jsonCodec     = codec{"json", protojson.MarshalOptions{}.MarshalAppend, unmarshalJSON}
 	jsonUTF8Codec = codec{"json; charset=utf-8", jsonCodec.marshal, jsonCodec.unmarshal}
 )
+
+// maxJSONValues and maxJSONObjects are more than a valid request has. Package rpc has such limits for the binary format.
+const maxJSONValues, maxJSONObjects = 1024, 32
+
+// unmarshalJSON refuses unknown fields and unknown names of enum values, because a misspelled name could make a room public. It
+// counts the values first, because three bytes can become a struct of 150.
+func unmarshalJSON(data []byte, m proto.Message) error {
+	values, objects, inString := 0, 0, false
+	for i := 0; i < len(data); i++ {
+		switch c := data[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case c == ',' && !inString:
+			values++
+		case c == '{' && !inString:
+			objects++
+		}
+	}
+	if values > maxJSONValues || objects > maxJSONObjects {
+		return errors.New("a list is longer than the method allows")
+	}
+	return protojson.Unmarshal(data, m)
+}
 
 func (c codec) Name() string                  { return c.name }
 func (c codec) Marshal(m any) ([]byte, error) { return c.MarshalAppend(nil, m) }
