@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -83,6 +84,24 @@ func TestLimits_OtherChanges(t *testing.T) {
 			if d := time.Since(start); d < 2*time.Second {
 				t.Errorf("%s: 8 calls took %v, with a burst of 5 and 1 per second", name, d)
 			}
+		}
+	})
+}
+
+// TestLimits_ChangedBytes: a reaction counts with the size of its message, which all members receive again.
+func TestLimits_ChangedBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 16 << 10
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.Limits.MessageBytesPerSecond = size }))
+		mallory, ctx := c.Client("mallory"), t.Context()
+		room := mustGet(mallory.CreateRoom(ctx, "lobby")).ID
+		mustGet(mallory.Send(ctx, client.ToRoom(room), client.Draft{Text: strings.Repeat("x", size)}))
+		start := time.Now()
+		for i := range 8 {
+			mustGet(mallory.React(ctx, room, 1, fmt.Sprint(i)))
+		}
+		if d := time.Since(start); d < 2*time.Second {
+			t.Errorf("8 reactions took %v, with a burst of 5 such messages and 1 per second", d)
 		}
 	})
 }

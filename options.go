@@ -265,7 +265,11 @@ type Limits struct {
 	FailedLoginsPerMinute int
 	// MessagesPerSecond is the number of messages of one account, and MessageBytesPerSecond is the sum of their sizes in bytes,
 	// with a burst of five seconds. The defaults are 50 and 256 KiB. Other changes that people see count as messages: edits,
-	// reactions, pins, joins, and changes of roles, rooms and profiles.
+	// reactions, pins, joins, and changes of roles, rooms and profiles. A reaction, a pin and a reply in a thread also count with
+	// the size of a long message that they change.
+	//
+	// Each other kind of change, such as marking as read or deleting, has a rate of its own: MessagesPerSecond, but at least 50,
+	// with a burst of 20 seconds. A call for several messages counts for each of them. Refused changes count, too.
 	MessagesPerSecond, MessageBytesPerSecond int
 	// RoomsPerDay is the number of rooms that one account creates, direct rooms included, with a burst of one day. The default
 	// is 100.

@@ -4174,7 +4174,10 @@ type Result struct {
 	Room    uint64 `protobuf:"varint,8,opt,name=room,proto3" json:"room,omitempty"`
 	Seq     uint64 `protobuf:"varint,9,opt,name=seq,proto3" json:"seq,omitempty"`
 	// Time after which the command can succeed, for REASON_SLOW_DOWN.
-	RetryDelayMs  int64 `protobuf:"varint,10,opt,name=retry_delay_ms,json=retryDelayMs,proto3" json:"retry_delay_ms,omitempty"`
+	RetryDelayMs int64 `protobuf:"varint,10,opt,name=retry_delay_ms,json=retryDelayMs,proto3" json:"retry_delay_ms,omitempty"`
+	// Bytes that the command has written beyond its payload and the usual records, for the rates of accounts. It is never
+	// stored.
+	ExtraBytes    uint32 `protobuf:"varint,11,opt,name=extra_bytes,json=extraBytes,proto3" json:"extra_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4275,6 +4278,13 @@ func (x *Result) GetSeq() uint64 {
 func (x *Result) GetRetryDelayMs() int64 {
 	if x != nil {
 		return x.RetryDelayMs
+	}
+	return 0
+}
+
+func (x *Result) GetExtraBytes() uint32 {
+	if x != nil {
+		return x.ExtraBytes
 	}
 	return 0
 }
@@ -4558,7 +4568,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x11_delete_window_msB\x0f\n" +
 	"\r_retention_msB\x11\n" +
 	"\x0f_guests_allowedB\x16\n" +
-	"\x14_registration_closed\"\x9a\x02\n" +
+	"\x14_registration_closed\"\xbb\x02\n" +
 	"\x06Result\x12+\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x13.chat.fsm.v1.ReasonR\x06reason\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -4570,7 +4580,9 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04room\x18\b \x01(\x04R\x04room\x12\x10\n" +
 	"\x03seq\x18\t \x01(\x04R\x03seq\x12$\n" +
 	"\x0eretry_delay_ms\x18\n" +
-	" \x01(\x03R\fretryDelayMs*\x9f\n" +
+	" \x01(\x03R\fretryDelayMs\x12\x1f\n" +
+	"\vextra_bytes\x18\v \x01(\rR\n" +
+	"extraBytes*\x9f\n" +
 	"\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +

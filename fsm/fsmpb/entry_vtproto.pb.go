@@ -407,6 +407,11 @@ func (m *Result) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ExtraBytes != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ExtraBytes))
+		i--
+		dAtA[i] = 0x58
+	}
 	if m.RetryDelayMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RetryDelayMs))
 		i--
@@ -703,6 +708,9 @@ func (m *Result) SizeVT() (n int) {
 	}
 	if m.RetryDelayMs != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.RetryDelayMs))
+	}
+	if m.ExtraBytes != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ExtraBytes))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1888,6 +1896,25 @@ func (m *Result) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.RetryDelayMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 11:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ExtraBytes", wireType)
+			}
+			m.ExtraBytes = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ExtraBytes |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

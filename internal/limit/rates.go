@@ -54,7 +54,10 @@ func (r *Rates[K]) TakeN(caller K, n int) (wait time.Duration) {
 }
 
 // Count counts an event that has already happened, even if the caller had too many.
-func (r *Rates[K]) Count(caller K) {
+func (r *Rates[K]) Count(caller K) { r.CountN(caller, 1) }
+
+// CountN is Count for n events.
+func (r *Rates[K]) CountN(caller K, n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	until := r.usedUntil[caller]
@@ -62,7 +65,7 @@ func (r *Rates[K]) Count(caller K) {
 		until = now
 	}
 	makeRoom(r.usedUntil)
-	r.usedUntil[caller] = until.Add(r.interval)
+	r.usedUntil[caller] = until.Add(time.Duration(n) * r.interval)
 }
 
 // Wait returns the time until the events of a caller no longer exceed the burst, or 0.

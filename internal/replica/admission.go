@@ -14,11 +14,27 @@ type Rates struct {
 	RoomsPerDay                              int
 }
 
-// admission decides which commands the leader proposes. Only proposeLoop uses it.
+// admission decides which commands the leader proposes. Only proposeLoop uses it, except for countExtraBytes.
 type admission struct {
-	messages, messageBytes, rooms *limit.Rates[uint64]    // by account
-	knownRooms                    map[directRoom]struct{} // exist, or were counted
+	messages, messageBytes, rooms *limit.Rates[uint64]     // by account
+	changes                       *limit.Rates[changeKind] // commands that do not count as messages
+	knownRooms                    map[directRoom]struct{}  // exist, or were counted
 }
+
+// changeKind is a kind of command of an account. Each kind has its own rate, so that no other command can keep an account from
+// logging out, blocking or deleting.
+type changeKind struct {
+	account uint64
+	kind    int32
+}
+
+const (
+	// minChangesPerSecond is the rate of a changeKind, unless that of messages is higher. The burst allows a change in each room.
+	minChangesPerSecond = 50
+	changeBurst         = state.MaxRooms / minChangesPerSecond * time.Second
+	// bytesPerChange is the size of a payload that counts as one more change.
+	bytesPerChange = 512
+)
 
 // directRoom is the direct room of an account and another one.
 type directRoom struct {
@@ -31,7 +47,12 @@ const maxKnownRooms = 65_536
 
 func newAdmission(r Rates) admission {
 	const messageBurst, day = 5 * time.Second, 24 * time.Hour
+	changesPerSecond := r.MessagesPerSecond
+	if changesPerSecond > 0 {
+		changesPerSecond = max(changesPerSecond, minChangesPerSecond)
+	}
 	return admission{
+		changes:      limit.NewRates[changeKind](changesPerSecond, time.Second, changeBurst),
 		messages:     limit.NewRates[uint64](r.MessagesPerSecond, time.Second, messageBurst),
 		messageBytes: limit.NewRates[uint64](r.MessageBytesPerSecond, time.Second, messageBurst),
 		rooms:        limit.NewRates[uint64](r.RoomsPerDay, day, day),
@@ -70,6 +91,10 @@ func (a *admission) checkRates(p *proposal, view func() (*state.View, error)) er
 			a.messages.Return(c.Account)
 			return &chaterr.RateError{Limit: "message_bytes", Scope: "account", Delay: wait}
 		}
+	} else if c.Account != 0 { // package rpc limits logins and registrations by address
+		if wait := a.changes.TakeN(changeKind{c.Account, int32(c.Kind)}, 1+p.extraWork+len(c.Payload)/bytesPerChange); wait > 0 {
+			return &chaterr.RateError{Limit: "changes", Scope: "account", Delay: wait}
+		}
 	}
 	switch creates, directName := state.CreatesRoom(c); {
 	case creates:
@@ -78,6 +103,15 @@ func (a *admission) checkRates(p *proposal, view func() (*state.View, error)) er
 		return a.countDirectRoom(c.Account, directName, view)
 	}
 	return nil
+}
+
+// countExtraBytes counts bytes that the size of a command does not show. A reaction writes and delivers its whole message again.
+func (a *admission) countExtraBytes(batch []*proposal, results []*state.Result) {
+	for i, p := range batch {
+		if n := results[i].ExtraBytes; n > 0 && !p.exempt {
+			a.messageBytes.CountN(p.command.Account, int(n))
+		}
+	}
 }
 
 // countNamedRoom counts a public or private room. It undoes that if the command is a retry, or if the state refuses it.

@@ -11,7 +11,7 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// maxBatch and maxBatchBytes limit the number and the size of the commands in one log entry. Followers receive up to 128
+// maxBatch and maxBatchBytes limit the state.Cost and the size of the commands in one log entry. Followers receive up to 128
 // entries in one message, so these constants also limit their use of memory.
 const (
 	maxBatch      = 512
@@ -22,6 +22,7 @@ const (
 type proposal struct {
 	command   *state.Command
 	size      int
+	extraWork int           // state.Cost minus 1
 	start     time.Time     // when it was added to the queue
 	forwarded bool          // received from another node, and not forwarded again
 	exempt    bool          // from the rates of accounts
@@ -29,7 +30,7 @@ type proposal struct {
 }
 
 // cost is the share of a log entry that a proposal uses, in bytes. An entry of maxBatch small commands is also full.
-func (p *proposal) cost() int { return p.size + maxBatchBytes/maxBatch }
+func (p *proposal) cost() int { return p.size + (1+p.extraWork)*(maxBatchBytes/maxBatch) }
 
 // outcome is the result or the error of a proposal.
 type outcome struct {
@@ -96,7 +97,7 @@ func newProposalQueue(maxCount, maxBytes int) proposalQueue {
 func (q *proposalQueue) push(proposals ...*proposal) {
 	now := time.Now()
 	for _, p := range proposals {
-		p.size, p.start = proto.Size(p.command), now
+		p.size, p.extraWork, p.start = proto.Size(p.command), state.Cost(p.command)-1, now
 	}
 	refused, err := q.add(proposals)
 	for _, p := range refused {
@@ -231,7 +232,7 @@ func (q *proposalQueue) nextBatch() (batch []*proposal) {
 	if q.ready.count < min(q.inFlight, maxBatch) && q.ready.bytes <= maxBatchBytes {
 		return nil
 	}
-	for bytes := 0; q.first != nil && len(batch) < maxBatch; {
+	for bytes, work := 0, 0; q.first != nil && work < maxBatch; {
 		s := q.first
 		p := s.waiting[0]
 		if s.credit < p.cost() {
@@ -244,6 +245,7 @@ func (q *proposalQueue) nextBatch() (batch []*proposal) {
 			break
 		}
 		s.credit -= p.cost()
+		work += 1 + p.extraWork
 		batch = append(batch, q.removeLocked(s, 0))
 	}
 	q.inFlight += len(batch)

@@ -237,6 +237,7 @@ func (r *Replica) awaitCommit(batch []*proposal, run *raftRun, f raft.ApplyFutur
 			r.failBatch(batch, fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, err))
 			return
 		}
+		r.admission.countExtraBytes(batch, results)
 		r.proposals.finishBatch(batch, func(i int) outcome { return outcome{result: results[i], index: f.Index()} })
 	case wasNotAppended(err):
 		r.failBatch(batch, fmt.Errorf("%w: %w", chaterr.ErrNoLeader, err))

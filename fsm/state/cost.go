@@ -1,0 +1,36 @@
+package state
+
+// Cost returns the work that a command can cause, also if it is refused, as a multiple of the work to change one message. It does
+// not read the state. Rates and turns use it, so it can change without a new level.
+func Cost(c *Command) int {
+	k := commandKinds[c.Kind]
+	switch {
+	case k == nil:
+		return 1
+	case k.hasSeqs:
+		p, _ := k.decodePayload(c) // the state refuses a malformed payload at once
+		return max(1, len(p.(messageList).GetSeqs()))
+	case k.scans:
+		return scanCost
+	default:
+		return 1
+	}
+}
+
+// messageList is the payload of a command for several messages.
+type messageList interface{ GetSeqs() []uint64 }
+
+// scanCost is the Cost of a command that may read a list of 1,000 small records.
+const scanCost = 4
+
+// usualExtraBytes is more than a command writes in addition to its payload, unless it changes a long message or mentions many users.
+const usualExtraBytes = 1 << 10
+
+// extraBytes returns Result.ExtraBytes for the current command.
+func (t *tx) extraBytes(c *Command) uint32 {
+	written := 0
+	for i := range t.changes {
+		written += len(t.changes[i].key) + len(t.changes[i].value)
+	}
+	return uint32(max(0, written-len(c.Payload)-usualExtraBytes))
+}
