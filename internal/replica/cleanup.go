@@ -13,12 +13,17 @@ import (
 // cleanupInterval is the time between two searches for data that must be removed.
 const cleanupInterval = time.Minute
 
+// cleanupTurn is the time after which a pass turns from the deleted rooms, and from the erased accounts, to its other work. One
+// account can have millions of threads.
+const cleanupTurn = cleanupInterval / 2
+
 // cleanupLoop removes expired messages, reports and guests, and the data of deleted rooms and of erased accounts. The leader finds the
 // data in its own state, and removes it with many small commands, so that no command delays the others.
 func (r *Replica) cleanupLoop() {
 	tick := time.NewTicker(cleanupInterval)
 	defer tick.Stop()
 	var lastPass time.Time // over all rooms
+	erased := erasedRooms{}
 	for {
 		select {
 		case <-tick.C:
@@ -30,7 +35,7 @@ func (r *Replica) cleanupLoop() {
 		}
 		err := r.Linearizable(r.ctx) // a new leader may not have applied the last change of a retention time yet
 		if err == nil {
-			err = r.removeObsoleteData()
+			err = r.removeObsoleteData(erased)
 		}
 		var retention time.Duration
 		if err == nil {
@@ -65,8 +70,8 @@ func readState[T any](r *Replica, read func(*state.View) (T, error)) (result T, 
 }
 
 // removeObsoleteData removes what the lists in the state name.
-func (r *Replica) removeObsoleteData() error {
-	for {
+func (r *Replica) removeObsoleteData(erased erasedRooms) error {
+	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
 		rooms, err := readState(r, (*state.View).DeletedRooms)
 		if err != nil {
 			return err
@@ -85,7 +90,8 @@ func (r *Replica) removeObsoleteData() error {
 		return err
 	}
 	for _, account := range accounts {
-		if err := r.eraseAccount(account); err != nil {
+		end := time.Now().Add(max(cleanupTurn/time.Duration(len(accounts)), time.Second))
+		if err := r.eraseAccount(account, erased, end); err != nil {
 			return err
 		}
 	}
@@ -129,13 +135,18 @@ func (r *Replica) deleteExpiredGuests(now time.Time) error {
 	return err
 }
 
-// eraseAccount deletes the messages and reactions of a deleted account in all rooms, and then its other data.
-func (r *Replica) eraseAccount(account uint64) error {
+// erasedRooms has the number of finished rooms of each account whose erasure has begun. The list of these rooms does not change
+// until all are finished.
+type erasedRooms map[uint64]int
+
+// eraseAccount deletes the messages and reactions of a deleted account in all rooms, and then its other data. After the time
+// end, it leaves further rooms to the next call.
+func (r *Replica) eraseAccount(account uint64, erased erasedRooms, end time.Time) error {
 	rooms, err := readState(r, func(v *state.View) ([]uint64, error) { return v.FormerRooms(account) })
 	if err != nil {
 		return err
 	}
-	for _, room := range rooms {
+	for _, room := range rooms[min(erased[account], len(rooms)):] {
 		next := uint64(0)
 		read := func(v *state.View) (seqs []uint64, err error) {
 			if next == 0 {
@@ -156,7 +167,11 @@ func (r *Replica) eraseAccount(account uint64) error {
 				}
 			}
 		}
+		if erased[account]++; time.Now().After(end) {
+			return nil
+		}
 	}
+	delete(erased, account)
 	for {
 		accounts, err := readState(r, (*state.View).ErasedAccounts)
 		if err != nil || !slices.Contains(accounts, account) {

@@ -67,6 +67,30 @@ func TestCleanup_FasterThanSenders(t *testing.T) {
 	})
 }
 
+// An erasure stops when its time is over, and the next pass continues with the next room.
+func TestCleanup_ErasureInTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, l := newRetentionSim(t)
+		l.sendTogether(r, 1)
+		thread := l.propose(l.sim.rng, nil, &state.SendMessage{Target: state.ToRoom(l.room), ThreadRoot: 1, Text: "x"}).Room
+		l.propose(l.sim.rng, nil, &state.DeleteAccount{PasswordVersion: 1, Erase: true})
+		erased := erasedRooms{}
+		for pass, want := range []int{2, 1, 0} { // the reply and the account; the account; nothing
+			if err := r.eraseAccount(l.actor.Account, erased, time.Time{}); err != nil {
+				t.Fatal(err)
+			}
+			got, err := readState(r, func(v *state.View) (int, error) {
+				seqs, _, _ := v.MessagesOf(l.actor.Account, thread, 1, 10)
+				accounts, err := v.ErasedAccounts()
+				return len(seqs) + len(accounts), err
+			})
+			if err != nil || got != want {
+				t.Errorf("pass %d: %d items remain, %v, want %d", pass, got, err, want)
+			}
+		}
+	})
+}
+
 // A pass continues if a full queue refuses some of its commands.
 func TestCleanup_FullQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
