@@ -20,7 +20,9 @@ export function render(text, mentions, me) {
 
 /** trim removes the punctuation after a link or a name. */
 function trim(token) {
-  token = token.replace(/[.,;:!?'"]+$/, "");
+  let end = token.length;
+  while (end > 0 && `.,;:!?'"`.includes(token[end - 1])) end--; // a regular expression would take quadratic time
+  token = token.slice(0, end);
   return token.endsWith(")") && !token.includes("(") ? token.slice(0, -1) : token;
 }
 
