@@ -48,6 +48,9 @@ func parseSecrets(text []byte) (s clusterSecrets, err error) {
 // nodeSecret returns the cluster secret for the node with a data directory. It creates the file if there is none, and
 // neither --secret-file nor the environment names a secret.
 func (f flags) nodeSecret(dataDir string, out io.Writer) (clusterSecrets, error) {
+	if err := checkOwner(dataDir); err != nil {
+		return clusterSecrets{}, err
+	}
 	name := filepath.Join(dataDir, "..", secretName)
 	secret, err := findSecret(f.secretFile, name)
 	if f.secretFile != "" || !errors.Is(err, fs.ErrNotExist) {
@@ -73,7 +76,11 @@ func findSecret(named, standard string) (clusterSecrets, error) {
 		}
 		return s, err
 	}
-	return readSecret(standard)
+	s, err := readSecret(standard)
+	if err == nil { // afterwards, because another user could create the file between a check and the read
+		err = checkOwner(standard)
+	}
+	return s, err
 }
 
 func readSecret(name string) (s clusterSecrets, err error) {
