@@ -16,6 +16,7 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/limit"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -70,6 +71,9 @@ func (s eventService) Connect(stream grpc.BidiStreamingServer[chatpb.ConnectRequ
 		return err
 	}
 	defer s.closeStream(s.connectStreams, caller)
+	if s.countConnectStreams(caller.Account) <= maxConnectStreams { // further ones are slow calls, as each can hold an incomplete frame
+		limit.UntrackCall(stream.Context())
+	}
 	c := &connectStream{
 		Service: s.Service, caller: caller, stream: stream,
 		writerWake: make(chan struct{}, 1), frameSent: make(chan struct{}, 1), sendClosed: make(chan struct{}),
@@ -82,6 +86,12 @@ func (s eventService) Connect(stream grpc.BidiStreamingServer[chatpb.ConnectRequ
 		return err
 	}
 	return nil
+}
+
+func (s *Service) countConnectStreams(account uint64) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.connectStreams[state.Actor{Account: account}]
 }
 
 // runAndCancel runs one goroutine of the stream. When run returns or panics, the stream ends.
@@ -176,7 +186,7 @@ func (c *connectStream) readFrames() error {
 // repeats refused sends at once would otherwise occupy all processors.
 func (c *connectStream) pauseAfterFailures() error {
 	for {
-		wait := c.failedSends.Wait(c.caller.Account)
+		wait := c.failedCalls.Wait(c.caller.Account)
 		if wait == 0 {
 			return nil
 		}
@@ -282,7 +292,7 @@ func (c *connectStream) addOutcome(number uint64, result *state.Result, err erro
 	if err == nil {
 		outcome = toOutcome(number, result)
 	} else {
-		c.failedSends.Count(c.caller.Account)
+		c.failedCalls.Count(c.caller.Account)
 		outcome = &chatpb.SendOutcome{Number: number, Outcome: &chatpb.SendOutcome_Failure{Failure: toFailure(c.toStatus(connectMethod, err))}}
 	}
 	c.mu.Lock()

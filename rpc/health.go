@@ -2,15 +2,18 @@ package rpc
 
 import (
 	"context"
+	"net/netip"
 	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/peer"
 	gstatus "google.golang.org/grpc/status"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/limit"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -19,6 +22,9 @@ const (
 	chatHealth   = "chat"        // SERVING while the node can serve clients
 	leaderHealth = "chat.leader" // SERVING while the node leads
 )
+
+// maxWatches is the number of calls of Watch, which need no account.
+const maxWatches = 8192
 
 var clientServices = []*grpc.ServiceDesc{
 	&chatpb.AccountService_ServiceDesc, &chatpb.RoomService_ServiceDesc, &chatpb.MessageService_ServiceDesc,
@@ -46,7 +52,9 @@ func newHealthReports() *healthReports {
 
 // Health returns a grpc.health.v1 server. The service "" is SERVING until Drain. A Watch ends with UNAVAILABLE after
 // Drain, so that GracefulStop does not wait for it.
-func (s *Service) Health() healthpb.HealthServer { return healthServer{s.health.own, s.health.drained} }
+func (s *Service) Health() healthpb.HealthServer {
+	return healthServer{s.health.own, s.health.drained, limit.NewShares[netip.Prefix](maxWatches)}
+}
 
 // ReportHealth also reports the status of chat to another server. It does not change the service "" there.
 func (s *Service) ReportHealth(server *health.Server) {
@@ -101,12 +109,22 @@ func (h *healthReports) shutdown() {
 type healthServer struct {
 	*health.Server
 	drained context.Context
+	watches *limit.Shares[netip.Prefix] // by address
 }
 
 // Watch sends the current status and every change.
 func (h healthServer) Watch(r *healthpb.HealthCheckRequest, stream grpc.ServerStreamingServer[healthpb.HealthCheckResponse]) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
+	var addr netip.Addr
+	if p, ok := peer.FromContext(ctx); ok {
+		addr, _ = limit.ParseAddr(p.Addr) // all calls without an IP address have one share
+	}
+	remove, ok := h.watches.Add(limit.NetworkOf(addr), cancel)
+	if !ok {
+		return gstatus.Errorf(codes.ResourceExhausted, "the node has %d calls of Watch; use Check", maxWatches)
+	}
+	defer remove()
 	defer context.AfterFunc(h.drained, cancel)()
 	w := &watchStream{ServerStreamingServer: stream, ctx: ctx}
 	err := h.Server.Watch(r, w)

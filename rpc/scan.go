@@ -14,6 +14,12 @@ func (s *Service) withScanView(ctx context.Context, read func(*state.View) error
 	return s.scans.Do(ctx, callerFromContext(ctx).Account, func() error { return s.withCancelableView(ctx, read) })
 }
 
+// withReplayView is withCancelableView for the stored events of a stream. The streams of one account read one after the other.
+// Accounts do not wait for each other, because all clients of a failed node subscribe at once.
+func (s *Service) withReplayView(ctx context.Context, read func(*state.View) error) error {
+	return s.replays.Do(ctx, callerFromContext(ctx).Account, func() error { return s.withCancelableView(ctx, read) })
+}
+
 // decodeCursor returns the struct of numbers in a page token, which is zero for the first page. A caller can forge all numbers.
 func decodeCursor[C comparable](p pageRequest) (cursor C, err error) {
 	if p.after == "" {

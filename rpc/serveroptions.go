@@ -3,20 +3,31 @@ package rpc
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
+	grpcproto "google.golang.org/grpc/encoding/proto"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/tap"
+	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/internal/limit"
 	"example.com/chat/rpc/adminpb"
 )
 
 // unaryTimeout limits the time of a unary call, which includes the time until its request has arrived.
 const unaryTimeout = time.Minute
 
+// maxUnreadSchemaBytes limits the responses of the reflection service that clients have not read.
+const maxUnreadSchemaBytes = 16 << 20
+
 // ServerOptions returns the options that chat.ServerOptions documents.
 func ServerOptions() []grpc.ServerOption {
+	l := callLimits{slowCalls: limit.NewSlowCalls(), unreadSchemas: limit.NewBudget[uint64](maxUnreadSchemaBytes, 0)}
 	return []grpc.ServerOption{
 		grpc.ConnectionTimeout(3 * time.Second),
 		grpc.MaxHeaderListSize(16 << 10),
@@ -24,25 +35,67 @@ func ServerOptions() []grpc.ServerOption {
 		grpc.MaxConcurrentStreams(256),
 		grpc.ReadBufferSize(4 << 10), // with TLS or LimitListener, an idle connection keeps its buffer
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: 10 * time.Minute, Time: time.Minute}),
-		grpc.InTapHandle(limitUnaryCall),
+		grpc.InTapHandle(l.limitCall),
+		grpc.ChainStreamInterceptor(l.limitStandardStream),
+		grpc.ForceServerCodecV2(responseCodec{encoding.GetCodecV2(grpcproto.Name)}),
 	}
 }
 
-// limitUnaryCall sets the deadline of the unary calls of clients. A handler could not do that, because it does not run before
-// the request has arrived.
-func limitUnaryCall(ctx context.Context, info *tap.Info) (context.Context, error) {
-	if !unaryMethods[info.FullMethodName] {
+// callLimits limit the calls of clients on one server, including those to the services of gRPC for health and reflection.
+type callLimits struct {
+	slowCalls     limit.SlowCalls
+	unreadSchemas *limit.Budget[uint64]
+}
+
+// limitCall tracks a call, and sets the deadline of a unary one. A handler could not do that, because it cannot end the wait for
+// a request.
+func (l callLimits) limitCall(ctx context.Context, info *tap.Info) (context.Context, error) {
+	transport := ctx // gRPC cancels it at the end of the call
+	var cancel context.CancelFunc
+	switch method := info.FullMethodName; {
+	case unaryMethods[method]:
+		ctx, cancel = context.WithTimeout(ctx, unaryTimeout)
+	case strings.HasPrefix(method, "/chat.v1."), method == healthpb.Health_Watch_FullMethodName, isReflection(method):
+		ctx, cancel = context.WithCancel(ctx)
+	default:
 		return ctx, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, unaryTimeout)
-	_ = cancel // gRPC cancels ctx at the end of the call
-	return ctx, nil
+	from, _ := peer.FromContext(ctx) // each call has one
+	return l.slowCalls.Track(ctx, transport, from.Addr, cancel), nil
 }
 
-// unaryMethods contains the full names of the unary methods of chat.v1 and chat.admin.v1.
+func isReflection(method string) bool { return strings.HasPrefix(method, "/grpc.reflection.") }
+
+// limitStandardStream does for the streams of health and reflection what Service.wrapStream does for those of chat.v1.
+func (l callLimits) limitStandardStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+	if info.FullMethod == healthpb.Health_Watch_FullMethodName {
+		stream = trackedStream{stream}
+	} else if isReflection(info.FullMethod) {
+		stream = newCountedStream(stream.Context(), stream, l.unreadSchemas)
+	}
+	return handle(srv, stream)
+}
+
+// trackedStream is a stream with one request, which is no slow call after a small request has arrived.
+type trackedStream struct{ grpc.ServerStream }
+
+func (s trackedStream) RecvMsg(req any) error {
+	err := s.ServerStream.RecvMsg(req)
+	untrackSmallRequest(s.Context(), req)
+	return err
+}
+
+// untrackSmallRequest lets a call take any time if its request, which has arrived, needs little memory.
+func untrackSmallRequest(ctx context.Context, req any) {
+	if m, ok := req.(proto.Message); ok && proto.Size(m) <= smallMessageBytes {
+		limit.UntrackCall(ctx)
+	}
+}
+
+// unaryMethods contains the full names of the unary methods of chat.v1, chat.admin.v1 and grpc.health.v1.
 var unaryMethods = func() map[string]bool {
 	methods := map[string]bool{}
-	for _, service := range append(slices.Clip(clientServices), &adminpb.AdminService_ServiceDesc) {
+	for _, service := range append(slices.Clip(clientServices), &adminpb.AdminService_ServiceDesc, &healthpb.Health_ServiceDesc) {
 		for _, m := range service.Methods {
 			methods["/"+service.ServiceName+"/"+m.MethodName] = true
 		}

@@ -10,6 +10,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"net/netip"
 	"runtime"
 	"strconv"
@@ -52,6 +54,12 @@ const (
 	// maxAnonymousWaits is the number of calls that may wait for the newest state before their caller is
 	// authenticated. Such a wait takes less than a millisecond, unless the node lags behind.
 	maxAnonymousWaits = 1024
+	// maxUserWaits is the number of calls that may wait for a log index, or pause after a failure.
+	maxUserWaits = 4096
+	// failurePause is the minimum time by which an error is delayed if the calls of an account fail more often than failuresPerSecond.
+	failurePause = 500 * time.Millisecond
+	// unaryFailureCost is the number of failed sends on a stream that a failed unary call counts as.
+	unaryFailureCost = 10
 	// maxLeaderless is how long a node without a leader accepts session tokens. It does not learn that a session has ended.
 	maxLeaderless = time.Hour
 	// maxAccountReads is the number of lists and searches of one account that run at a time. Further ones wait, up to
@@ -131,13 +139,16 @@ type Service struct {
 	health     *healthReports
 
 	reads          *limit.Turns[uint64]        // lists and searches by account
-	failedSends    *limit.Rates[uint64]        // on Connect streams, by account
+	failedCalls    *limit.Rates[uint64]        // unary calls and sends on Connect streams, by account
+	unread         *limit.Budget[uint64]       // responses by account
+	userWaits      *limit.Shares[netip.Prefix] // see maxUserWaits; by client address
 	anonymousWaits *limit.Shares[netip.Prefix] // calls of waitLinearizableAnonymous by client address
 	newGuests      *limit.Rates[netip.Prefix]  // by client address
 	guestRenewals  *limit.Rates[uint64]        // by account
 	signalRates    *limit.Rates[uint64]        // by account
 
 	scans       *limit.Turns[uint64] // see withScanView
+	replays     *limit.Turns[uint64] // see withReplayView
 	searchCache *search.Cache
 
 	mu               sync.Mutex          // guards the fields below
@@ -167,8 +178,11 @@ func New(o Options) *Service {
 		options: o, log: o.Logger.Named("rpc"), createTime: time.Now(),
 		subscribeStreams: map[state.Actor]int{}, connectStreams: map[state.Actor]int{}, hostUsers: hostUserCache{users: map[string]*hostUser{}},
 		passwords: newPasswords(o), reads: limit.NewTurns[uint64](2*runtime.GOMAXPROCS(0), maxAccountReads, maxWaitingReads),
-		failedSends:    limit.NewRates[uint64](failuresPerSecond, time.Second, failureBurst),
+		failedCalls:    limit.NewRates[uint64](failuresPerSecond, time.Second, failureBurst),
 		anonymousWaits: limit.NewShares[netip.Prefix](maxAnonymousWaits), health: newHealthReports(),
+		unread:        limit.NewBudget[uint64](maxUnreadBytes, maxAccountUnreadBytes),
+		userWaits:     limit.NewShares[netip.Prefix](maxUserWaits),
+		replays:       limit.NewTurns[uint64](math.MaxInt, 1, math.MaxInt),
 		signalRates:   limit.NewRates[uint64](signalsPerSecond, time.Second, signalBurst),
 		newGuests:     limit.NewRates[netip.Prefix](guestsPerSecond, time.Second, 10*time.Second),
 		guestRenewals: limit.NewRates[uint64](1, time.Minute, time.Minute),
@@ -328,16 +342,11 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 		defer func() { s.options.ObserveRequest(info.FullMethod, time.Since(start)) }()
 		err = s.handleCall(info.FullMethod, func() error {
 			ctx, err := authorize(ctx, info.FullMethod)
-			if err == nil {
-				ctx, err = s.askHost(ctx, info.FullMethod, req)
-			}
 			if err != nil {
 				return err
 			}
-			if resp, err = handle(ctx, req); err != nil {
-				return err
-			}
-			if err := s.newVisibility(ctx).omitHidden(ctx, resp); err != nil {
+			if resp, err = s.runUnary(ctx, info.FullMethod, req, handle); err != nil {
+				s.pauseFailedCall(ctx)
 				return err
 			}
 			return grpc.SetHeader(ctx, metadata.Pairs(indexKey, strconv.FormatUint(s.options.Replica.Applied(), 10)))
@@ -351,8 +360,44 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 				return hostInterceptor(ctx, req, info, func(ctx context.Context, req any) (any, error) { return intercept(ctx, req, info, handle) })
 			}
 		}
-		return desc.Handler(srv, ctx, func(req any) error { return receiveRequest(decode, req) }, chain)
+		return desc.Handler(srv, ctx, func(req any) error {
+			defer untrackSmallRequest(ctx, req)
+			return receiveRequest(decode, req)
+		}, chain)
 	}}
+}
+
+// runUnary runs the handler of a call whose caller is authorized.
+func (s *Service) runUnary(ctx context.Context, method string, req any, handle grpc.UnaryHandler) (any, error) {
+	ctx, err := s.askHost(ctx, method, req)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := handle(ctx, req)
+	if err == nil {
+		err = s.newVisibility(ctx).omitHidden(ctx, resp)
+	}
+	if err == nil {
+		err = s.countResponse(ctx, method, resp.(proto.Message))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return resp, nil
+}
+
+// pauseFailedCall delays an error if too many calls of the account have failed, so that a caller who repeats refused calls at
+// once does not occupy all processors. Calls that succeed are never delayed.
+func (s *Service) pauseFailedCall(ctx context.Context) {
+	if account := callerFromContext(ctx).Account; account == 0 || s.failedCalls.TakeN(account, unaryFailureCost) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, failurePause+rand.N(failurePause/2)) // random, so that the calls do not end together
+	defer cancel()
+	_ = s.waitInShare(ctx, s.userWaits, func(ctx context.Context) error { // an error only ends the pause
+		<-ctx.Done()
+		return nil
+	})
 }
 
 func (s *Service) wrapStream(service string, desc grpc.StreamDesc) grpc.StreamDesc {
@@ -364,7 +409,7 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc) grpc.StreamDe
 			if err != nil {
 				return err
 			}
-			err = handle(srv, streamWithContext{stream, ctx})
+			err = handle(srv, requestStream{newCountedStream(ctx, stream, s.unread)})
 			if errors.Is(err, chaterr.ErrDraining) || errors.Is(err, chaterr.ErrNodeRemoved) {
 				s.setServersTrailer(stream)
 			}
@@ -386,14 +431,15 @@ func (s *Service) setServersTrailer(stream grpc.ServerStream) {
 	stream.SetTrailer(trailer)
 }
 
-// streamWithContext replaces the context of a stream and decodes its requests with receiveRequest.
-type streamWithContext struct {
-	grpc.ServerStream
-	ctx context.Context
-}
+// requestStream decodes the requests of a stream with receiveRequest.
+type requestStream struct{ grpc.ServerStream }
 
-func (s streamWithContext) Context() context.Context { return s.ctx }
-func (s streamWithContext) RecvMsg(req any) error    { return receiveRequest(s.ServerStream.RecvMsg, req) }
+func (s requestStream) RecvMsg(req any) error {
+	if _, isFrame := req.(*chatpb.ConnectRequest); !isFrame {
+		defer limit.UntrackCall(s.Context()) // the number of streams of an account is limited from here on
+	}
+	return receiveRequest(s.ServerStream.RecvMsg, req)
+}
 
 // handleCall runs the handler of a call and converts its error to a gRPC status. It refuses the call after
 // Refuse, except for status methods. A panic becomes an error too, because the process belongs to the host
@@ -532,7 +578,13 @@ func (s *Service) requiredState(ctx context.Context) (wait func(context.Context)
 
 // waitApplied waits until this node has applied the log entry with this index, at most for catchUpTimeout.
 func (s *Service) waitApplied(ctx context.Context, index uint64) error {
-	return withCatchUpTimeout(ctx, func(ctx context.Context) error { return s.options.Replica.WaitApplied(ctx, index) })
+	wait := func(ctx context.Context) error {
+		return withCatchUpTimeout(ctx, func(ctx context.Context) error { return s.options.Replica.WaitApplied(ctx, index) })
+	}
+	if index <= s.options.Replica.Applied() {
+		return wait(ctx)
+	}
+	return s.waitInShare(ctx, s.userWaits, wait)
 }
 
 // waitLinearizable waits until this node has applied all commands that were acknowledged before, at most for
@@ -546,17 +598,23 @@ func (s *Service) waitLinearizable(ctx context.Context) error {
 // limit, the newest call of the address with the most calls fails with ErrNoLeader, which makes clients try
 // another node.
 func (s *Service) waitLinearizableAnonymous(ctx context.Context) error {
-	errTooMany := fmt.Errorf("%w: this node lags behind, and %d callers without a session wait for it", chaterr.ErrNoLeader, maxAnonymousWaits)
+	return s.waitInShare(ctx, s.anonymousWaits, s.waitLinearizable)
+}
+
+var errTooManyWaits = fmt.Errorf("%w: this node lags behind, and too many callers wait for it", chaterr.ErrNoLeader)
+
+// waitInShare calls wait with a context that ends if the call is evicted from waits.
+func (s *Service) waitInShare(ctx context.Context, waits *limit.Shares[netip.Prefix], wait func(context.Context) error) error {
 	waitCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	remove, ok := s.anonymousWaits.Add(s.clientAddressOf(ctx).network, func() { cancel(errTooMany) })
+	remove, ok := waits.Add(s.clientAddressOf(ctx).network, func() { cancel(errTooManyWaits) })
 	if !ok {
-		return errTooMany
+		return errTooManyWaits
 	}
 	defer remove()
-	err := s.waitLinearizable(waitCtx)
-	if err != nil && context.Cause(waitCtx) == errTooMany {
-		err = errTooMany
+	err := wait(waitCtx)
+	if err != nil && context.Cause(waitCtx) == errTooManyWaits {
+		err = errTooManyWaits
 	}
 	return err
 }

@@ -249,7 +249,7 @@ func (s *eventStream) sendFromPosition(ctx context.Context) error {
 // setUpSubscription makes a new subscription receive the events of the caller's rooms, and the signals of the request.
 func (s *eventStream) setUpSubscription(ctx context.Context, sub *fanout.Subscription) error {
 	var rooms []uint64
-	if err := s.withCancelableView(ctx, func(v *state.View) (err error) {
+	if err := s.withReplayView(ctx, func(v *state.View) (err error) {
 		rooms, err = v.RoomsOf(s.caller.Account)
 		return err
 	}); err != nil {
@@ -272,7 +272,7 @@ func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) 
 			return err
 		}
 		var events []state.Event
-		if err := s.withCancelableView(ctx, func(v *state.View) (err error) {
+		if err := s.withReplayView(ctx, func(v *state.View) (err error) {
 			if err := requireSession(v, s.caller); err != nil {
 				return err
 			}

@@ -29,6 +29,8 @@
 //	  -d '{"target":{"user":"bob"},"text":"hello"}' http://localhost:8080/chat/chat.v1.MessageService/Send
 //	curl -N -H "Authorization: Bearer $TOKEN" http://localhost:8080/chat/events
 //
+// A JSON request with an unknown field or an unknown name of an enum value fails with INVALID. Requests must not be compressed.
+//
 // Clients with generated code can use the Connect protocol, gRPC-Web or gRPC with the same paths. gRPC clients need the handler
 // at the root of the mux, because their paths have no prefix.
 //
@@ -111,6 +113,7 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/limit"
 )
 
 const (
@@ -149,7 +152,7 @@ type Options struct {
 // The functions in chat.Options, such as Authenticator, and the interceptors receive the context of the HTTP request, with
 // the values that the middleware of the host program has stored there, and all request headers as metadata.
 func NewHandler(n Registrar, o Options) http.Handler {
-	s := &serviceMux{options: o}
+	s := &serviceMux{options: o, slowCalls: limit.NewSlowCalls()}
 	n.RegisterClients(s)
 	if o.RegisterAdmin != nil {
 		o.RegisterAdmin(s)
@@ -183,8 +186,9 @@ func (c *connection) extendWriteDeadline() {
 
 // serviceMux creates an HTTP handler for each gRPC method that is registered.
 type serviceMux struct {
-	options Options
-	mux     http.ServeMux
+	options   Options
+	mux       http.ServeMux
+	slowCalls limit.SlowCalls
 }
 
 var _ grpc.ServiceRegistrar = (*serviceMux)(nil)
@@ -223,11 +227,37 @@ func (s *serviceMux) handleMethod(path, mediaTypePrefix, usage string, method ht
 			writeError(w, http.StatusMethodNotAllowed, "%s", usage)
 		case format != "json" && format != "proto" && !strings.HasPrefix(mediaType, "application/grpc"):
 			writeError(w, http.StatusUnsupportedMediaType, "the Content-Type is %q: %s", mediaType, usage)
+		case isCompressed(r): // connect would decompress all of it, also beyond maxRequestSize
+			writeError(w, http.StatusUnsupportedMediaType, "the request is compressed: send it without compression")
 		default:
 			limitRequest(w, r)
-			method.ServeHTTP(w, r)
+			s.serveTracked(w, r, method)
 		}
 	})
+}
+
+func isCompressed(r *http.Request) bool {
+	for _, name := range []string{"Content-Encoding", "Connect-Content-Encoding", "Grpc-Encoding"} {
+		if v := r.Header.Get(name); v != "" && v != "identity" {
+			return true
+		}
+	}
+	return false
+}
+
+// serveTracked serves a call, and ends it if it is one of too many slow calls.
+func (s *serviceMux) serveTracked(w http.ResponseWriter, r *http.Request, method http.Handler) {
+	c := connectionFromContext(r.Context())
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	transport, end := context.WithCancel(context.WithoutCancel(ctx)) // a client can end ctx, and still keep the response unread
+	defer end()
+	ctx = s.slowCalls.Track(ctx, transport, address(r.RemoteAddr), func() {
+		_ = c.SetReadDeadline(time.Now().Add(-time.Second)) // without support, reads have no deadline
+		cancel()
+	})
+	defer limit.UntrackCall(ctx)
+	method.ServeHTTP(w, r.WithContext(ctx))
 }
 
 func refuseUnknownPath(w http.ResponseWriter, r *http.Request) {

@@ -1,0 +1,32 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"example.com/chat/internal/limit"
+)
+
+// TestHandler_CanceledCall: a response counts until it is written. net/http cancels a request if the client closes only its own
+// direction of the connection.
+func TestHandler_CanceledCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(context.WithValue(t.Context(), connectionKey{}, &connection{}))
+		var released atomic.Bool
+		s := &serviceMux{slowCalls: limit.NewSlowCalls()}
+		s.serveTracked(nil, httptest.NewRequestWithContext(ctx, "POST", "/", nil), http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			limit.AfterCall(r.Context(), func() { released.Store(true) })
+			cancel()
+			if synctest.Wait(); released.Load() {
+				t.Error("the response is released before it is written")
+			}
+		}))
+		if synctest.Wait(); !released.Load() {
+			t.Error("the response is never released")
+		}
+	})
+}

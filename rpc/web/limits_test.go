@@ -1,0 +1,52 @@
+package web_test
+
+import (
+	"io"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/chat/internal/limit"
+)
+
+func TestHandler_CompressedRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startHost(t, testOptions{})
+		for _, name := range []string{"Content-Encoding", "Connect-Content-Encoding", "Grpc-Encoding"} {
+			if status, body := h.post("RoomService/ListRooms", "{}", name, "gzip"); status != http.StatusUnsupportedMediaType {
+				t.Errorf("%s: got %d %s", name, status, body)
+			}
+		}
+	})
+}
+
+// TestHandler_SlowCalls: the number of requests that do not arrive is limited.
+func TestHandler_SlowCalls(t *testing.T) {
+	for _, version := range []int{1, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			h := startHost(t, testOptions{})
+			c := h.newHTTPClient(version)
+			var ended atomic.Int32
+			var calls sync.WaitGroup
+			defer calls.Wait()
+			for range limit.MaxSlowCalls + 3 {
+				body, w := io.Pipe()
+				defer w.Close()
+				calls.Go(func() {
+					res, err := c.Post(h.url("chat.v1.RoomService/ListRooms"), "application/json", body)
+					if ended.Add(1); err == nil {
+						_ = res.Body.Close() // only read
+					}
+				})
+				time.Sleep(10 * time.Millisecond)
+			}
+			time.Sleep(2 * time.Second)
+			if n := ended.Load(); n != 3 {
+				t.Errorf("HTTP/%d: %d calls have ended, want 3", version, n)
+			}
+		})
+	}
+}
