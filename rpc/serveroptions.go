@@ -2,6 +2,8 @@ package rpc
 
 import (
 	"context"
+	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +26,10 @@ const unaryTimeout = time.Minute
 
 // maxUnreadSchemaBytes limits the responses of the reflection service that clients have not read.
 const maxUnreadSchemaBytes = 16 << 20
+
+// callsPerYield is the average number of calls that the goroutine of a connection starts before it yields the processor. Otherwise
+// the heartbeats of raft could wait behind thousands of new calls, until the leader loses its leadership.
+const callsPerYield = 8
 
 // ServerOptions returns the options that chat.ServerOptions documents.
 func ServerOptions() []grpc.ServerOption {
@@ -59,6 +65,9 @@ func (l callLimits) limitCall(ctx context.Context, info *tap.Info) (context.Cont
 		ctx, cancel = context.WithCancel(ctx)
 	default:
 		return ctx, nil
+	}
+	if rand.N(callsPerYield) == 0 {
+		runtime.Gosched()
 	}
 	from, _ := peer.FromContext(ctx) // each call has one
 	return l.slowCalls.Track(ctx, transport, from.Addr, cancel), nil
