@@ -18,7 +18,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
 )
 
@@ -97,7 +99,7 @@ func fillDisk(t *testing.T, name string, free int64) {
 // with advice, at its start and later. It has all acknowledged messages after space has been freed.
 func TestRun_Full(t *testing.T) {
 	const advice = "free some space there and start the node again"
-	dir := mountSmallDisk(t, "160m") // the node refuses messages below 16 MiB
+	dir := mountSmallDisk(t, "160m") // the node refuses messages below 64 MiB
 	ports, err := freePorts(randomPort(), 1)
 	if err != nil {
 		t.Fatal(err)
@@ -151,9 +153,18 @@ func TestRun_Full(t *testing.T) {
 			fillDisk(t, fill, 12<<20)
 		}
 	}
+	secrets, err := readSecret(filepath.Join(dir, secretName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	operator, err := chat.DialCluster(ctx, chat.DialOptions{Addresses: []string{addr}, ClusterSecret: secrets.current}) // has no rates
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer operator.Close()
 	fillDisk(t, fill, 0)
 	for ctx.Err() == nil { // the raft log has reserved some space, and a refused command of 1 KB fills it, too
-		_ = c.Hide(ctx, "r1", slices.Repeat([]uint64{1 << 63}, 100)...)
+		_, _ = operator.Admin().DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{RoomId: "r1", Seqs: slices.Repeat([]uint64{1 << 63}, 100)})
 	}
 	_, last, _ := strings.Cut(output.String(), "standalone: ")
 	checkRefused(t, cmd.ProcessState.ExitCode(), "standalone: "+last, "no space left", advice)

@@ -152,7 +152,7 @@ func TestCommands(t *testing.T) {
 			{alice, "/ban bob", "* bob is banned from #lobby\n"},
 			{bob, "hello?", `there is no command "hello?"`}, // the conversation is closed
 			{alice, "/kick Bob", "Bob is already banned from #lobby"},
-			{bob, "join lobby", "your role"},
+			{bob, "join lobby", "you are banned"},
 			{alice, "/unban bob", "bob is no longer banned from #lobby\n"},
 
 			{alice, "/create plans --private", "you are in #plans"},

@@ -37,7 +37,7 @@ func TestCommands_GuestsAndSettings(t *testing.T) {
 		alice.enter("list echo", "[bot] echo")
 		alice.enter("list echo --json", `"kind":"bot"`)
 		alice.enter("create lobby", "you are in #lobby")
-		guest.enter("join lobby", "/help guest")
+		guest.enter("join lobby", "need an invitation")
 		alice.enter("/rules guests_allowed=true", "guests_allowed=true\n")
 		guest.enter("join lobby", "you are in #lobby")
 		guest.enter("hello", guest.user+": hello\n")
