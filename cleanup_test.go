@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -31,6 +32,7 @@ func readTexts(ctx context.Context, t *testing.T, c *client.Client, roomID strin
 // TestRetention: messages disappear after the time of the host program, or after that of their room, on all nodes and although
 // the leader changes. Unread counts decrease, and subscribers learn the number of the oldest message.
 func TestRetention(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.Start(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.Retention = 8 * time.Minute }))
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Minute)

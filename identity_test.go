@@ -17,6 +17,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/datadir"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -123,6 +124,7 @@ func writeFormat2(t *testing.T, dir, nodeID string) {
 // TestWipedFounder_CutOff empties the directory of the node that formed the cluster, and cuts the node off while it
 // receives the beginning of the log. There, this node is the only voter: it must not become the leader of a cluster of one.
 func TestWipedFounder_CutOff(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.Start(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.BootstrapExpect, o.Seeds = 1, nil }))
 		alice := c.Client("alice")
@@ -153,6 +155,7 @@ func TestWipedFounder_CutOff(t *testing.T) {
 // TestNodeID_Taken starts a second node with the ID of a server that answers. It is refused, also if that server is the
 // leader.
 func TestNodeID_Taken(t *testing.T) {
+	heavy.Only(t)
 	for _, of := range []string{"follower", "leader"} {
 		t.Run(of, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

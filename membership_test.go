@@ -74,6 +74,7 @@ func TestMembership_FormsOnce(t *testing.T) {
 // TestMembership_JoinsOnly: a node with BootstrapExpect 0 never forms a cluster. It joins one as soon as there
 // is one.
 func TestMembership_JoinsOnly(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.Start(t, 0)
 		joiner := c.Add(func(o *chat.Options) { o.NodeID, o.Seeds = "joiner", []string{"n2.sim:8443"} })
@@ -92,6 +93,7 @@ func TestMembership_JoinsOnly(t *testing.T) {
 // TestMembership_Grows: a cluster with three, five and more nodes has three and five voters. It tolerates the loss of one and two
 // of them. The other nodes are on standby and serve clients.
 func TestMembership_Grows(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		bob := c.Client("bob")

@@ -22,7 +22,7 @@ import (
 // TestMirror: each mirror ends with the same rooms and messages that the cluster returns to a new client, although its
 // streams break, nodes fail or lag behind, and the users change everything that a mirror contains.
 func TestMirror(t *testing.T) {
-	for seed := range uint64(heavy.Choose(3, 10)) {
+	for seed := range uint64(heavy.Choose(1, 10)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runMirrors(t, rand.New(rand.NewPCG(seed, 0))) })
 		})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -16,6 +17,7 @@ import (
 // A client with one login continues while all servers are replaced, one after the other. It notices nothing before its own
 // node stops, which is the last of three, and learns the new servers at that moment.
 func TestReplaceServers_ClientContinues(t *testing.T) {
+	heavy.Only(t)
 	for name, remove := range map[string]func(ctx context.Context, c *chat.Cluster, n *chattest.Node) error{
 		"remove": func(ctx context.Context, c *chat.Cluster, n *chattest.Node) error { return c.Remove(ctx, n.Name) },
 		"leave":  func(ctx context.Context, _ *chat.Cluster, n *chattest.Node) error { return n.Leave(ctx) },

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -117,6 +118,7 @@ func untilServers(c *chattest.Cluster, want string) time.Duration {
 
 // TestRemove_AllReplaced replaces all nodes of a cluster with one call, while clients use it that only know the old nodes.
 func TestRemove_AllReplaced(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		messages := startTraffic(t, c)
@@ -183,6 +185,7 @@ func TestReplace_Automatic(t *testing.T) {
 
 // TestReplace_Never: without a standby server, the servers stay the same although two of five voters have failed.
 func TestReplace_Never(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 5)
 		before := describeServers(c)
@@ -318,6 +321,7 @@ func TestReturn_AllReplaced(t *testing.T) {
 // TestLeave_Deployment replaces nine nodes one after the other by nodes with new names and empty disks, as a Kubernetes Deployment
 // does.
 func TestLeave_Deployment(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		messages := startTraffic(t, c)

@@ -20,6 +20,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"example.com/chat/internal/dev/heavy"
 )
 
 // writeCertificate writes a certificate for localhost and its key to files.
@@ -80,6 +82,7 @@ func (c *toolCluster) want(text string, args ...string) {
 // TestTools_Cluster runs the tools on a cluster with TLS. Then the cluster loses its majority, and the error of each
 // tool must name the next step.
 func TestTools_Cluster(t *testing.T) {
+	heavy.Only(t)
 	t.Parallel()
 	ports, err := freePorts(randomPort(), 4)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/files"
 	"example.com/chat/internal/memdisk"
 	"example.com/chat/internal/node"
@@ -197,6 +198,7 @@ func TestOpen_LittleSpace(t *testing.T) {
 
 // TestOpen_Locked opens a directory a second time, before and after Close, and verifies it before.
 func TestOpen_Locked(t *testing.T) {
+	heavy.Only(t)
 	path := t.TempDir()
 	d, err := Open(path, "a")
 	if err != nil {

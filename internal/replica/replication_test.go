@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/dev/heavy"
 )
 
 // Followers apply an entry immediately after its commit, also if they received it long before. An idle leader sends few
@@ -92,6 +93,7 @@ func TestReplica_ParallelWrites(t *testing.T) {
 // A restarted follower learns the commit index as soon as the leader has connected to it again, although there are no new
 // commits.
 func TestReplica_RestartedFollower(t *testing.T) {
+	heavy.Only(t)
 	for downtime, limit := range map[time.Duration]time.Duration{
 		0:                      500 * time.Millisecond,
 		150 * time.Millisecond: 400 * time.Millisecond,

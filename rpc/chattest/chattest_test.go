@@ -125,6 +125,7 @@ func testFailovers(t *testing.T, opts ...Option) {
 // TestNode_WipeAndMove restarts a node with an empty disk and at another address. The node must receive the earlier
 // messages.
 func TestNode_WipeAndMove(t *testing.T) {
+	heavy.Only(t)
 	for name, opts := range map[string][]Option{"memory": nil, "disk": {OnDisk()}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

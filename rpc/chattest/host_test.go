@@ -112,6 +112,7 @@ func (f *failingTB) Fatalf(format string, args ...any) { f.Errorf(format, args..
 
 // TestHost must report each of these mistakes of a host program, in words that name the cause.
 func TestHost_ReportsMistakes(t *testing.T) {
+	heavy.Only(t)
 	for name, tt := range map[string]struct {
 		opts []Option
 		want string

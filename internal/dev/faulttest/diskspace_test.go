@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/client"
 )
 
 // TestDisk_Space: while two of three disks are almost full, the cluster refuses messages, and accepts reads, logins and deletions.
 // No node fails, and messages are accepted again when there is space.
 func TestDisk_Space(t *testing.T) {
+	heavy.Only(t)
 	members := newCluster(t)
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()

@@ -54,6 +54,7 @@ func TestLong_Complete(t *testing.T) {
 
 // TestLong_Interrupted expects a result and a checked backup also after an interrupt.
 func TestLong_Interrupted(t *testing.T) {
+	heavy.Only(t)
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

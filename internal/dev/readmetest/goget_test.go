@@ -49,6 +49,7 @@ import _ "google.golang.org/genproto/googleapis/api/annotations"
 
 // TestReadme_Program builds the programs of the README in this module, and runs them.
 func TestReadme_Program(t *testing.T) {
+	heavy.Only(t)
 	if testing.Short() {
 		t.Skip("it builds a program")
 	}

@@ -4,4 +4,4 @@ package simtest
 
 import "example.com/chat/internal/dev/heavy"
 
-var defaultSeeds = heavy.Choose(2, 5)
+var defaultSeeds = heavy.Choose(1, 5)

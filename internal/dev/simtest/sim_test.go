@@ -61,7 +61,7 @@ func TestSimulation(t *testing.T) {
 	for i, schedule := range schedules {
 		n := *seeds
 		if i > 1 {
-			n = (n + 3) / 5 // one of two
+			n = (n + 4) / 5
 		}
 		t.Run(schedule.name, func(t *testing.T) {
 			for seed := range uint64(n) {
