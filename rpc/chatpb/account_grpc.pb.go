@@ -58,6 +58,10 @@ const (
 // ends through Logout, DeleteAccount, a ChangePassword in another session, an operator, or when 32
 // newer sessions exist.
 //
+// If the host program authenticates with cookies, another tab can change the caller. The optional
+// metadata "chat-user" has the percent-encoded name that the client expects. A call of another user
+// then fails with UNAUTHENTICATED.
+//
 // Changes: A method that changes data returns after a majority of the voting nodes has the change on
 // disk and the answering node has applied it. Give each call a deadline, because a node that hangs
 // never answers.
@@ -107,7 +111,7 @@ const (
 //     after the time in google.rpc.RetryInfo.
 //   - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does something too often.
 //     google.rpc.RetryInfo has the time until the next attempt. The metadata of ErrorInfo says what is
-//     limited ("limit", such as messages, message_bytes, rooms, signals, registrations or
+//     limited ("limit", such as messages, message_bytes, changes, rooms, signals, registrations or
 //     failed_logins) and for whom ("scope": account or address). After an earlier attempt with an
 //     unknown outcome, the outcome remains unknown.
 //   - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry with the same
@@ -131,8 +135,8 @@ const (
 //   - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 1 MiB with the
 //     recommended server options.
 //   - UNIMPLEMENTED: the node does not have the method.
-//   - DEADLINE_EXCEEDED, UNAVAILABLE, UNKNOWN, INTERNAL: the change may have been made. Retry on
-//     another node with the same operation ID.
+//   - DEADLINE_EXCEEDED, UNAVAILABLE, CANCELED, UNKNOWN, INTERNAL: the change may have been made.
+//     Retry on another node with the same operation ID.
 type AccountServiceClient interface {
 	// Register creates an account. It does not log in.
 	//
@@ -442,6 +446,10 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 // ends through Logout, DeleteAccount, a ChangePassword in another session, an operator, or when 32
 // newer sessions exist.
 //
+// If the host program authenticates with cookies, another tab can change the caller. The optional
+// metadata "chat-user" has the percent-encoded name that the client expects. A call of another user
+// then fails with UNAUTHENTICATED.
+//
 // Changes: A method that changes data returns after a majority of the voting nodes has the change on
 // disk and the answering node has applied it. Give each call a deadline, because a node that hangs
 // never answers.
@@ -491,7 +499,7 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //     after the time in google.rpc.RetryInfo.
 //   - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does something too often.
 //     google.rpc.RetryInfo has the time until the next attempt. The metadata of ErrorInfo says what is
-//     limited ("limit", such as messages, message_bytes, rooms, signals, registrations or
+//     limited ("limit", such as messages, message_bytes, changes, rooms, signals, registrations or
 //     failed_logins) and for whom ("scope": account or address). After an earlier attempt with an
 //     unknown outcome, the outcome remains unknown.
 //   - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry with the same
@@ -515,8 +523,8 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //   - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 1 MiB with the
 //     recommended server options.
 //   - UNIMPLEMENTED: the node does not have the method.
-//   - DEADLINE_EXCEEDED, UNAVAILABLE, UNKNOWN, INTERNAL: the change may have been made. Retry on
-//     another node with the same operation ID.
+//   - DEADLINE_EXCEEDED, UNAVAILABLE, CANCELED, UNKNOWN, INTERNAL: the change may have been made.
+//     Retry on another node with the same operation ID.
 type AccountServiceServer interface {
 	// Register creates an account. It does not log in.
 	//

@@ -42,6 +42,10 @@ tags:
       ends through Logout, DeleteAccount, a ChangePassword in another session, an operator, or when 32
       newer sessions exist.
 
+      If the host program authenticates with cookies, another tab can change the caller. The optional
+      metadata "chat-user" has the percent-encoded name that the client expects. A call of another user
+      then fails with UNAUTHENTICATED.
+
       Changes: A method that changes data returns after a majority of the voting nodes has the change on
       disk and the answering node has applied it. Give each call a deadline, because a node that hangs
       never answers.
@@ -91,7 +95,7 @@ tags:
           after the time in google.rpc.RetryInfo.
         - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does something too often.
           google.rpc.RetryInfo has the time until the next attempt. The metadata of ErrorInfo says what is
-          limited ("limit", such as messages, message_bytes, rooms, signals, registrations or
+          limited ("limit", such as messages, message_bytes, changes, rooms, signals, registrations or
           failed_logins) and for whom ("scope": account or address). After an earlier attempt with an
           unknown outcome, the outcome remains unknown.
         - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry with the same
@@ -115,8 +119,8 @@ tags:
         - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 1 MiB with the
           recommended server options.
         - UNIMPLEMENTED: the node does not have the method.
-        - DEADLINE_EXCEEDED, UNAVAILABLE, UNKNOWN, INTERNAL: the change may have been made. Retry on
-          another node with the same operation ID.
+        - DEADLINE_EXCEEDED, UNAVAILABLE, CANCELED, UNKNOWN, INTERNAL: the change may have been made.
+          Retry on another node with the same operation ID.
   - name: MessageService
     description: MessageService sends and reads messages. AccountService documents
       the rules for all methods.
