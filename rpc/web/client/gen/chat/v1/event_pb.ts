@@ -803,7 +803,10 @@ export const EventService: GenService<{
    *     the account has 64. The node may still count a stream whose connection is broken, so retry when you resume.
    *   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time, or has had no leader for
    *     10 to 15 seconds of the stream. It may be cut off from the others. Resume on another node.
-   *   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the stream.
+   *   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the stream. If the host
+   *     program authenticates the caller, a logout ends the streams of all devices with the code
+   *     UNAVAILABLE instead. Resume then, and the host program decides.
+   *   - OVERLOADED (RESOURCE_EXHAUSTED): the caller reads too slowly while the node is busy. Resume.
    *   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT (INTERNAL): the node is
    *     shutting down, was removed from the cluster or has failed. Resume on another node.
    *
