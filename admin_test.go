@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -311,6 +312,7 @@ func TestGuest(t *testing.T) {
 
 // TestGuest_Expires: the leader deletes a guest who stays away, and keeps one who only reads.
 func TestGuest_Expires(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := chattest.New(t, 1), t.Context()
 		n := c.Nodes[0]
@@ -326,10 +328,7 @@ func TestGuest_Expires(t *testing.T) {
 			must(n.Ready(ctx))
 			reader = mustGet(client.Dial(ctx, []string{n.Addr}, client.WithDialer(c.Dialer("guest")), client.WithToken(reader.Token())))
 			mustGet(reader.OwnAccount(ctx))
-			time.Sleep(time.Second)
-			n.Stop() // after a long pause, a single node deletes nothing for an hour
-			n.Restart()
-			time.Sleep(90 * time.Second)
+			time.Sleep(time.Hour + 90*time.Second) // after a long pause, a single node deletes nothing for an hour
 			if got := mustGet(n.Cluster().Admin().ListAccounts(ctx, nil)).Accounts; len(got) != want {
 				t.Errorf("the accounts are %v, want %d", got, want)
 			}

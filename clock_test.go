@@ -141,3 +141,23 @@ func TestClock_LogTimeAhead(t *testing.T) {
 		c.Until("the status has the finding", func() bool { return findingText(n, "LOG_TIME_AHEAD") != "" })
 	})
 }
+
+// TestClock_SecondStart: a restart does not confirm the clock of a single node. An hour without a restart does.
+func TestClock_SecondStart(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		n := c.Nodes[0]
+		n.Stop()
+		time.Sleep(48 * time.Hour)
+		for i, uptime := range []time.Duration{2 * time.Minute, 62 * time.Minute, 0} {
+			n.Restart()
+			must(c.Client(fmt.Sprint("user", i)).Close())
+			if text := findingText(n, "CLOCK_UNCONFIRMED"); (text != "") != (i < 2) {
+				t.Errorf("start %d: the finding is %q", i, text)
+			}
+			time.Sleep(uptime)
+			n.Stop()
+		}
+	})
+}

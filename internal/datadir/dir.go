@@ -194,6 +194,18 @@ func (d *Dir) LastEntryTimeMS() int64 {
 	return 0
 }
 
+// ExpiryLimitMS returns the time by which data expires while the clock of the node is not confirmed, in milliseconds since 1970.
+// It is 0 if there is no limit.
+func (d *Dir) ExpiryLimitMS() int64 { return d.identity().ExpiryLimitMS }
+
+// SetExpiryLimitMS changes ExpiryLimitMS durably. It writes nothing if the value is the same.
+func (d *Dir) SetExpiryLimitMS(ms int64) error {
+	if ms == d.ExpiryLimitMS() {
+		return nil
+	}
+	return d.updateIdentity(func(id *identity) { id.ExpiryLimitMS = ms })
+}
+
 // StateDir returns the directory of the state machine.
 func (d *Dir) StateDir() string { return filepath.Join(d.path, stateDir) }
 

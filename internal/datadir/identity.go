@@ -31,6 +31,8 @@ type identity struct {
 	ClusterID string        `json:"cluster_id,omitempty"` // empty if the node belongs to no cluster
 	Servers   []serverEntry `json:"servers,omitempty"`    // nodes that have formed the cluster; empty on a node that joined later
 	LogStore  string        `json:"log_store,omitempty"`  // always pebbleStore
+
+	ExpiryLimitMS int64 `json:"expiry_limit_ms,omitempty"` // see Dir.ExpiryLimitMS
 }
 
 // pebbleStore means that the log entries are in log/. Earlier versions could also store them in raft.db, with another value.

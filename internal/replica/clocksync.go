@@ -45,7 +45,9 @@ func (r *Replica) correctClock(run *raftRun) bool {
 	defer cancel()
 	others, voters := r.otherVoters(run)
 	if len(others) == 0 {
-		r.logTimeAtStart()                                        // before this node writes an entry
+		if r.delaysExpiry() { // before this node writes an entry
+			r.storeExpiryLimit(r.logTimeAtStart().UnixMilli())
+		}
 		if wall, entries := r.clock.now(); !wall.Equal(entries) { // the wall clock was wrong at the start, or is wrong now
 			r.clock.set(r.lowerMedian([]time.Time{wall, entries}))
 		}

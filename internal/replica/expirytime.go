@@ -1,11 +1,14 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
+
+	"go.uber.org/zap"
 
 	"example.com/chat/internal/node"
 )
@@ -36,6 +39,7 @@ func (r *Replica) confirmExpiry(ctx context.Context) (expiry, error) {
 	if len(others) == 0 && r.delaysExpiry() {
 		return expiry{r.logTimeAtStart(), retention}, nil
 	}
+	r.storeExpiryLimit(0)
 	wall, entries := r.clock.now()
 	answers := make([]clockAnswer, len(others))
 	var calls sync.WaitGroup
@@ -69,10 +73,20 @@ func (r *Replica) delaysExpiry() bool {
 	return r.clock.elapsed() < expiryDelay && last.UnixMilli() > 0 && wall.Sub(last) > maxStartGap
 }
 
-// logTimeAtStart returns the time that the last log entry had at the first call. Only that call reads the disk.
+// storeExpiryLimit makes the next start repeat expiryDelay, unless ms is 0. The log cannot show that the delay was interrupted,
+// because its new entries have the unconfirmed time.
+func (r *Replica) storeExpiryLimit(ms int64) {
+	if err := r.options.Dir.SetExpiryLimitMS(ms); err != nil {
+		r.log.Warn("cannot store whether the clock is confirmed; check the disk and the clock", zap.Error(err))
+	}
+}
+
+// logTimeAtStart returns the time that the last log entry had at the first call, or before an interrupted expiryDelay. Only the
+// first call reads the disk.
 func (r *Replica) logTimeAtStart() time.Time {
 	if r.startLogTime.Load() == nil {
-		r.startLogTime.CompareAndSwap(nil, new(time.UnixMilli(max(r.options.FSM.TimeMS(), r.options.Dir.LastEntryTimeMS()))))
+		ms := cmp.Or(r.options.Dir.ExpiryLimitMS(), max(r.options.FSM.TimeMS(), r.options.Dir.LastEntryTimeMS()))
+		r.startLogTime.CompareAndSwap(nil, new(time.UnixMilli(ms)))
 	}
 	return *r.startLogTime.Load()
 }
