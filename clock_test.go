@@ -1,9 +1,11 @@
 package chat_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -158,6 +160,31 @@ func TestClock_SecondStart(t *testing.T) {
 			}
 			time.Sleep(uptime)
 			n.Stop()
+		}
+	})
+}
+
+// TestClock_Restore: Restore sets the time of the log back only on request, because its own clock may be the wrong one.
+func TestClock_Restore(t *testing.T) {
+	heavy.Only(t)
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.OnDisk(), chattest.WithOptions(func(_ int, o *chat.Options) {
+			chat.SetWallClock(o, func() time.Time { return time.Now().AddDate(1, 0, 0) })
+		}))
+		n := c.Nodes[0]
+		for _, reset := range []bool{false, true} {
+			var backup bytes.Buffer
+			must(n.Cluster().Backup(t.Context(), &backup))
+			n.Stop()
+			chat.SetWallClock(&n.Options, nil)
+			n.Options.DataDir = filepath.Join(dir, fmt.Sprint(reset))
+			must(chat.Restore(&backup, chat.RestoreOptions{NodeID: n.Name, DataDir: n.Options.DataDir, Advertise: n.Addr, ResetTime: reset}))
+			n.Restart()
+			c.WaitStable()
+			if text := findingText(n, "LOG_TIME_AHEAD"); (text == "") != reset {
+				t.Errorf("with ResetTime %t, the finding is %q", reset, text)
+			}
 		}
 	})
 }

@@ -373,9 +373,14 @@ type DialOptions struct {
 	Operator string
 }
 
-// RestoreOptions describe the node that Restore creates. All fields are required, and have the same meaning as in
+// RestoreOptions describe the node that Restore creates. The strings are required, and have the same meaning as in
 // Options.
-type RestoreOptions struct{ NodeID, DataDir, Advertise string }
+type RestoreOptions struct {
+	NodeID, DataDir, Advertise string
+	// ResetTime sets the time of the log back to the clock of this machine, which ends the finding LOG_TIME_AHEAD. Check the clock
+	// first: if it is behind, messages expire too early.
+	ResetTime bool
+}
 
 // Status is the state of a node and its cluster, as the node knows it.
 type Status struct {

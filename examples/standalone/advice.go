@@ -32,6 +32,7 @@ var advice = []struct {
 var flagNames = strings.NewReplacer(
 	"in Seeds and without BootstrapExpect", "in --join", "in Seeds", "in --join", "set Advertise", "set --host",
 	"set Options.ClientAddress", "set --proxies", "with Retention", "with admin update-settings --retention",
+	"RestoreOptions.ResetTime", "--reset-time",
 )
 
 // withAdvice adds advice to an error if there is some for its cause.

@@ -114,6 +114,7 @@ func restoreBackup(_ context.Context, t *toolFlags, in io.Reader, out io.Writer)
 		in = f
 	}
 	o := chat.RestoreOptions{NodeID: t.id, DataDir: t.dataDir, Advertise: net.JoinHostPort(t.host, strconv.Itoa(t.port))}
+	o.ResetTime = t.resetTime
 	if err := chat.Restore(in, o); err != nil {
 		return err
 	}

@@ -61,7 +61,8 @@ func tools() []tool {
 		{"backup", "--to FILE", "write a backup", true, writeBackup},
 		{"admin", "COMMAND", "manage accounts, rooms, reports and settings", true, nil}, // see runAdmin
 		{"verify", "PATH", "check a backup (- reads it from the input) or a stopped node's data", false, verifyData},
-		{"restore", "--from FILE --id ID --port PORT --data-dir DIR [--host HOST]", "create the first node of a new cluster from a backup", false, restoreBackup},
+		{"restore", "--from FILE --id ID --port PORT --data-dir DIR [--host HOST] [--reset-time]",
+			"create the first node of a new cluster from a backup", false, restoreBackup},
 		{"recover", "--data-dir DIR [--lost ID,...]", "continue with one node after the permanent loss of the majority", false, recoverNode},
 		{"replay", "--data-dir COPY", "test an upgrade on a copy of a stopped node's data directory", false, replayLog},
 	}
@@ -81,7 +82,7 @@ type toolFlags struct {
 	from, to, id, host, dataDir string
 	lost                        string // node IDs, separated by commas
 	port                        int
-	yes, ready                  bool
+	yes, ready, resetTime       bool
 }
 
 // runTool runs the tool that args[0] names. ok is false if there is no such tool.
@@ -164,6 +165,7 @@ func newToolFlags(selected tool) *toolFlags {
 	all.StringVar(&t.dataDir, "data-dir", "", "the data `directory` of the node")
 	all.StringVar(&t.lost, "lost", "", "the `names` of all other servers, separated by commas; name them only\nif they can never run again with their data")
 	all.BoolVar(&t.ready, "ready", false, "print nothing; the exit code is 0 if all nodes of --servers serve\nclients, and otherwise 1")
+	all.BoolVar(&t.resetTime, "reset-time", false, "set the time of the log back to the clock of this machine; if the\nclock is behind, messages expire too early")
 	all.BoolVar(&t.yes, "yes", false, "execute the steps; without this flag, they are only shown")
 	t.addTo(all)
 	all.VisitAll(func(f *flag.Flag) {

@@ -21,7 +21,7 @@ func TestRestore_KeepsOtherDirectories(t *testing.T) {
 		if err := os.Mkdir(other, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if err := Restore(strings.NewReader("junk"), dir, "a", "a:1", zap.NewNop()); err == nil {
+		if err := Restore(strings.NewReader("junk"), dir, "a", "a:1", false, zap.NewNop()); err == nil {
 			t.Error("restored junk")
 		}
 		if _, err := os.Stat(other); err != nil {

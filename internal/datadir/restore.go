@@ -20,7 +20,8 @@ import (
 
 // Restore creates the data directory of a node that is the only server of a new cluster, with the state of a backup. All
 // sessions have ended there. dir must not exist or must be empty, and stays so until the new directory is complete.
-func Restore(backup io.Reader, dir, nodeID, addr string, log *zap.Logger) error {
+// resetTime replaces a time of the backup that is later than the clock.
+func Restore(backup io.Reader, dir, nodeID, addr string, resetTime bool, log *zap.Logger) error {
 	dir, err := resolvePath(dir)
 	if err != nil {
 		return err
@@ -31,7 +32,7 @@ func Restore(backup io.Reader, dir, nodeID, addr string, log *zap.Logger) error 
 		return err
 	}
 	c := newCluster{
-		id: node.NewRestoredID(), nodeID: nodeID, addr: addr, endSessions: true,
+		id: node.NewRestoredID(), nodeID: nodeID, addr: addr, endSessions: true, resetTime: resetTime,
 		fillState: func(f *fsm.FSM) (term uint64, err error) {
 			if err := f.Snapshots().Import(backup); err != nil {
 				return 0, err
@@ -57,6 +58,7 @@ type newCluster struct {
 	id           string
 	nodeID, addr string
 	endSessions  bool                                    // whether all sessions of the earlier cluster end
+	resetTime    bool                                    // whether the clock replaces a later time of the state
 	copyState    func(stateDir string) error             // copies state files to stateDir; may be nil
 	fillState    func(*fsm.FSM) (term uint64, err error) // completes the state; returns the highest known term of the earlier cluster
 }
@@ -100,7 +102,7 @@ func (c newCluster) fillDir(d *Dir, log *zap.Logger) (err error) {
 	if newest, ok := f.Snapshots().Newest(); ok {
 		index, stateTerm = max(index, newest.Index), max(stateTerm, newest.Term)
 	}
-	refounded := state.NewCluster{ID: c.id, EndSessions: c.endSessions, NowMS: time.Now().UnixMilli()}
+	refounded := state.NewCluster{ID: c.id, EndSessions: c.endSessions, NowMS: time.Now().UnixMilli(), KeepTime: !c.resetTime}
 	if err := f.Refound(refounded, d.Founders(), index, stateTerm); err != nil {
 		return err
 	}
