@@ -221,10 +221,10 @@ func TestBackup_NoDeletedText(t *testing.T) {
 
 		must(alice.Delete(ctx, deleted.RoomID, deleted.Seq))
 		mustGet(alice.Edit(ctx, edited.RoomID, edited.Seq, client.Draft{Text: "new"}))
-		must(alice.DeleteRoom(ctx, room.RoomID))
 		mustGet(alice.UpdateRoom(ctx, expired.RoomID, client.RoomUpdate{Rules: &client.Rules{Retention: time.Minute}}))
-		must(bob.EraseAccount(ctx, chattest.Password))
 		time.Sleep(3 * time.Minute)
+		must(alice.DeleteRoom(ctx, room.RoomID))
+		must(bob.EraseAccount(ctx, chattest.Password))
 		var backup strings.Builder
 		must(c.Nodes[0].Cluster().Backup(ctx, &backup))
 		for name, text := range texts {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
 
 	"example.com/chat/internal/chaterr"
 )
@@ -36,7 +37,29 @@ func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
 	if err := r.Linearizable(leaderCtx); err != nil {
 		return cmp.Or(r.Err(), context.Cause(ctx), errBackupUnconfirmed)
 	}
+	r.cleanBeforeBackup(ctx)
 	return r.writeSnapshot(ctx, w, r.Applied())
+}
+
+// cleanBeforeBackup removes deleted data that cleanupLoop has not reached yet. A failure does not prevent the backup.
+func (r *Replica) cleanBeforeBackup(ctx context.Context) {
+	done := make(chan struct{})
+	clean := func() {
+		defer close(done)
+		var err error
+		for range 3 { // a command is refused if cleanupLoop has just finished its room
+			if err = r.removeDeletedData(erasedRooms{}); err == nil {
+				return
+			}
+		}
+		r.log.Warn("the backup may contain deleted rooms or erased accounts; write another one later", zap.Error(err))
+	}
+	if r.spawn(clean) {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
 }
 
 var errBackupUnconfirmed = fmt.Errorf("%w, so the backup could lack acknowledged data", chaterr.ErrNoLeader)

@@ -69,8 +69,8 @@ func readState[T any](r *Replica, read func(*state.View) (T, error)) (result T, 
 	return read(v)
 }
 
-// removeObsoleteData removes what the lists in the state name.
-func (r *Replica) removeObsoleteData(erased erasedRooms) error {
+// removeDeletedData removes the data of deleted rooms and of erased accounts, each for one cleanupTurn.
+func (r *Replica) removeDeletedData(erased erasedRooms) error {
 	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
 		rooms, err := readState(r, (*state.View).DeletedRooms)
 		if err != nil {
@@ -94,6 +94,14 @@ func (r *Replica) removeObsoleteData(erased erasedRooms) error {
 		if err := r.eraseAccount(account, erased, end); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// removeObsoleteData removes what the lists in the state name.
+func (r *Replica) removeObsoleteData(erased erasedRooms) error {
+	if err := r.removeDeletedData(erased); err != nil {
+		return err
 	}
 	e, err := r.confirmExpiry(r.ctx)
 	if err != nil {
