@@ -528,6 +528,7 @@ type Recovery struct {
 	Unreachable []string
 	Applied     uint64    // index of the last log entry that the state contains before the recovery
 	LastEntry   uint64    // index of the last log entry that the state contains afterwards
+	LastTerm    uint64    // raft term of that entry
 	LastTime    time.Time // time of the last change that the node has received
 	OldDataDir  string    // path to which Recover moves the old data directory
 }

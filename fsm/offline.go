@@ -87,6 +87,7 @@ type CheckResult struct {
 	// Snapshot is the index of the newest snapshot, and Configuration is the raft configuration in it.
 	// Snapshot is 0 if there is none.
 	Snapshot      uint64
+	SnapshotTerm  uint64 // term of the last entry in the newest snapshot
 	Configuration raft.Configuration
 }
 
@@ -127,6 +128,7 @@ func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult)
 			continue
 		}
 		result.Snapshots++
+		result.SnapshotTerm = snap.manifest.Term
 		result.Clusters, result.Snapshot = append(result.Clusters, snap.manifest.ClusterId), snap.manifest.Index
 		if result.Configuration, err = DecodeConfiguration(snap.manifest.Configuration); err != nil {
 			report(fmt.Errorf("%s: %w", path, err))

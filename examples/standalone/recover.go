@@ -47,11 +47,12 @@ func printRecoveryPlan(t *toolFlags, r chat.Recovery, out io.Writer) error {
 	text += fmt.Sprintf("  its last change is from %s; later messages, deletions, bans, logouts and passwords are lost\n",
 		r.LastTime.UTC().Format(time.RFC3339))
 	text += "  it does not know servers that were added later; if the cluster runs on such servers, do not recover\n"
-	text += "  if several nodes have data, recover only the one with the most log entries\n"
+	text += fmt.Sprintf("  its last log entry has term %d\n", r.LastTerm)
+	text += "  if several nodes have data, recover only one: highest term first, then most log entries\n"
 	text += fmt.Sprintf("nothing was done; if %s can never run again, execute this command:\n%s recover --data-dir %s --lost %s",
 		strings.Join(ids, " and "), shellCommand(os.Args[0]), shellCommand(t.dataDir), strings.Join(ids, ","))
 	return t.print(out, map[string]any{"done": false, "node": r.NodeID, "last_entry": r.LastEntry, "last_time": r.LastTime,
-		"removed": ids, "unreachable": append([]string{}, r.Unreachable...)}, "%s", text)
+		"last_term": r.LastTerm, "removed": ids, "unreachable": append([]string{}, r.Unreachable...)}, "%s", text)
 }
 
 func replayLog(_ context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {

@@ -33,6 +33,7 @@ type Recovery struct {
 	Unreachable     []string      // IDs of those that have not refused a connection, so that they may still run
 	Applied         uint64        // last log entry that the state contains before
 	Last            uint64        // last log entry that the state contains afterwards
+	LastTerm        uint64        // raft term of that entry
 	LastTime        time.Time     // of the last entry with commands
 	Aside           string        // new path of the old data directory
 }
@@ -137,6 +138,13 @@ func (d *Dir) planRecovery(log *zap.Logger) (r Recovery, err error) {
 		return r, err
 	}
 	r.Applied, r.Last = checked.Applied, max(lastEntry, checked.Snapshot, checked.Applied)
+	var last raft.Log
+	if lastEntry > 0 {
+		if err := d.log.GetLog(lastEntry, &last); err != nil {
+			return r, err
+		}
+	}
+	r.LastTerm = max(last.Term, checked.SnapshotTerm)
 	r.LastTime = time.UnixMilli(max(d.LastEntryTimeMS(), checked.TimeMS))
 	r.Aside = unusedName(d.path + asideSuffix)
 	return r, nil

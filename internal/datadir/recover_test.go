@@ -72,7 +72,8 @@ func TestRecover_Unreachable(t *testing.T) {
 	recoverNode(chaterr.ErrQuorumAlive, string(addr), "b", "c")
 	stop()
 	r := recoverNode(chaterr.ErrServersNotNamed, "b, c")
-	if r.NodeID != "a" || r.Address != "a:1" || r.Last != 1 || len(r.Lost) != 2 || !slices.Equal(r.Unreachable, []string{"b"}) {
+	if r.NodeID != "a" || r.Address != "a:1" || r.Last != 1 || r.LastTerm != 1 ||
+		len(r.Lost) != 2 || !slices.Equal(r.Unreachable, []string{"b"}) {
 		t.Errorf("the plan is %+v", r)
 	}
 	recoverNode(chaterr.ErrServersNotNamed, ": b: make sure", "c")
