@@ -41,7 +41,7 @@ func TestReplay(t *testing.T) {
 			}
 			applied := n.Status().Applied
 			n.Stop()
-			for _, dir := range []string{died, n.Options.DataDir} {
+			for _, dir := range []string{died, died, n.Options.DataDir} { // the first call does not change the state
 				r, err := chat.Replay(dir)
 				if err != nil {
 					t.Fatal(err)

@@ -134,7 +134,7 @@ func TestTools(t *testing.T) {
 		t.Fatal(err)
 	}
 	want(0, `"last_entry":`, "replay", "--data-dir", copied, "--json")
-	want(1, "nothing was tested", "replay", "--data-dir", copied)
+	want(0, "applied log entries", "replay", "--data-dir", copied)
 	want(1, "start it as before", "recover", "--data-dir", data)
 
 	found := func(what string) {

@@ -135,9 +135,6 @@ func TestRecover_RemovedServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]int{r.Aside: 1, dir: 0} {
-		if _, err := Replay(path, zap.NewNop()); err != nil {
-			t.Fatal(err)
-		}
 		if servers := removedServers(t, path); len(servers) != want {
 			t.Errorf("%s has the removed servers %v, want %d", path, servers, want)
 		}
@@ -151,8 +148,11 @@ func removedServers(t *testing.T, path string) (ids []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := openState(d, zap.NewNop())
+	f, err := openState(d.StateDir(), zap.NewNop())
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := d.replayLog(f); err != nil {
 		t.Fatal(err)
 	}
 	v, err := f.View()

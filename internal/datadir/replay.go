@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
@@ -23,17 +25,24 @@ type Replayed struct {
 // replayBatch is the number of entries that are applied at once.
 const replayBatch = 128
 
-// Replay applies the entries of the raft log in a data directory that the state does not contain yet. This changes the
-// state, so dir should be a copy. The last entries of the log may not have been committed.
-func Replay(dir string, log *zap.Logger) (Replayed, error) {
-	var r Replayed
+// Replay applies the entries of the raft log in a data directory that the state does not contain yet. It uses a temporary
+// copy of the state, because the last entries of the log may not have been committed.
+func Replay(dir string, log *zap.Logger) (r Replayed, err error) {
 	d, err := openExistingDir(dir)
 	if err != nil {
 		return r, err
 	}
-	f, err := openState(d, log)
+	copied := filepath.Join(dir, "replay.tmp")
+	defer func() { err = errors.Join(err, os.RemoveAll(copied), d.Close()) }()
+	if err := os.RemoveAll(copied); err != nil { // of an interrupted call
+		return r, err
+	}
+	if err := fsm.CopyDir(d.StateDir(), copied); err != nil {
+		return r, err
+	}
+	f, err := openState(copied, log)
 	if err != nil {
-		return r, errors.Join(err, d.Close())
+		return r, err
 	}
 	r.From = f.Applied()
 	err = d.replayLog(f)
@@ -42,7 +51,7 @@ func Replay(dir string, log *zap.Logger) (Replayed, error) {
 	if err == nil {
 		r.Content, err = hashRecords(f)
 	}
-	return r, errors.Join(err, f.Close(), d.Close())
+	return r, errors.Join(err, f.Close())
 }
 
 // replayLog applies all log entries that the state does not contain yet.

@@ -89,7 +89,7 @@ func (c newCluster) fillDir(d *Dir, log *zap.Logger) (err error) {
 			return err
 		}
 	}
-	f, err := openState(d, log)
+	f, err := openState(d.StateDir(), log)
 	if err != nil {
 		return err
 	}
@@ -110,9 +110,9 @@ func (c newCluster) fillDir(d *Dir, log *zap.Logger) (err error) {
 }
 
 // openState opens the state in a data directory without a running node.
-func openState(d *Dir, log *zap.Logger) (*fsm.FSM, error) {
+func openState(dir string, log *zap.Logger) (*fsm.FSM, error) {
 	return fsm.Open(fsm.Options{
-		Dir: d.StateDir(), Logger: log, Publish: func([]state.Event) {}, Skipped: func() {}, Fault: func(error) {},
+		Dir: dir, Logger: log, Publish: func([]state.Event) {}, Skipped: func() {}, Fault: func(error) {},
 	})
 }
 
