@@ -113,3 +113,30 @@ func TestSubscribe_CutOffMinority(t *testing.T) {
 		expectTexts(t, takeEvents(t, events), "hello")
 	})
 }
+
+// TestRevoked_Restart: the hour in which a node without a leader accepts sessions begins at its last contact with a leader, and
+// neither at its start nor at the last log entry.
+func TestRevoked_Restart(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		n := c.Nodes[0]
+		bob := c.Client("bob", n)
+		must(bob.Close())
+		time.Sleep(25 * time.Minute)
+		for _, other := range c.Others(n) {
+			other.Kill()
+		}
+		for _, want := range []error{nil, client.ErrNoLeader} {
+			n.Stop()
+			time.Sleep(45 * time.Minute)
+			n.Restart()
+			ctx, cancel := context.WithTimeout(client.WithConsistency(t.Context(), client.Local), 10*time.Second)
+			again := mustGet(client.Dial(ctx, []string{n.Addr},
+				client.WithToken(bob.Token()), client.WithoutDiscovery(), client.WithDialer(c.Dialer("client"))))
+			expectError(t, firstError(again.Rooms(ctx)), want)
+			cancel()
+			must(again.Close())
+		}
+	})
+}

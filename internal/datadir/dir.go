@@ -206,6 +206,14 @@ func (d *Dir) SetExpiryLimitMS(ms int64) error {
 	return d.updateIdentity(func(id *identity) { id.ExpiryLimitMS = ms })
 }
 
+// LeaderSeenMS returns a time at which the node knew a leader, in milliseconds since 1970, or 0.
+func (d *Dir) LeaderSeenMS() int64 { return d.identity().LeaderSeenMS }
+
+// SetLeaderSeenMS changes LeaderSeenMS durably.
+func (d *Dir) SetLeaderSeenMS(ms int64) error {
+	return d.updateIdentity(func(id *identity) { id.LeaderSeenMS = ms })
+}
+
 // StateDir returns the directory of the state machine.
 func (d *Dir) StateDir() string { return filepath.Join(d.path, stateDir) }
 

@@ -33,6 +33,7 @@ type identity struct {
 	LogStore  string        `json:"log_store,omitempty"`  // always pebbleStore
 
 	ExpiryLimitMS int64 `json:"expiry_limit_ms,omitempty"` // see Dir.ExpiryLimitMS
+	LeaderSeenMS  int64 `json:"leader_seen_ms,omitempty"`  // see Dir.LeaderSeenMS
 }
 
 // pebbleStore means that the log entries are in log/. Earlier versions could also store them in raft.db, with another value.

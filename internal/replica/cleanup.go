@@ -30,6 +30,7 @@ func (r *Replica) cleanupLoop() {
 		case <-r.ctx.Done():
 			return
 		}
+		r.storeLeaderSeen()
 		if !r.Leading() || r.Err() != nil {
 			continue
 		}
