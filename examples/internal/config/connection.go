@@ -76,7 +76,7 @@ func (t TLS) Config() (*tls.Config, error) {
 		}
 	}
 	if t.cert != "" {
-		pair := &keyPair{certFile: t.cert, keyFile: t.key, onError: t.OnError}
+		pair := &keyPair{certFile: t.cert, keyFile: t.key, roots: c.RootCAs, onError: t.OnError}
 		if _, err := pair.load(); err != nil {
 			return nil, fmt.Errorf("--tls-cert: %w", err)
 		}

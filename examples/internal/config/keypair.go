@@ -2,15 +2,20 @@ package config
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"fmt"
 	"os"
+	"slices"
 	"sync"
+	"time"
 )
 
 // keyPair is a certificate with its key. It reads the files again when they have changed, so that a program need not be restarted
 // when its certificate is renewed.
 type keyPair struct {
 	certFile, keyFile string
-	onError           func(error) // receives the reason why changed files cannot be used; may be nil
+	roots             *x509.CertPool // nil means those of the system
+	onError           func(error)    // receives the reason why changed files cannot be used; may be nil
 
 	mu                sync.Mutex       // guards the fields below
 	cert              *tls.Certificate // from the last files that were valid
@@ -18,7 +23,7 @@ type keyPair struct {
 }
 
 // load returns the certificate. If the files have changed but cannot be used, for example because only one of them is new, it
-// returns the previous certificate. It fails only if there is none.
+// returns the previous certificate. It fails only if there is none. A trusted certificate is replaced only by a trusted one.
 func (k *keyPair) load() (*tls.Certificate, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -28,6 +33,9 @@ func (k *keyPair) load() (*tls.Certificate, error) {
 		return k.cert, nil
 	}
 	cert, err := tls.LoadX509KeyPair(k.certFile, k.keyFile)
+	if err == nil && k.cert != nil && k.verifyChain(k.cert) == nil {
+		err = k.verifyChain(&cert)
+	}
 	switch {
 	case err == nil:
 		k.cert = &cert
@@ -38,6 +46,25 @@ func (k *keyPair) load() (*tls.Certificate, error) {
 	}
 	k.certInfo, k.keyInfo = certInfo, keyInfo
 	return k.cert, nil
+}
+
+// verifyChain returns an error if a certificate has expired or is from an unknown authority.
+func (k *keyPair) verifyChain(cert *tls.Certificate) error {
+	chain, err := x509.ParseCertificates(slices.Concat(cert.Certificate...))
+	if err != nil {
+		return err
+	}
+	o := x509.VerifyOptions{Roots: k.roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
+	for _, c := range chain[1:] {
+		o.Intermediates.AddCert(c)
+	}
+	if time.Now().Before(chain[0].NotBefore) { // the clock of the authority may be ahead
+		o.CurrentTime = chain[0].NotBefore
+	}
+	if _, err := chain[0].Verify(o); err != nil {
+		return fmt.Errorf("%w; a new authority in --tls-ca needs a restart", err)
+	}
+	return nil
 }
 
 // isUnchanged reports whether a file is the same as before. Its time alone is not exact enough. Both can be nil.

@@ -51,6 +51,9 @@ func TestTLS_Renewed(t *testing.T) {
 	cert, key := newCertificate(t, 1)
 	replace(f.cert, cert)
 	replace(f.key, key)
+	renewed, renewedKey := newCertificate(t, 2)
+	f.ca = filepath.Join(dir, "ca")
+	replace(f.ca, append(cert, renewed...))
 	c, err := f.Config()
 	if err != nil {
 		t.Fatal(err)
@@ -82,10 +85,14 @@ func TestTLS_Renewed(t *testing.T) {
 		}
 	}
 	want(1, 0)
-	cert, key = newCertificate(t, 2)
+	cert, key = renewed, renewedKey
 	replace(f.cert, cert)
 	want(1, 1)
 	want(1, 1) // reported only once
 	replace(f.key, key)
 	want(2, 1)
+	cert, key = newCertificate(t, 3) // of an unknown authority
+	replace(f.cert, cert)
+	replace(f.key, key)
+	want(2, 2)
 }
