@@ -2,9 +2,12 @@ package chat_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -309,5 +312,32 @@ func TestMembership_DrainsAlone(t *testing.T) {
 		c := chattest.Start(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.Seeds = nil }))
 		c.WaitStable()
 		c.Nodes[0].Stop()
+	})
+}
+
+// TestLeader_AcceptsNoConnections: a leader that only its own connections link to the others passes the leadership on.
+func TestLeader_AcceptsNoConnections(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		var closed atomic.Value // an address
+		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) {
+			dial := o.Dial
+			o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				if closed.Load() == addr {
+					return nil, errors.New("the port is closed")
+				}
+				return dial(ctx, addr)
+			}
+		}))
+		old := c.Leader()
+		closed.Store(old.Addr)
+		for _, n := range c.Others(old) {
+			c.Reset(old.Name, n.Name)
+			time.Sleep(30 * time.Second)
+			if isLast := n == c.Others(old)[1]; (c.Leader() != old) != isLast {
+				t.Fatalf("after %s has lost its connection to %s: %v", n.Name, old.Name, c)
+			}
+		}
+		mustGet(c.Client("alice", c.Others(old)...).CreateRoom(t.Context(), "room"))
 	})
 }

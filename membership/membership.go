@@ -114,7 +114,7 @@ type Options struct {
 }
 
 // Membership makes this node a server of a cluster and, while it is the leader, manages the other servers. It is safe for
-// concurrent use. Its goroutines are gossipLoop, updateLoop and those of memberlist. Close waits for them.
+// concurrent use. Its goroutines are gossipLoop, updateLoop, probeLeaderLoop and those of memberlist. Close waits for them.
 type Membership struct {
 	options Options
 	log     *zap.Logger
@@ -129,6 +129,9 @@ type Membership struct {
 	target          uint64        // see updateTarget; only updateLoop changes it and the next two fields
 	nextTarget      uint64        // the next target
 	nextTargetTime  time.Time     // when this node had applied nextTarget
+
+	unreachableLeader atomic.Value // a string; see node.Info.UnreachableLeader
+	lastTransfer      time.Time    // of transferIfUnreachable; used only by updateLoop
 
 	// formationLock is held from reading the Store to the end of the promise or adoption that depends on it. It is a channel
 	// with one slot instead of a mutex because an adoption restarts raft, which takes time, and the fake clock of a synctest
@@ -177,6 +180,7 @@ func (m *Membership) Start() error {
 	m.list.Store(list)
 	m.goroutines.Go(m.gossipLoop)
 	m.goroutines.Go(m.updateLoop)
+	m.goroutines.Go(m.probeLeaderLoop)
 	return nil
 }
 
@@ -204,6 +208,7 @@ func (m *Membership) Self() node.Info {
 	info.ClusterID, info.Formed, info.Applied = m.options.Store.Cluster().ID, m.options.Raft.Formed(), m.options.Raft.Applied()
 	info.Clock, _ = m.options.Raft.Clock()
 	info.LowDisk = m.options.Raft.LowDisk()
+	info.UnreachableLeader, _ = m.unreachableLeader.Load().(string)
 	return info
 }
 

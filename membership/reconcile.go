@@ -16,6 +16,9 @@ import (
 func (m *Membership) reconcileServers(servers []node.Server, version uint64) {
 	m.contactServers(servers)
 	m.options.Raft.SetNoSpace(lacksSpace(servers, m.currentContacts()))
+	if m.transferIfUnreachable(servers) {
+		return
+	}
 	m.raiseLevel(servers, version)
 	leaving, err := m.findLeaving(servers)
 	if len(leaving) > 0 { // a new leader may not have applied yet that an operator keeps them
