@@ -55,10 +55,17 @@ func (c *Calls) oldest() (oldest *Call) {
 func (c *Calls) Watch(limit time.Duration, stop <-chan struct{}) error {
 	tick := time.NewTicker(max(limit/8, time.Millisecond))
 	defer tick.Stop()
+	var previous *Call
+	ticks := 0 // at which previous was the oldest operation
 	for {
 		select {
 		case <-tick.C:
-			if o := c.oldest(); o != nil && time.Since(o.start) >= limit {
+			o := c.oldest()
+			if o != previous {
+				previous, ticks = o, 0
+			}
+			// After a pause of the process, each operation is old. Three ticks include a whole interval in which it could end.
+			if ticks++; o != nil && ticks >= 3 && time.Since(o.start) >= limit {
 				return fmt.Errorf("%s has waited for the disk for %v", o, time.Since(o.start).Round(time.Millisecond))
 			}
 		case <-stop:
