@@ -114,7 +114,7 @@ func (c *cluster) startNodes(ctx context.Context, n int) error {
 
 // startNode does not wait until the node is ready. applies may be nil.
 func startNode(ctx context.Context, l net.Listener, o chat.Options, applies *applyRecorder) (*node, error) {
-	n := &node{server: grpc.NewServer()}
+	n := &node{server: grpc.NewServer(chat.ServerOptions()...)}
 	var err error
 	if n.Node, err = chat.New(o); err != nil {
 		return nil, errors.Join(err, l.Close())
