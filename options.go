@@ -70,8 +70,9 @@ type Options struct {
 	ClusterName string
 
 	// ClusterSecret proves to the other nodes that this node belongs to the cluster. It has at least 32 bytes, which
-	// must be random. All nodes must agree; OldClusterSecret describes how to change it. The secret does not encrypt
-	// the traffic between nodes, and does not protect it from changes on the way: between machines, use PeerTLS as well.
+	// must be random. All nodes must agree; OldClusterSecret describes how to change it. The secret also encrypts
+	// the traffic between nodes, but not that of clients, and a leaked secret decrypts recorded traffic. So use PeerTLS as well,
+	// between machines and on a machine with untrusted users.
 	//
 	// The tools of examples/standalone use the first line of their file without its line break, so use bytes.TrimSpace for such a file.
 	//

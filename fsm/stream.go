@@ -103,7 +103,7 @@ func isSafeFileName(name string) bool {
 
 // newFileHash returns the hash for the checksums of files. It has to detect accidental damage only. To
 // change a stream on purpose, an attacker needs the secret of the cluster, or access to a connection
-// without TLS.
+// that is not encrypted.
 func newFileHash(m *fsmpb.Snapshot) hash.Hash {
 	if m.Format == 1 {
 		return sha256.New()

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -20,10 +19,10 @@ import (
 // with default options receives.
 const maxFrameSize = 64 << 10
 
-// frameSize is the size of the frames that Write sends. With its header, such a frame fits into a
+// frameSize is the most data that Write sends in a frame. With its header and tag, such a frame fits into a
 // buffer of 32 KiB. For larger messages gRPC uses buffers of 1 MiB, and clears them each time on
 // both sides (mem/buffer_pool.go, defaultBufferPoolSizeExponents).
-const frameSize = 32<<10 - 16
+const frameSize = 32<<10 - 16 - tagSize
 
 // bufferedFrames is the capacity of the buffers in each direction. Each frame passes through
 // several goroutines; without buffers, each of them waits until the next one is scheduled on a busy
@@ -69,6 +68,8 @@ type Conn struct {
 	readLock      chan struct{} // holds one token while Read runs; guards unread
 	unread        []byte        // the part of a frame that Read has not returned yet
 	writeLock     chan struct{} // holds one token while Write runs
+	readCipher    frameCipher   // set at the end of the handshake
+	writeCipher   frameCipher   // set at the end of the handshake; guarded by writeLock
 	closed        chan struct{} // closed by Close
 	closeOnce     sync.Once
 	readDeadline  *deadline
@@ -165,7 +166,7 @@ func (c *Conn) receiveLoop() {
 	}
 }
 
-// ReadFrame returns the next frame. Do not combine it with Read.
+// ReadFrame returns the next frame. Do not combine it with Read, and do not call it concurrently.
 func (c *Conn) ReadFrame() ([]byte, error) {
 	expired := c.readDeadline.done()
 	select { // an expired deadline has priority over data, as in package net
@@ -182,7 +183,12 @@ func (c *Conn) ReadFrame() ([]byte, error) {
 		} else if !ok {
 			return nil, fmt.Errorf("tunnel from %q: %w", c.remote.Node, c.receiveErr)
 		}
-		return frame, nil
+		data, err := c.readCipher.decrypt(frame)
+		if err != nil {
+			c.abort()
+			return nil, fmt.Errorf("tunnel from %q: %w", c.remote.Node, err)
+		}
+		return data, nil
 	case <-expired:
 		return nil, os.ErrDeadlineExceeded
 	case <-c.closed:
@@ -231,10 +237,11 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 			return n, net.ErrClosed
 		default:
 		}
-		frame := bytes.Clone(p[n:min(len(p), n+frameSize)]) // for sendLoop
+		data := p[n:min(len(p), n+frameSize)]
 		select {
-		case c.outgoing <- frame:
-			n += len(frame)
+		case c.outgoing <- c.writeCipher.encrypt(data):
+			c.writeCipher.frames++
+			n += len(data)
 		case <-c.sendDone:
 			return n, fmt.Errorf("tunnel to %q: %w", c.remote.Node, c.sendErr)
 		case <-expired:

@@ -39,10 +39,19 @@ const (
 //  3. confirm: the dialling node sends its proof for that nonce, so that a recorded hello is
 //     useless.
 //
-// The third frame costs no round trip. The handshake authenticates both nodes. It does not protect
-// the frames that follow; TLS does.
+// The third frame costs no round trip. The handshake authenticates both nodes. A process without the
+// secret can forward it, so the frames that follow are encrypted; see frameCipher.
 
-// handshakeKey is the key for the MACs of the handshake.
+// acceptMeaning returns the meaning of the second frame, which tells whether the tunnel is encrypted. MACs thus cover both the
+// offer and the answer, and a process between the nodes can change neither.
+func acceptMeaning(encrypt bool) string {
+	if encrypt {
+		return "accept encrypted"
+	}
+	return "accept"
+}
+
+// handshakeKey is the key for the MACs of the handshake, and the source of the keys of each tunnel.
 type handshakeKey []byte
 
 // deriveHandshakeKey derives the key for the handshake from a cluster secret (RFC 5869).
@@ -65,9 +74,10 @@ func (o Options) handshakeKeys() []handshakeKey {
 
 // clientHandshake runs the handshake on the dialling node.
 func (t *Tunnels) clientHandshake(c *Conn) error {
+	encrypt := len(t.options.Secret) > 0 // without a secret, the nodes have TLS
 	hello, err := proto.Marshal(&peerpb.Hello{
 		Protocol: protocolVersion, Name: t.options.Cluster, ClusterId: t.options.ClusterID(),
-		From: t.localID(c.local.Purpose), To: c.remote.Node, Purpose: string(c.local.Purpose), Nonce: newNonce(),
+		From: t.localID(c.local.Purpose), To: c.remote.Node, Purpose: string(c.local.Purpose), Nonce: newNonce(), Encrypt: encrypt,
 	})
 	if err != nil {
 		return err
@@ -87,7 +97,11 @@ func (t *Tunnels) clientHandshake(c *Conn) error {
 	}
 	nonce, rest := splitFrame(answer, nonceSize)
 	mac, id := splitFrame(rest, sha256.Size)
-	key := t.findKey(mac, "accept", hello, nonce, id)
+	key := t.findKey(mac, acceptMeaning(encrypt), hello, nonce, id)
+	if key == nil && encrypt { // the other node may have an earlier version
+		encrypt = false
+		key = t.findKey(mac, acceptMeaning(encrypt), hello, nonce, id)
+	}
 	switch {
 	case key == nil:
 		return errors.New("the other node does not know the cluster secret")
@@ -99,6 +113,9 @@ func (t *Tunnels) clientHandshake(c *Conn) error {
 	}
 	c.remote.Node = string(id)
 	_, err = c.Write(key.mac("confirm", hello, nonce))
+	if err == nil && encrypt {
+		c.writeCipher, c.readCipher, err = key.deriveCiphers(hello, nonce, id)
+	}
 	return err
 }
 
@@ -153,7 +170,7 @@ func (t *Tunnels) serverHandshake(c *Conn) error {
 		return refusal
 	}
 	nonce := newNonce()
-	if _, err := c.Write(slices.Concat(nonce, key.mac("accept", helloText, nonce, id), id)); err != nil {
+	if _, err := c.Write(slices.Concat(nonce, key.mac(acceptMeaning(hello.Encrypt), helloText, nonce, id), id)); err != nil {
 		return err
 	}
 	mac, err := readHandshakeFrame(c)
@@ -168,7 +185,10 @@ func (t *Tunnels) serverHandshake(c *Conn) error {
 		return refusal
 	}
 	c.local, c.remote = Addr{t.localID(p), p}, Addr{hello.From, p}
-	return nil
+	if hello.Encrypt {
+		c.readCipher, c.writeCipher, err = key.deriveCiphers(helloText, nonce, id)
+	}
+	return err
 }
 
 // readHandshakeFrame reads a frame of the dialling node. Its errors are sent to that node.

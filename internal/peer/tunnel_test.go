@@ -82,7 +82,7 @@ func TestConn_Conformance(t *testing.T) {
 	})
 }
 
-// Frames that Write sends fit into a buffer of 32 KiB, with their headers.
+// Frames that Write sends fit into a buffer of 32 KiB, with their headers and tags.
 func TestConn_FullFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, sent, end := newScriptedConn()
@@ -99,7 +99,7 @@ func TestConn_FullFrames(t *testing.T) {
 		for len(sent) > 0 {
 			frame := <-sent
 			got = append(got, frame...)
-			if size := proto.Size(&peerpb.TunnelRequest{Data: frame}); size > 32<<10 {
+			if size := proto.Size(&peerpb.TunnelRequest{Data: frame}) + tagSize; size > 32<<10 {
 				t.Errorf("a frame of %d bytes", size)
 			}
 		}
@@ -263,8 +263,14 @@ func TestTunnel_Refuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				_, a, _, _ := newPair(t, tt.spoil)
-				_, err := dial(t, a, tt.purpose, tt.node, "b")
+				_, a, _, accepted := newPair(t, tt.spoil)
+				c, err := dial(t, a, tt.purpose, tt.node, "b")
+				if err == nil {
+					_, err = c.Write([]byte("x"))
+				}
+				if err == nil { // both nodes have derived their keys from the same secret
+					_, err = (<-accepted).ReadFrame()
+				}
 				if tt.want == "" && err != nil {
 					t.Errorf("got %v", err)
 				}
