@@ -6,8 +6,19 @@ import (
 	"slices"
 	"sort"
 
+	"google.golang.org/protobuf/proto"
+
 	"example.com/chat/fsm/fsmpb"
 	"example.com/chat/internal/cursor"
+)
+
+const (
+	// maxEventPageBytes is the size of the content at which a page of events ends. Even as JSON, the page is so small that a node
+	// with too many unread responses still sends it.
+	maxEventPageBytes = 128 << 10
+	// maxKeptMessageBytes is the size up to which a source keeps its next message. It reads a larger one again, because an
+	// account can have thousands of sources.
+	maxKeptMessageBytes = 512
 )
 
 // EventsSince returns the events for an account after a position, in log order: its private events, and the
@@ -15,7 +26,7 @@ import (
 // of its role. The caller omits the messages of blocked accounts, and the changes of hidden messages. If an object, such as a
 // read marker or a member, has changed several times, only the last change is returned.
 //
-// It returns at most limit events or about a megabyte of text. to is the position for the next call, and
+// It returns at most limit events or about 128 KiB of text. to is the position for the next call, and
 // more reports whether there may be more events. b is an empty backlog for the first page, and the same one
 // for the pages after it, which may come from newer views.
 //
@@ -23,13 +34,20 @@ import (
 // with the number of rooms that have events and of the returned events, and not with the length of the log
 // or of the rooms' histories.
 func (v *View) EventsSince(account uint64, from Position, limit int, b *Backlog) (events []Event, to Position, more bool, err error) {
-	h := v.newSources(account, from, limit, b)
+	h, unopened := v.newSources(account, from, limit, b)
 	names := map[uint64]string{}
-	for size := 0; len(h) > 0 && v.err == nil && !h[0].next.After(b.end); {
-		if len(events) == limit || size > 1<<20 {
+	for size := 0; v.err == nil; {
+		for ; len(unopened) > 0 && (len(h) == 0 || !unopened[0].After(h[0].next)); unopened = unopened[1:] {
+			r := &unopened[0]
+			r.Position = v.openRoom(&h, account, r.room, v.memberOrFollower(account, r.room), from)
+		}
+		if len(h) == 0 || h[0].next.After(b.end) {
+			break
+		}
+		if len(events) == limit || size > maxEventPageBytes {
 			return events, events[len(events)-1].Position, true, v.err
 		}
-		e := h[0].next
+		e := h[0].takeEvent(v)
 		if e.Account != 0 && e.Name == "" {
 			name, ok := names[e.Account]
 			if !ok {
@@ -40,7 +58,7 @@ func (v *View) EventsSince(account uint64, from Position, limit int, b *Backlog)
 		}
 		events = append(events, e)
 		size += e.Bytes()
-		if h[0].advance(v) {
+		if h[0].findNext(v) {
 			heap.Fix(&h, 0)
 		} else {
 			heap.Pop(&h)
@@ -85,16 +103,18 @@ func (v *View) changeEvent(account, room uint64, p Position, change *fsmpb.RoomE
 // Backlog lists the rooms that have events for an account, so that EventsSince does not examine all
 // memberships of the account again for each page. The zero value is an empty backlog.
 type Backlog struct {
-	end        Position    // of the last event that the backlog covers; zero for an empty backlog
-	rooms      []uint64    // rooms that the account is in, and threads that it follows
-	departures []departure // from rooms that it has left, sorted by position
+	end        Position       // of the last event that the backlog covers; zero for an empty backlog
+	rooms      []roomPosition // rooms and threads of the account; none has an event before its position, which is zero after the last one
+	departures []roomPosition // from rooms that it has left, sorted by position
 }
 
-// departure is the event that the account left a room.
-type departure struct {
+// roomPosition is the position of an event in a room.
+type roomPosition struct {
 	Position
 	room uint64
 }
+
+func compareRoomPositions(a, b roomPosition) int { return a.Compare(b.Position) }
 
 // maxDepartures is the maximum number of departures in a backlog, which a slow stream keeps in memory. The
 // next backlog has the later ones.
@@ -102,68 +122,82 @@ const maxDepartures = 2048
 
 // eventSource returns events in log order, either from a list or from the records of a room.
 type eventSource struct {
-	next Event
-	list []Event // events after next, if room is 0
+	next Position // of the next event
+	list []Event  // the remaining events, if room is 0
 
 	room, parent   uint64
-	nextSeq        uint64 // next message to read
+	nextSeq        uint64 // next message to return
 	lastSeq        uint64 // last message of the room
 	account        uint64
-	firstReadable  uint64   // first message that the account may read
-	roomEvent      *Event   // next event other than a message, if it was read already
-	lastRoomEvent  Position // read events other than messages after this position
-	roomEventsDone bool     // there are no more events other than messages
+	firstReadable  uint64           // first message that the account may read
+	message        *fsmpb.Message   // the record of nextSeq, if it was read already and is small
+	messageAt      Position         // of nextSeq; zero until it is read
+	roomEvent      *fsmpb.RoomEvent // next event other than a message, if it was read already
+	roomEventAt    Position         // of roomEvent; if that is nil, the next one is after this position
+	roomEventsDone bool             // there are no events other than messages after roomEventAt
 }
 
-// newSources returns a source for each room that has events, and one for the private events. The latter may
-// be incomplete, but then it has more than limit events.
-func (v *View) newSources(account uint64, from Position, limit int, b *Backlog) (h sourceHeap) {
-	private := append(v.hiddenEvents(account, from, limit+1), v.accountEvents(account, from, limit+1)...)
-	// addRoom adds the source and the marker of a room that the account is in.
-	addRoom := func(room uint64, m *fsmpb.Member) (hasEvents bool) {
-		joined, marker := cursor.At(m.Index, m.Number), cursor.At(m.ReadIndex, m.ReadNumber)
-		if marker.After(from) && marker != joined {
-			private = append(private, newMarkerEvent(account, room, m))
-			hasEvents = true
-		}
-		rec := v.room(room)
-		if rec == nil || !cursor.At(rec.LastIndex, rec.LastNumber).After(from) {
-			return hasEvents
-		}
-		if rec.Kind == Thread {
-			parent, inParent, refusal := v.membership(account, rec.Parent)
-			if refusal != nil || hidesThread(parent, inParent, rec) {
-				return hasEvents
-			}
-			if joinedParent := cursor.At(inParent.Index, inParent.Number); joinedParent.After(joined) {
-				joined = joinedParent
-			}
-		}
-		if rec.DeleteTimeMs != 0 { // nobody can read the room
-			if d := v.details(room); cursor.At(d.ChangeIndex, d.ChangeNumber).After(from) {
-				private = append(private, v.readRoomEvent(account, room, cursor.At(d.ChangeIndex, d.ChangeNumber)))
-				return true
-			}
-			return hasEvents
-		}
-		s := &eventSource{account: account, room: room, parent: rec.Parent, lastSeq: rec.LastSeq, firstReadable: firstReadable(rec, m), lastRoomEvent: from}
-		if before, ok := joined.Before(); ok && before.After(from) {
-			s.lastRoomEvent = before // the first event is that the account joined
-		}
-		s.nextSeq = v.firstMessageAfter(room, firstSeq(rec), rec.LastSeq, s.lastRoomEvent)
-		if s.advance(v) {
-			h = append(h, s)
-			hasEvents = true
-		}
-		return hasEvents
+// openRoom adds the sources for the events and the marker of a room. It returns the position of their first event, or zero.
+func (v *View) openRoom(h *sourceHeap, account, room uint64, m *fsmpb.Member, from Position) (first Position) {
+	if m.Left { // the next backlog has the departure
+		return first
 	}
+	if marker := cursor.At(m.ReadIndex, m.ReadNumber); marker.After(from) && marker != cursor.At(m.Index, m.Number) {
+		heap.Push(h, &eventSource{next: marker, list: []Event{newMarkerEvent(account, room, m)}})
+		first = marker
+	}
+	if s := v.newRoomSource(account, room, m, from); s != nil && s.findNext(v) {
+		heap.Push(h, s)
+		if first == (Position{}) || first.After(s.next) {
+			first = s.next
+		}
+	}
+	return first
+}
+
+// newRoomSource returns the source for a room that the account is in. It may return nil if there are no events.
+func (v *View) newRoomSource(account, room uint64, m *fsmpb.Member, from Position) *eventSource {
+	rec := v.room(room)
+	if rec == nil || !cursor.At(rec.LastIndex, rec.LastNumber).After(from) {
+		return nil
+	}
+	joined := cursor.At(m.Index, m.Number)
+	if rec.Kind == Thread {
+		parent, inParent, refusal := v.membership(account, rec.Parent)
+		if refusal != nil || hidesThread(parent, inParent, rec) {
+			return nil
+		}
+		if joinedParent := cursor.At(inParent.Index, inParent.Number); joinedParent.After(joined) {
+			joined = joinedParent
+		}
+	}
+	s := &eventSource{account: account, room: room, parent: rec.Parent, lastSeq: rec.LastSeq, roomEventAt: from}
+	if rec.DeleteTimeMs != 0 { // nobody can read the room, so the deletion is its only event
+		d := v.details(room)
+		if s.roomEventAt = cursor.At(d.ChangeIndex, d.ChangeNumber); !s.roomEventAt.After(from) {
+			return nil
+		}
+		s.nextSeq, s.roomEvent, s.roomEventsDone = s.lastSeq+1, new(fsmpb.RoomEvent), true
+		v.get(positionKey(keyRoomEvent, room, s.roomEventAt), s.roomEvent)
+		return s
+	}
+	if before, ok := joined.Before(); ok && before.After(from) {
+		s.roomEventAt = before // the first event is that the account joined
+	}
+	s.firstReadable, s.nextSeq = firstReadable(rec, m), v.firstMessageAfter(room, firstSeq(rec), rec.LastSeq, s.roomEventAt)
+	return s
+}
+
+// newSources returns a source for the private events. It may be incomplete, but then it has more than limit events. For an empty
+// backlog, it adds the sources of all rooms. Otherwise it returns b.rooms in order, so that a page reads only those that it reaches.
+func (v *View) newSources(account uint64, from Position, limit int, b *Backlog) (h sourceHeap, unopened []roomPosition) {
+	private := append(v.hiddenEvents(account, from, limit+1), v.accountEvents(account, from, limit+1)...)
 	if b.end == (Position{}) {
-		v.fillBacklog(b, account, from, addRoom)
+		v.fillBacklog(b, account, from, &h)
 	} else {
-		b.rooms = slices.DeleteFunc(b.rooms, func(room uint64) bool {
-			m := v.memberOrFollower(account, room)
-			return m.Left || !addRoom(room, m) // the next backlog has the departure
-		})
+		b.rooms = slices.DeleteFunc(b.rooms, func(r roomPosition) bool { return r.Position == Position{} })
+		slices.SortFunc(b.rooms, compareRoomPositions)
+		unopened = b.rooms
 	}
 	for len(b.departures) > 0 && !b.departures[0].After(from) {
 		b.departures = b.departures[1:]
@@ -172,16 +206,20 @@ func (v *View) newSources(account uint64, from Position, limit int, b *Backlog) 
 		private = append(private, v.readRoomEvent(account, d.room, d.Position))
 	}
 	slices.SortFunc(private, func(a, b Event) int { return a.Compare(b.Position) })
-	if s := (&eventSource{list: private}); s.advance(v) {
-		h = append(h, s)
+	if s := (&eventSource{list: private}); s.findNext(v) {
+		heap.Push(&h, s)
 	}
-	heap.Init(&h)
-	return h
+	return h, unopened
 }
 
-// fillBacklog examines all memberships of an account to fill an empty backlog. It calls addRoom for the rooms that
+// fillBacklog examines all memberships of an account to fill an empty backlog. It adds sources to h for the rooms that
 // the account is in, and for the threads that it follows.
-func (v *View) fillBacklog(b *Backlog, account uint64, from Position, addRoom func(uint64, *fsmpb.Member) (hasEvents bool)) {
+func (v *View) fillBacklog(b *Backlog, account uint64, from Position, h *sourceHeap) {
+	addRoom := func(room uint64, m *fsmpb.Member) {
+		if first := v.openRoom(h, account, room, m, from); first != (Position{}) {
+			b.rooms = append(b.rooms, roomPosition{first, room})
+		}
+	}
 	b.end = cursor.EndOf(v.meta.Index)
 	v.scanPrefix(key(keyMember, account), func(k, value []byte) bool {
 		var m fsmpb.Member
@@ -191,58 +229,76 @@ func (v *View) fillBacklog(b *Backlog, account uint64, from Position, addRoom fu
 		room, changed := keyNumber(k, 1), lastChange(&m)
 		switch {
 		case !m.Left:
-			if addRoom(room, &m) {
-				b.rooms = append(b.rooms, room)
-			}
+			addRoom(room, &m)
 		case changed.After(from):
-			b.departures = append(b.departures, departure{changed, room})
+			b.departures = append(b.departures, roomPosition{changed, room})
 		}
 		return true
 	})
 	for _, thread := range v.followedThreads(account) {
-		if addRoom(thread, v.follower(account, thread)) {
-			b.rooms = append(b.rooms, thread)
-		}
+		addRoom(thread, v.follower(account, thread))
 	}
-	slices.SortFunc(b.departures, func(a, b departure) int { return a.Compare(b.Position) })
+	slices.SortFunc(b.departures, compareRoomPositions)
 	if len(b.departures) > maxDepartures {
 		b.departures = slices.Clone(b.departures[:maxDepartures])
 		b.end = b.departures[maxDepartures-1].Position
 	}
 }
 
-// advance reads the next event. It returns false if there is none.
-func (s *eventSource) advance(v *View) bool {
+// findNext sets s.next. It returns false if there are no more events.
+func (s *eventSource) findNext(v *View) bool {
 	if s.room == 0 {
 		if len(s.list) == 0 {
 			return false
 		}
-		s.next, s.list = s.list[0], s.list[1:]
+		s.next = s.list[0].Position
 		return true
 	}
 	if s.roomEvent == nil && !s.roomEventsDone {
-		s.roomEvent = v.nextRoomEvent(s)
+		v.findRoomEvent(s)
 		s.roomEventsDone = s.roomEvent == nil
 	}
-	if s.nextSeq <= s.lastSeq {
+	if s.nextSeq > s.lastSeq {
+		s.next = s.roomEventAt
+		return s.roomEvent != nil
+	}
+	if s.messageAt == (Position{}) {
 		m := v.message(s.room, s.nextSeq)
 		if m == nil {
 			return false // v.err has the reason
 		}
-		if e := newMessageEvent(s.room, s.nextSeq, m); s.roomEvent == nil || s.roomEvent.After(e.Position) {
-			e.Parent = s.parent
-			if s.next = e; !isPlain(m) {
-				s.next.Object = newMessage(s.room, s.nextSeq, m, v.accountName)
-			}
-			s.nextSeq++
-			return true
+		if s.messageAt = cursor.At(m.Index, m.Number); proto.Size(m) <= maxKeptMessageBytes {
+			s.message = m
 		}
 	}
-	if s.roomEvent == nil {
-		return false
+	if s.next = s.messageAt; s.roomEvent != nil && s.next.After(s.roomEventAt) {
+		s.next = s.roomEventAt
 	}
-	s.next, s.lastRoomEvent, s.roomEvent = *s.roomEvent, s.roomEvent.Position, nil
 	return true
+}
+
+// takeEvent removes the event at s.next, and returns it with its content.
+func (s *eventSource) takeEvent(v *View) (e Event) {
+	if s.room == 0 {
+		e, s.list = s.list[0], s.list[1:]
+		return e
+	}
+	if s.roomEvent != nil && s.next == s.roomEventAt {
+		e, s.roomEvent = v.changeEvent(s.account, s.room, s.next, s.roomEvent), nil
+		return e
+	}
+	m, seq := s.message, s.nextSeq
+	s.message, s.messageAt, s.nextSeq = nil, Position{}, seq+1
+	if m == nil {
+		if m = v.message(s.room, seq); m == nil {
+			return e // v.err has the reason
+		}
+	}
+	e = newMessageEvent(s.room, seq, m)
+	if e.Parent = s.parent; !isPlain(m) {
+		e.Object = newMessage(s.room, seq, m, v.accountName)
+	}
+	return e
 }
 
 // firstMessageAfter returns the number of the first message in a room after a position. first and last are the first and
@@ -262,20 +318,18 @@ func (v *View) firstMessageAfter(room, first, last uint64, p Position) uint64 {
 	return low + 1 + uint64(sort.Search(int(high-low-1), func(i int) bool { return isAfter(low + 1 + uint64(i)) }))
 }
 
-// nextRoomEvent returns the next event of a room that is not a message, or nil.
-func (v *View) nextRoomEvent(s *eventSource) (e *Event) {
-	v.scan(append(positionKey(keyRoomEvent, s.room, s.lastRoomEvent), 0), prefixEnd(key(keyRoomEvent, s.room)), func(k, value []byte) bool {
+// findRoomEvent sets s.roomEvent to the next event of the room that is not a message, if there is one.
+func (v *View) findRoomEvent(s *eventSource) {
+	v.scan(append(positionKey(keyRoomEvent, s.room, s.roomEventAt), 0), prefixEnd(key(keyRoomEvent, s.room)), func(k, value []byte) bool {
 		var rec fsmpb.RoomEvent
 		if v.decode(k, value, &rec) {
 			if seq := rec.GetMessage(); seq != 0 && seq < s.firstReadable {
 				return true
 			}
-			found := v.changeEvent(s.account, s.room, cursor.Decode(k[9:]), &rec)
-			e = &found
+			s.roomEvent, s.roomEventAt = &rec, cursor.Decode(k[9:])
 		}
 		return false
 	})
-	return e
 }
 
 // readRoomEvent returns the event of a room at a position.
@@ -331,7 +385,7 @@ func (v *View) memberOrFollower(account, room uint64) *fsmpb.Member {
 type sourceHeap []*eventSource
 
 func (h sourceHeap) Len() int           { return len(h) }
-func (h sourceHeap) Less(i, j int) bool { return h[j].next.After(h[i].next.Position) }
+func (h sourceHeap) Less(i, j int) bool { return h[j].next.After(h[i].next) }
 func (h sourceHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
 func (h *sourceHeap) Push(x any)        { *h = append(*h, x.(*eventSource)) }
 func (h *sourceHeap) Pop() any {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -379,4 +380,40 @@ type readCounter struct {
 func (c *readCounter) Get(k []byte) ([]byte, io.Closer, error) {
 	c.n++
 	return c.Reader.Get(k)
+}
+
+// TestEventsSince_LargeMessages: a page does not keep a message of each room in memory, and later pages do not read all rooms again.
+func TestEventsSince_LargeMessages(t *testing.T) {
+	h := newHarness(t)
+	u := h.addUser("user")
+	const count = 200
+	var rooms []uint64
+	for i := range count {
+		rooms = append(rooms, h.mustApply(u, &CreateRoom{Name: fmt.Sprint("room ", i)}).Room)
+	}
+	from := cursor.EndOf(h.index)
+	for _, room := range slices.Backward(rooms) {
+		h.mustApply(u, &SendMessage{Target: ToRoom(room), Text: strings.Repeat("x", MaxText)})
+	}
+	v := h.newView()
+	sources, _ := v.newSources(u.Account, from, 1, new(Backlog))
+	if slices.ContainsFunc(sources, func(s *eventSource) bool { return s.message != nil }) {
+		t.Error("a source keeps a large message")
+	}
+	var b Backlog
+	reads, received := 0, 0
+	v.StopWhen(func() error { reads++; return nil })
+	for more := true; more; {
+		var events []Event
+		var err error
+		if events, from, more, err = v.EventsSince(u.Account, from, 256, &b); err != nil {
+			t.Fatal(err)
+		}
+		for _, e := range events {
+			received += len(e.Text) / MaxText
+		}
+	}
+	if most := 20 * count; received != count || reads > most {
+		t.Errorf("%d of %d messages took %d reads, want at most %d", received, count, reads, most)
+	}
 }
