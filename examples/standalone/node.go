@@ -97,6 +97,7 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	}
 	webServer := &http.Server{
 		Handler: newWebHandler(node, scheme, o.Advertise, pushKey, origins), ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderSize,
+		WriteTimeout: writeTimeout, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
 		TLSConfig: o.PeerTLS, ErrorLog: zap.NewStdLog(o.Logger.Named("http")),
 	}
 	forGRPC, forHTTP := web.Split(chat.LimitListener(listener))

@@ -19,6 +19,8 @@ import (
 const (
 	headerTimeout = 5 * time.Second // until the header of an HTTP request has arrived
 	idleTimeout   = 2 * time.Minute // between two requests of a connection
+	writeTimeout  = 2 * time.Minute // until the client has read a response, except for event streams
+	maxStreams    = 100             // concurrent requests of a connection
 	maxHeaderSize = 16 << 10        // bytes
 )
 

@@ -1,14 +1,13 @@
 package web
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
 	_ "embed"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
-	"time"
 )
 
 var (
@@ -27,7 +26,7 @@ var (
 	// description is the OpenAPI document of all methods without streams. make generate builds it from the schema.
 	//
 	//go:embed openapi.yaml
-	description string
+	description []byte
 )
 
 // Script serves the JavaScript client alone, for a program that serves web pages and runs no node. For a path that ends
@@ -42,7 +41,12 @@ func serveScript(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-cache") // use the copy only if it has the same ETag
 	w.Header().Set("ETag", etag)
-	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
+	if strings.Contains(r.Header.Get("If-None-Match"), etag) {
+		w.WriteHeader(http.StatusNotModified)
+		return
+	}
+	w.Header().Set("Content-Length", strconv.Itoa(len(content)))
+	_, _ = w.Write(content) // http.ServeContent would keep a buffer of 32 KiB until the caller has read all
 }
 
 // serveDescription serves the OpenAPI document, with the path under which the host program serves this handler.
@@ -50,5 +54,6 @@ func serveDescription(w http.ResponseWriter, r *http.Request) {
 	path, _, _ := strings.Cut(r.RequestURI, "?")
 	basePath := cmp.Or(strings.TrimSuffix(path, "/openapi.yaml"), "/")
 	w.Header().Set("Content-Type", "application/yaml")
-	_, _ = fmt.Fprintf(w, "basePath: %q\n%s", basePath, description) // fails if the caller has disconnected
+	_, _ = fmt.Fprintf(w, "basePath: %q\n", basePath) // fails if the caller has disconnected
+	_, _ = w.Write(description)                       // Fprintf would keep a copy until the caller has read it
 }

@@ -125,6 +125,9 @@ const (
 	// writeTimeout limits each write of a response. The stream of a client that does not read ends after it, and the
 	// client resumes later.
 	writeTimeout = 30 * time.Second
+	// responseTimeout limits the time from a request to the end of its response, if the http.Server has no WriteTimeout. Methods
+	// replace it with writeTimeout.
+	responseTimeout = 2 * time.Minute
 )
 
 // Registrar registers the services for clients. *chat.Node implements it.
@@ -161,10 +164,16 @@ func NewHandler(n Registrar, o Options) http.Handler {
 	s.mux.HandleFunc("GET /admin.js", serveScript)
 	s.mux.HandleFunc("GET /openapi.yaml", serveDescription)
 	s.mux.HandleFunc("/", refuseUnknownPath)
-	return checkOrigin(o.AllowOrigin, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	checked := checkOrigin(o.AllowOrigin, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := &connection{http.NewResponseController(w), r.TLS}
 		s.mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), connectionKey{}, c)))
 	}))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if server, ok := r.Context().Value(http.ServerContextKey).(*http.Server); !ok || server.WriteTimeout == 0 {
+			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(responseTimeout)) // without support, writes have no deadline
+		}
+		checked.ServeHTTP(w, r)
+	})
 }
 
 // connection gives calls access to their HTTP connection, because connect does not pass it on.

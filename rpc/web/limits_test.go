@@ -50,3 +50,19 @@ func TestHandler_SlowCalls(t *testing.T) {
 		})
 	}
 }
+
+// TestHandler_UnreadFile: a response that the client does not read ends, also if the server has no WriteTimeout.
+func TestHandler_UnreadFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startHost(t, testOptions{})
+		res, err := h.newHTTPClient(2).Get(h.url("openapi.yaml"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer res.Body.Close()
+		time.Sleep(3 * time.Minute)
+		if n, err := io.Copy(io.Discard, res.Body); err == nil {
+			t.Errorf("the server has kept a response of %d bytes", n)
+		}
+	})
+}
