@@ -257,7 +257,7 @@ func SlogLogger(l *slog.Logger) *zap.Logger { return zaplog.NewSlog(l.Handler())
 //
 // The leader counts messages and rooms, and each node counts logins and registrations.
 //
-// An address is an IPv4 address or an IPv6 /64 network. Without Options.ClientAddress, the limits
+// An address is an IPv4 address or an IPv6 /48 network. Without Options.ClientAddress, the limits
 // for addresses do not apply to loopback and private ones, because all clients may share the address of a proxy.
 type Limits struct {
 	// FailedLoginsPerMinute is the number of wrong passwords from one address, with a burst of three minutes. The default

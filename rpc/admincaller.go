@@ -66,8 +66,8 @@ func (s *Service) authorizeOperator(ctx context.Context, method string) (context
 		err = fmt.Errorf("%w: only operators may do this; ask an operator for the rights", chaterr.ErrNotAllowed)
 	}
 	c := adminCaller{name: a.Name}
-	if network := s.clientAddressOf(ctx).network; network.IsValid() {
-		c.address = network.Addr().String()
+	if addr := s.clientAddressOf(ctx).addr; addr.IsValid() {
+		c.address = addr.Unmap().String()
 	}
 	return context.WithValue(ctx, adminCallerKey{}, c), err
 }

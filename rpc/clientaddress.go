@@ -15,6 +15,7 @@ import (
 
 // clientAddress is the network address from which a call comes.
 type clientAddress struct {
+	addr    netip.Addr
 	network netip.Prefix // as limit.NetworkOf returns it; zero for connections without an IP address
 	// isShared is true if many clients may have the address, because it may be that of a proxy. Rates do not apply to it.
 	isShared bool
@@ -25,7 +26,7 @@ type clientAddress struct {
 func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 	if s.options.ClientAddress != nil {
 		if addr, ok := s.options.ClientAddress(ctx); ok && addr.IsValid() {
-			return clientAddress{network: limit.NetworkOf(addr), isPrivate: true}
+			return clientAddress{addr: addr, network: limit.NetworkOf(addr), isPrivate: true}
 		}
 	}
 	p, ok := peer.FromContext(ctx)
@@ -37,7 +38,7 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 	isInternal := addr.IsLoopback() || addr.IsPrivate() || addr.IsLinkLocalUnicast()
 	isEncrypted := credentials.CheckSecurityLevel(p.AuthInfo, credentials.PrivacyAndIntegrity) == nil
 	return clientAddress{
-		network: limit.NetworkOf(addr), isShared: !isIP || isInternal && s.options.ClientAddress == nil,
+		addr: addr, network: limit.NetworkOf(addr), isShared: !isIP || isInternal && s.options.ClientAddress == nil,
 		isPrivate: isEncrypted || !isIP || addr.IsLoopback() || addr == local,
 	}
 }
@@ -55,16 +56,16 @@ const minSharedUsers = 10
 
 // lastLogins records the users of the last logins, as long as all of them have the same shared address.
 type lastLogins struct {
-	mu      sync.Mutex // guards the fields below
-	network netip.Prefix
-	users   map[uint64]bool // by account; at most minSharedUsers
+	mu    sync.Mutex // guards the fields below
+	addr  netip.Addr
+	users map[uint64]bool // by account; at most minSharedUsers
 }
 
 func (l *lastLogins) add(client clientAddress, account uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if client.network != l.network || !client.isShared || l.users == nil {
-		l.network, l.users = client.network, map[uint64]bool{}
+	if client.addr != l.addr || !client.isShared || l.users == nil {
+		l.addr, l.users = client.addr, map[uint64]bool{}
 	}
 	if client.isShared && client.network.IsValid() && len(l.users) < minSharedUsers {
 		l.users[account] = true
@@ -77,5 +78,5 @@ func (s *Service) SharedAddress() (addr netip.Addr, ok bool) {
 	l := &s.lastLogins
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.network.Addr(), len(l.users) == minSharedUsers
+	return l.addr, len(l.users) == minSharedUsers
 }

@@ -17,10 +17,10 @@ func ParseAddr(a net.Addr) (netip.Addr, bool) {
 	return addr.Addr().Unmap(), err == nil
 }
 
-// NetworkOf returns the part of an address that identifies a caller: the IPv4 address, or the IPv6 /64 network, because one host
-// usually controls all of it. For the zero Addr it returns the zero Prefix.
+// NetworkOf returns the part of an address that identifies a caller: the IPv4 address, or the IPv6 /48 network, because one customer
+// of a provider can control all of it. For the zero Addr it returns the zero Prefix.
 func NetworkOf(a netip.Addr) netip.Prefix {
-	bits := 64
+	bits := 48
 	if a = a.Unmap().WithZone(""); a.Is4() {
 		bits = 32
 	}
