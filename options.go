@@ -141,7 +141,7 @@ type Options struct {
 	// For lists, searches and event streams, it also runs for each room and each account in the results, with the same Method.
 	// A refusal then omits this room or account. For a presence, the method is always BatchGetPresences. So a room or user is
 	// hidden if Authorizer refuses it for all methods; the example separates tenants in this way. A stream asks again about its
-	// rooms after a minute, and never repeats omitted events. With PublicDirectory, page tokens can contain hidden names.
+	// rooms and users after a minute, and never repeats omitted events. With PublicDirectory, page tokens can contain hidden names.
 	//
 	// A gRPC status error refuses the call with that status. Any other error refuses it with client.ErrNotAllowed. The user
 	// sees the text of the error. A refusal is final: a retry with the same operation ID is refused, too. If your database fails,

@@ -26,6 +26,7 @@ type watchedUser struct {
 	name    string
 	account uint64   // 0 if it is not known
 	refused bool     // by the Authorizer; account stays 0
+	mustAsk bool     // the permission of the Authorizer has expired
 	isSent  bool     // the stream has sent last
 	last    presence // see isSent
 }
@@ -148,8 +149,17 @@ func (s *eventStream) collectPresences(ctx context.Context, sub *fanout.Subscrip
 // updatePresences adds the presences of users to s.signals, unless the client has them already. A repeated presence would reveal
 // when a hidden user connects.
 func (s *eventStream) updatePresences(ctx context.Context, users []*watchedUser) error {
+	for _, u := range users {
+		u.mustAsk = u.mustAsk && s.visibility.hidesUser(ctx, chatpb.AccountService_BatchGetPresences_FullMethodName, u.name)
+	}
+	if err := s.visibility.Err(); err != nil {
+		return err
+	}
 	return s.withViewFor(ctx, users, func(v *state.View) error {
 		for _, u := range users {
+			if u.mustAsk { // the Authorizer refuses now
+				continue
+			}
 			p, err := s.readPresence(v, s.caller.Account, u.account)
 			if err != nil {
 				return err

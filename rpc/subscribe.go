@@ -11,11 +11,13 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/cursor"
 	"example.com/chat/internal/fanout"
+	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/node"
 	"example.com/chat/internal/signals"
 	"example.com/chat/rpc/chatpb"
@@ -39,6 +41,8 @@ const (
 	maxAccountStreams = 64
 	// maxFrameEvents is the number of events in one frame.
 	maxFrameEvents = 256
+	// maxSubscribeBytes limits a request, which its stream keeps in memory. It suffices for maxPresenceUsers of the longest names.
+	maxSubscribeBytes = 40 << 10
 	// maxCursorBytes is longer than any cursor.
 	maxCursorBytes = 256
 	// sessionCheckInterval is the time between two checks whether the session of a stream has expired. A
@@ -88,6 +92,9 @@ func (s *eventStream) resumeIfHostUser(ctx context.Context, err error) error {
 
 // openEventStream checks a request, and makes the caller online or away. The stream must be closed.
 func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeRequest, stream grpc.ServerStreamingServer[chatpb.SubscribeResponse]) (*eventStream, error) {
+	if size := proto.Size(r); size > maxSubscribeBytes && len(r.Cursor) <= maxCursorBytes { // a longer cursor fails with its own error
+		return nil, grpcerr.Invalid("request", "has %d bytes, at most %d are allowed", size, maxSubscribeBytes)
+	}
 	ctx, err := s.askHost(ctx, chatpb.EventService_Subscribe_FullMethodName, r)
 	if err != nil {
 		return nil, err
@@ -375,6 +382,9 @@ func (s *eventStream) checkCaller(ctx context.Context, sub *fanout.Subscription,
 	}
 	s.lastSessionCheck = now
 	s.visibility.forgetRooms()
+	for _, u := range s.watched {
+		u.mustAsk = !u.refused
+	}
 	if err := s.checkSession(ctx, s.caller); err != nil {
 		return err
 	}

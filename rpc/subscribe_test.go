@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -664,5 +665,19 @@ func TestSubscribe_NoLeader(t *testing.T) {
 		if lifetime < 10*time.Second || lifetime > 15*time.Second {
 			t.Errorf("the stream ended after %v, want 10 to 15 s", lifetime)
 		}
+	})
+}
+
+func TestSubscribe_LargeRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		eve := h.newUser("eve")
+		subscribe := func(nameBytes int) error {
+			names := slices.Repeat([]string{strings.Repeat("a", nameBytes)}, maxPresenceUsers)
+			_, err := h.subscribeFor(time.Second, eve, &chatpb.SubscribeRequest{PresenceUsers: names}).Recv()
+			return err
+		}
+		wantStatus(t, "the longest names", subscribe(64), codes.OK, "")
+		wantStatus(t, "longer names", subscribe(100), codes.InvalidArgument, "INVALID")
 	})
 }

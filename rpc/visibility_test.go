@@ -164,3 +164,26 @@ func TestJoinRoom_CreatedMeanwhile(t *testing.T) {
 	_, err := chatpb.NewRoomServiceClient(h.conn).JoinRoom(alice.withToken(t.Context()), join)
 	wantStatus(t, "JoinRoom", err, codes.NotFound, "NO_SUCH_ROOM")
 }
+
+// TestVisibility_Presence: an open stream stops reporting a user whom the Authorizer has begun to refuse.
+func TestVisibility_Presence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		eve, alice, bob := h.newUser("eve"), h.newUser("alice"), h.newUser("bob")
+		h.createLobby(eve, alice, bob)
+		start := time.Now()
+		h.options.Authorizer = func(_ context.Context, a Action) error {
+			if a.Target == "bob" && time.Since(start) > 10*time.Second {
+				return errors.New("no")
+			}
+			return nil
+		}
+		s := h.subscribeFor(3*time.Minute, eve, &chatpb.SubscribeRequest{PresenceUsers: []string{"alice", "bob"}})
+		time.Sleep(2 * time.Minute)
+		h.subscribeFor(time.Minute, alice, &chatpb.SubscribeRequest{})
+		h.subscribeFor(time.Minute, bob, &chatpb.SubscribeRequest{})
+		if got := readToEnd(s).presences; len(got) != 3 {
+			t.Errorf("got %v, want both offline, and then only alice online", got)
+		}
+	})
+}
