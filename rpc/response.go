@@ -20,7 +20,7 @@ import (
 
 const (
 	// While a node has maxUnreadBytes of responses that clients have not read, an account with maxAccountUnreadBytes of them
-	// receives only small responses.
+	// receives only small responses, and no account receives one of more than 2 MiB.
 	maxUnreadBytes, maxAccountUnreadBytes = 64 << 20, 1 << 20
 	// smallMessageBytes is the size up to which a request or a response needs less memory than its call, and is not counted.
 	smallMessageBytes = 8 << 10

@@ -2,6 +2,9 @@ package limit
 
 import "sync"
 
+// maxLateReservation is the largest reservation in bytes after the shared bytes of a Budget are used up.
+const maxLateReservation = 2 << 20
+
 // Budget bounds the memory that callers hold and that cannot be taken from them. It is safe for concurrent use.
 type Budget[K comparable] struct {
 	shared, perCaller int
@@ -12,6 +15,7 @@ type Budget[K comparable] struct {
 }
 
 // NewBudget returns a Budget that refuses a caller with perCaller bytes or more while all callers have shared bytes or more.
+// During this time, it also refuses each reservation of more than 2 MiB.
 func NewBudget[K comparable](shared, perCaller int) *Budget[K] {
 	return &Budget[K]{shared: shared, perCaller: perCaller, held: map[K]int{}}
 }
@@ -20,7 +24,7 @@ func NewBudget[K comparable](shared, perCaller int) *Budget[K] {
 func (b *Budget[K]) Reserve(caller K, bytes int) (release func(), ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.total >= b.shared && b.held[caller] >= b.perCaller {
+	if b.total >= b.shared && (b.held[caller] >= b.perCaller || bytes > maxLateReservation) {
 		return nil, false
 	}
 	b.addLocked(caller, bytes)

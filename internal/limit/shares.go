@@ -13,7 +13,8 @@ import (
 // requests loses its newest one, so that a caller with a thousand requests displaces only its own. It is safe for
 // concurrent use.
 type Shares[K comparable] struct {
-	max int
+	max          int
+	evictsOldest bool // the caller loses its oldest request instead
 
 	mu     sync.Mutex // guards the fields below
 	count  int
@@ -77,6 +78,9 @@ func (s *Shares[K]) add(caller K, r *request) (own *share[K], evicted *request) 
 		largest = own
 	}
 	evicted = largest.requests.Back().Value.(*request)
+	if s.evictsOldest {
+		evicted = largest.requests.Front().Value.(*request)
+	}
 	s.removeLocked(largest, evicted)
 	return own, evicted
 }

@@ -19,7 +19,11 @@ const (
 type SlowCalls struct{ shares *Shares[netip.Prefix] }
 
 // NewSlowCalls returns a SlowCalls for one server.
-func NewSlowCalls() SlowCalls { return SlowCalls{NewShares[netip.Prefix](MaxSlowCalls)} }
+func NewSlowCalls() SlowCalls {
+	shares := NewShares[netip.Prefix](MaxSlowCalls)
+	shares.evictsOldest = true // otherwise, one client of a proxy could keep all places from the others
+	return SlowCalls{shares}
+}
 
 type trackedCallKey struct{}
 
@@ -34,7 +38,7 @@ type trackedCall struct {
 
 // Track counts a call from the time when it is slow, until transport ends or UntrackCall is called with the returned context.
 // transport must last until the server has taken the response, also if ctx ends earlier. If there are too many slow calls, the
-// address with the most loses one: its function abort is called, which must not block.
+// address with the most loses its oldest: its function abort is called, which must not block.
 func (s SlowCalls) Track(ctx, transport context.Context, from net.Addr, abort func()) context.Context {
 	c := &trackedCall{transport: transport, abort: abort}
 	c.timer = time.AfterFunc(slowCallTime, func() {
