@@ -169,6 +169,9 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return nil, nil, fmt.Errorf("no snapshot %q", id)
 }
 
+// RemoveOld removes all snapshots but the newest one.
+func (s *Snapshots) RemoveOld() error { return s.prune(1) }
+
 // prune removes all but the newest n snapshots. A snapshot that is being read is removed by its last
 // reader.
 func (s *Snapshots) prune(n int) error {

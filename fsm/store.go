@@ -57,6 +57,9 @@ func openStore(fs files.FS, dir string, readOnly bool, log *zap.Logger, onFault 
 // blockCacheBytes is the memory for the blocks of tables that were read.
 const blockCacheBytes = 8 << 20
 
+// minCompactedSublevels is the lowest number of sublevels at which a store compacts level 0.
+const minCompactedSublevels = 7
+
 // storeOptions returns options that make reads a little slower, because they look into more tables, but
 // rewrite each message less often. To measure a change, run BenchmarkApply with several million messages.
 //
@@ -69,7 +72,7 @@ func storeOptions() *pebble.Options {
 		MemTableSize: 12<<20 + rand.Uint64N(6<<20),
 		// Level 0 is compacted when a key may be in seven to ten of its sublevels. A higher threshold
 		// means that the tables below, which are rewritten each time, are rewritten less often.
-		L0CompactionThreshold: 14 + 2*rand.IntN(4),
+		L0CompactionThreshold: 2 * (minCompactedSublevels + rand.IntN(4)),
 		// While a large compaction runs, level 0 gets a sublevel for each memtable. At the threshold
 		// Pebble blocks writes, which would stop the cluster for seconds. The high value only slows reads
 		// down.

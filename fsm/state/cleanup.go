@@ -73,6 +73,7 @@ func (t *tx) removeMessages(room uint64, rec *fsmpb.Room, below uint64) bool {
 	if end <= first {
 		return false
 	}
+	t.batch.state.removals.Add(1)
 	asRange := end-first >= minRange || t.batch.meta.Level < peopleLevel
 	for seq, m := range t.messageRange(room, first, end) {
 		if len(t.changes) >= maxCleanup { // the messages are in many lists

@@ -83,7 +83,7 @@ var (
 	ErrNoSuchReport = errors.New("no such report; list the reports again, because they expire after 30 days")
 	// ErrLimit: a documented limit is reached. Leave a room, close a stream, or wait.
 	ErrLimit = errors.New("limit reached")
-	// ErrNoSpace: the disks of the cluster are almost full. Delete data or enlarge the disks; reads and deletions still work.
+	// ErrNoSpace: the disks of the cluster are almost full. Add disk space. Reads and deletions still work, but may free too little.
 	ErrNoSpace = errors.New("the disks of the cluster are almost full")
 	// ErrOperationMismatch: the operation ID was used for another operation. Create a new ID.
 	ErrOperationMismatch = errors.New("the operation id was used for another operation")

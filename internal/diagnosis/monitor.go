@@ -156,7 +156,8 @@ func (m *Monitor) Findings() (findings []node.Finding) {
 		findings = append(findings, node.Finding{Code: code, Node: m.nodeID, Critical: critical, Text: fmt.Sprintf(format, args...), Fix: fix})
 	}
 	if p.totalDisk > 0 && p.lowDisk {
-		add("LOW_DISK", true, "use a larger disk, delete other files on it, or limit the lifetime of messages with Retention",
+		add("LOW_DISK", true, "add space: enlarge the disk, or delete other files on it; deleting large rooms, or many old messages "+
+			"with Retention, cannot be undone, takes minutes, and may free too little",
 			"%s has %d MiB of free disk space, which is %d %%: if most voters have so little, the cluster refuses new messages", m.nodeID, p.freeDisk>>20, 100*p.freeDisk/p.totalDisk)
 	}
 	if m.slowDisk != "" {

@@ -1,6 +1,15 @@
 package replica
 
-import "testing"
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/dev/heavy"
+)
 
 func TestIsLow(t *testing.T) {
 	const gib = 1 << 30
@@ -27,4 +36,45 @@ func TestIsLow(t *testing.T) {
 			t.Errorf("%+v: got %v", tt, got)
 		}
 	}
+}
+
+// A node with a low disk frees the space of removed messages, but only if it has space for a flush. Other writes cause no snapshot.
+func TestReplica_ReclaimSpace(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := prepareSimulation(t, 1, 0, bugs{})
+		s.configure = func(o *Options) { o.SnapshotEntries = 1 << 20 }
+		s.run()
+		l, m := startLoad(s, 0), s.leader()
+		r := m.node().replica
+		// snapshotBytes returns the size of all snapshots after some minutes with the given free space.
+		snapshotBytes := func(free uint64) (n int64) {
+			m.fs.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: free, TotalBytes: 1 << 30})
+			time.Sleep(3 * reclaimInterval)
+			list, _ := m.node().fsm.Snapshots().List()
+			for _, snapshot := range list {
+				n += snapshot.Size
+			}
+			return n
+		}
+		const messages = 1500
+		l.sendLarge(m, messages)
+		full := snapshotBytes(reclaimSpace)
+		l.sendLarge(m, 1)
+		if n := snapshotBytes(reclaimSpace); n != full {
+			t.Errorf("without a removal, the snapshots have changed from %d to %d bytes", full, n)
+		}
+		snapshotBytes(reclaimSpace - 1)
+		for l.removedMessages(r) < messages {
+			if err := r.proposeInternal(t.Context(), &state.TrimRoom{Room: l.room, FirstSeq: messages + 1}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if n := snapshotBytes(reclaimSpace - 1); n != full {
+			t.Errorf("without space, the snapshots have changed from %d to %d bytes", full, n)
+		}
+		if n := snapshotBytes(reclaimSpace + 1<<20); n >= full/2 {
+			t.Errorf("the snapshots have %d of %d bytes after the removal", n, full)
+		}
+	})
 }

@@ -1,0 +1,78 @@
+package fsm
+
+import (
+	"context"
+	"errors"
+)
+
+// maxCompactedBytes limits the records that Compact reads and rewrites.
+const maxCompactedBytes = 256 << 20
+
+// Removals returns a number that changes when messages expire or are removed with their room.
+func (f *FSM) Removals() uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.state.Removals()
+}
+
+// CompactionSpace estimates the disk space in bytes for the compaction of level 0 that the next flush can start. It is 0 if none is due.
+func (f *FSM) CompactionSpace() uint64 {
+	s, ok := f.acquireStore()
+	if !ok {
+		return 0
+	}
+	defer s.release()
+	levels := s.db.Metrics().Levels
+	if levels[0].Sublevels+1 < minCompactedSublevels {
+		return 0
+	}
+	for _, base := range levels[1:] {
+		if base.TablesSize > 0 {
+			return uint64(levels[0].TablesSize + base.TablesSize)
+		}
+	}
+	return uint64(levels[0].TablesSize)
+}
+
+// Compact rewrites the state if at least half of it was removed and the rest fits into space bytes, and reports whether it did.
+// Pebble itself deletes removed ranges from the lower levels, but not from level 0, which has most of a small state.
+func (f *FSM) Compact(ctx context.Context, space uint64) (bool, error) {
+	s, ok := f.acquireStore()
+	if !ok {
+		return false, nil
+	}
+	defer s.release()
+	m := s.db.Metrics()
+	size := m.Total().TablesSize
+	if size > m.Levels[0].TablesSize+m.Levels[len(m.Levels)-1].TablesSize {
+		space /= 2 // the records pass through another level
+	}
+	limit := min(space, uint64(size)/2, maxCompactedBytes)
+	it, err := s.db.NewIter(nil)
+	if err != nil {
+		return false, err
+	}
+	const recordOverhead = 16
+	var remaining uint64
+	for ok := it.First(); ok && remaining < limit; ok = it.Next() {
+		remaining += uint64(len(it.Key()) + len(it.Value()) + recordOverhead)
+	}
+	if err := it.Close(); err != nil || remaining >= limit {
+		return false, err
+	}
+	// A view from before the removal would make Pebble copy the removed records as well.
+	if now := s.db.Metrics().Snapshots; now.Count > 0 && now.EarliestSeqNum <= m.Snapshots.EarliestSeqNum {
+		return false, errors.New("the state is being read")
+	}
+	if err := f.flushStore(s, nil); err != nil {
+		return false, err
+	}
+	return true, s.db.Compact(ctx, []byte{0}, []byte{0xff}, false)
+}
+
+// acquireStore returns the current store unless the FSM is closed. The caller releases it.
+func (f *FSM) acquireStore() (*store, bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.store, f.store != nil && f.store.acquire()
+}
