@@ -66,6 +66,7 @@ func (s *SecondCluster) Record(own OwnCluster, other OtherCluster) {
 }
 
 func selectReaction(own OwnCluster, other OtherCluster) (r reaction, reason, fix string) {
+	const keepData = "delete nothing before you know which cluster has your data; "
 	const rejoin = "move their data directories away, and let them join the cluster that remains"
 	alone, restored := len(own.Servers) == 1, node.IsRestored(own.ID)
 	isServer := slices.ContainsFunc(own.Servers, func(s node.Server) bool { return s.ID == other.NodeID })
@@ -78,8 +79,8 @@ func selectReaction(own OwnCluster, other OtherCluster) (r reaction, reason, fix
 			fmt.Sprintf("stop the old nodes, %s; if the recovery was a mistake, stop the cluster of %s instead", rejoin, other.NodeID)
 	case restored && alone && (other.CallsAsServer || other.Answered):
 		return refuseDuringContact, own.NodeID + " was restored or recovered, but the other cluster runs",
-			fmt.Sprintf("to keep the other cluster, start %s with an empty data directory and let it join; otherwise stop all other nodes, %s",
-				own.NodeID, rejoin)
+			fmt.Sprintf(keepData+"to keep the other cluster, stop %s, move its data directory away, and let it join; "+
+				"otherwise stop all other nodes, %s", own.NodeID, rejoin)
 	case own.FormedAlone && alone && other.CallsAsServer:
 		return refuseUntilRestart, fmt.Sprintf("%s has formed cluster %q on its own, but is a server of the other one", own.NodeID, own.ID),
 			"stop this node, move its data directory away, and start it with the addresses of the other nodes in Seeds and without BootstrapExpect"
@@ -89,7 +90,7 @@ func selectReaction(own OwnCluster, other OtherCluster) (r reaction, reason, fix
 				"otherwise stop %[1]s", other.NodeID, own.NodeID)
 	}
 	return reportOnly, "clients may reach either cluster",
-		"delete nothing before you know which cluster has your data; stop the nodes of the other one, " + rejoin
+		keepData + "stop the nodes of the other one, " + rejoin
 }
 
 // reactionLocked returns 0 if there was no recent contact.
