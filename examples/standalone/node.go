@@ -37,7 +37,7 @@ const (
 func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	logger := newLogger(log, f.verbose)
 	f.tls.OnError = func(err error) {
-		logger.Warn("cannot use the new certificate; correct the files of --tls-cert and --tls-key", zap.Error(err))
+		logger.Warn("the new certificate has a problem; check the files of --tls-cert and --tls-key", zap.Error(err))
 	}
 	o, err := f.nodeOptions()
 	if err != nil {

@@ -44,7 +44,7 @@ func (c Connection) Servers() ([]string, error) {
 // TLS contains the names of PEM files. All of them are empty without TLS.
 type TLS struct {
 	ca, cert, key string
-	// OnError receives the reason why a certificate that was renewed cannot be used. nil ignores it.
+	// OnError receives an error if a renewed certificate cannot be used, or lacks a host of the old one. nil ignores it.
 	OnError func(error)
 }
 

@@ -15,7 +15,7 @@ import (
 type keyPair struct {
 	certFile, keyFile string
 	roots             *x509.CertPool // nil means those of the system
-	onError           func(error)    // receives the reason why changed files cannot be used; may be nil
+	onError           func(error)    // receives the problems of changed files; may be nil
 
 	mu                sync.Mutex       // guards the fields below
 	cert              *tls.Certificate // from the last files that were valid
@@ -38,14 +38,29 @@ func (k *keyPair) load() (*tls.Certificate, error) {
 	}
 	switch {
 	case err == nil:
+		if lost := lostHosts(k.cert, &cert); len(lost) > 0 && k.onError != nil { // may be intended, and the old one will expire
+			k.onError(fmt.Errorf("the new certificate is in use, but new connections to the hosts %q will fail", lost))
+		}
 		k.cert = &cert
 	case k.cert == nil:
 		return nil, err
 	case k.onError != nil:
-		k.onError(err)
+		k.onError(fmt.Errorf("the old certificate stays in use: %w", err))
 	}
 	k.certInfo, k.keyInfo = certInfo, keyInfo
 	return k.cert, nil
+}
+
+// lostHosts returns the host names and IP addresses for which only the old certificate is valid. old may be nil.
+func lostHosts(old, renewed *tls.Certificate) []string {
+	if old == nil || old.Leaf == nil {
+		return nil
+	}
+	hosts := slices.Clone(old.Leaf.DNSNames)
+	for _, ip := range old.Leaf.IPAddresses {
+		hosts = append(hosts, ip.String())
+	}
+	return slices.DeleteFunc(hosts, func(host string) bool { return renewed.Leaf.VerifyHostname(host) == nil })
 }
 
 // verifyChain returns an error if a certificate has expired or is from an unknown authority.

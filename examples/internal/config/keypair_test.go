@@ -11,18 +11,20 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 )
 
 // newCertificate returns a certificate with a serial number, and its key, in PEM format.
-func newCertificate(t *testing.T, serial int64) (cert, key []byte) {
+func newCertificate(t *testing.T, serial int64, moreHosts ...string) (cert, key []byte) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	template := &x509.Certificate{SerialNumber: big.NewInt(serial), NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"localhost"}}
+	template.DNSNames = append(template.DNSNames, moreHosts...)
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {
 		t.Fatal(err)
@@ -48,12 +50,13 @@ func TestTLS_Renewed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	cert, key := newCertificate(t, 1)
+	cert, key := newCertificate(t, 1, "a.example.com", "*.example.org")
 	replace(f.cert, cert)
 	replace(f.key, key)
-	renewed, renewedKey := newCertificate(t, 2)
+	renewed, renewedKey := newCertificate(t, 2, "*.example.com", "*.example.org")
+	fewerHosts, fewerHostsKey := newCertificate(t, 4)
 	f.ca = filepath.Join(dir, "ca")
-	replace(f.ca, append(cert, renewed...))
+	replace(f.ca, slices.Concat(cert, renewed, fewerHosts))
 	c, err := f.Config()
 	if err != nil {
 		t.Fatal(err)
@@ -95,4 +98,7 @@ func TestTLS_Renewed(t *testing.T) {
 	replace(f.cert, cert)
 	replace(f.key, key)
 	want(2, 2)
+	replace(f.cert, fewerHosts)
+	replace(f.key, fewerHostsKey)
+	want(4, 3)
 }
