@@ -62,3 +62,30 @@ func TestSecondCluster_FoundersWiped(t *testing.T) {
 		}
 	})
 }
+
+// TestSecondCluster_OldNodesReturn starts the old majority after a complete restore. Only the new cluster serves clients.
+func TestSecondCluster_OldNodesReturn(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "restored")
+		c, backup := newBackup(t, 1)
+		for _, n := range c.Nodes {
+			n.Kill()
+		}
+		restored, old := c.Nodes[0], c.Nodes[1:3]
+		must(chat.Restore(backup, chat.RestoreOptions{NodeID: restored.Name, DataDir: dir, Advertise: restored.Addr}))
+		restored.Options.DataDir = dir
+		restored.Restart()
+		must(c.Add(nil).Ready(within(t, time.Minute)))
+		for _, n := range old {
+			n.Restart()
+		}
+		for _, pause := range []time.Duration{5 * time.Second, 3 * time.Minute} {
+			time.Sleep(pause)
+			for _, n := range old {
+				expectError(t, n.Err(), chat.ErrOtherCluster)
+			}
+			must(restored.Err())
+		}
+	})
+}

@@ -207,6 +207,8 @@ func (m *Membership) Self() node.Info {
 	info := m.options.Self
 	info.ClusterID, info.Formed, info.Applied = m.options.Store.Cluster().ID, m.options.Raft.Formed(), m.options.Raft.Applied()
 	info.Clock, _ = m.options.Raft.Clock()
+	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
+	info.Servers = len(servers)
 	info.LowDisk = m.options.Raft.LowDisk()
 	info.UnreachableLeader, _ = m.unreachableLeader.Load().(string)
 	return info

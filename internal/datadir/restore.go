@@ -32,7 +32,7 @@ func Restore(backup io.Reader, dir, nodeID, addr string, resetTime bool, log *za
 		return err
 	}
 	c := newCluster{
-		id: node.NewRestoredID(), nodeID: nodeID, addr: addr, endSessions: true, resetTime: resetTime,
+		nodeID: nodeID, addr: addr, endSessions: true, resetTime: resetTime,
 		fillState: func(f *fsm.FSM) (term uint64, err error) {
 			if err := f.Snapshots().Import(backup); err != nil {
 				return 0, err
@@ -55,7 +55,7 @@ func Restore(backup io.Reader, dir, nodeID, addr string, resetTime bool, log *za
 
 // newCluster is a cluster whose only server gets the state of an earlier cluster.
 type newCluster struct {
-	id           string
+	id           string // empty for a backup, whose state determines the ID
 	nodeID, addr string
 	endSessions  bool                                    // whether all sessions of the earlier cluster end
 	resetTime    bool                                    // whether the clock replaces a later time of the state
@@ -80,10 +80,6 @@ func (c newCluster) createDir(dir string, log *zap.Logger) (path string, err err
 
 // fillDir stores the cluster and its state in an empty data directory.
 func (c newCluster) fillDir(d *Dir, log *zap.Logger) (err error) {
-	self := node.Info{ID: c.nodeID, Address: c.addr, Instance: d.Instance(), ServerID: d.ServerID()}
-	if err := d.Adopt(node.Cluster{ID: c.id, Servers: []node.Info{self}}); err != nil {
-		return err
-	}
 	if c.copyState != nil {
 		if err := c.copyState(d.StateDir()); err != nil {
 			return err
@@ -96,6 +92,13 @@ func (c newCluster) fillDir(d *Dir, log *zap.Logger) (err error) {
 	defer func() { err = errors.Join(err, f.Close()) }()
 	term, err := c.fillState(f)
 	if err != nil {
+		return err
+	}
+	if c.id == "" {
+		c.id = node.NewRestoredID(f.ClusterID())
+	}
+	self := node.Info{ID: c.nodeID, Address: c.addr, Instance: d.Instance(), ServerID: d.ServerID()}
+	if err := d.Adopt(node.Cluster{ID: c.id, Servers: []node.Info{self}}); err != nil {
 		return err
 	}
 	index, stateTerm := f.Position()

@@ -17,6 +17,9 @@ const (
 	// maxNewEntries is the number of log entries up to which a cluster counts as new. A forgotten node of an earlier cluster must not
 	// stop a cluster that is in use.
 	maxNewEntries = 1000
+	// returnTime is the time after its start in which a node begins to refuse clients because of a restore. A test of a backup must
+	// not stop nodes that are in use.
+	returnTime = time.Minute
 )
 
 // OwnCluster describes a node and its cluster.
@@ -25,14 +28,17 @@ type OwnCluster struct {
 	Servers     []node.Server
 	FormedAlone bool // the node has formed it without other nodes, and not from a backup or by a recovery
 	Applied     uint64
+	Uptime      time.Duration
 }
 
 // OtherCluster describes a contact with a node of another cluster with the same name and secret. Unless one of the booleans is set,
 // the contact may be a recorded handshake, and only causes a finding.
 type OtherCluster struct {
 	ID, NodeID    string
-	CallsAsServer bool // its raft has called this node, whose node ID is thus in its configuration
-	Answered      bool // it has answered at the address of a seed or a server
+	CallsAsServer bool   // its raft has called this node, whose node ID is thus in its configuration
+	Answered      bool   // it has answered at the address of a seed or a server
+	Address       string // at which it has answered
+	Servers       int    // number of servers of its cluster, if it has answered
 }
 
 // SecondCluster decides whether a node refuses clients because of another cluster. Clients could otherwise reach either cluster, and
@@ -55,21 +61,23 @@ const (
 
 // Record records a contact.
 func (s *SecondCluster) Record(own OwnCluster, other OtherCluster) {
-	r, reason, fix := selectReaction(own, other)
-	text := fmt.Sprintf("node %q of cluster %q and node %q of cluster %q have the same cluster name and secret; %s",
-		own.NodeID, own.ID, other.NodeID, other.ID, reason)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	r, reason, fix := selectReaction(own, other, s.reactionLocked() > reportOnly)
+	text := fmt.Sprintf("node %q of cluster %q and node %q of cluster %q have the same cluster name and secret; %s",
+		own.NodeID, own.ID, other.NodeID, other.ID, reason)
 	if r >= s.reactionLocked() {
 		s.finding, s.reaction, s.time = node.Critical("SECOND_CLUSTER", own.NodeID, text, fix), r, time.Now()
 	}
 }
 
-func selectReaction(own OwnCluster, other OtherCluster) (r reaction, reason, fix string) {
+func selectReaction(own OwnCluster, other OtherCluster, refusing bool) (r reaction, reason, fix string) {
 	const keepData = "delete nothing before you know which cluster has your data; "
 	const rejoin = "move their data directories away, and let them join the cluster that remains"
 	alone, restored := len(own.Servers) == 1, node.IsRestored(own.ID)
 	isServer := slices.ContainsFunc(own.Servers, func(s node.Server) bool { return s.ID == other.NodeID })
+	replacesServer := other.Answered &&
+		slices.ContainsFunc(own.Servers, func(s node.Server) bool { return s.ID == other.NodeID && s.Address == other.Address })
 	switch {
 	case node.IsRecoveredFrom(own.ID, other.ID):
 		return reportOnly, "a recovery has replaced the cluster of " + other.NodeID,
@@ -77,6 +85,9 @@ func selectReaction(own OwnCluster, other OtherCluster) (r reaction, reason, fix
 	case node.IsRecoveredFrom(other.ID, own.ID) && (other.CallsAsServer || other.Answered && isServer):
 		return refuseDuringContact, "a recovery has replaced the cluster of " + own.NodeID,
 			fmt.Sprintf("stop the old nodes, %s; if the recovery was a mistake, stop the cluster of %s instead", rejoin, other.NodeID)
+	case node.IsRestoredFrom(other.ID, own.ID) && replacesServer && other.Servers > 1 && (own.Uptime < returnTime || refusing):
+		return refuseDuringContact, "a restore has replaced the cluster of " + own.NodeID,
+			fmt.Sprintf(keepData+"stop the old nodes, %s; if the restore was a mistake, stop the cluster of %s instead", rejoin, other.NodeID)
 	case restored && alone && (other.CallsAsServer || other.Answered):
 		return refuseDuringContact, own.NodeID + " was restored or recovered, but the other cluster runs",
 			fmt.Sprintf(keepData+"to keep the other cluster, stop %s, move its data directory away, and let it join; "+

@@ -211,7 +211,7 @@ func nodeToProto(n node.Info) *peerpb.Node {
 		Id: n.ID, Address: n.Address, Instance: n.Instance, ClusterId: n.ClusterID, Formed: n.Formed,
 		Expect: uint32(n.Expect), Level: n.Level, AppliedIndex: n.Applied, ServerId: n.ServerID,
 		ReadReplica: n.ReadReplica, MaxVoters: uint32(n.MaxVoters), LowDisk: n.LowDisk, Options: n.Options,
-		UnreachableLeader: n.UnreachableLeader,
+		UnreachableLeader: n.UnreachableLeader, Servers: uint32(n.Servers),
 	}
 	if !n.Clock.IsZero() {
 		p.TimeMs = n.Clock.UnixMilli()
@@ -224,8 +224,8 @@ func nodeFromProto(n *peerpb.Node) node.Info {
 		ID: n.GetId(), Address: n.GetAddress(), Instance: n.GetInstance(), ClusterID: n.GetClusterId(), Formed: n.GetFormed(),
 		Expect: int(n.GetExpect()), Level: n.GetLevel(), Applied: n.GetAppliedIndex(),
 		ReadReplica: n.GetReadReplica(), MaxVoters: int(n.GetMaxVoters()), LowDisk: n.GetLowDisk(), Options: n.GetOptions(),
-		UnreachableLeader: n.GetUnreachableLeader(),
-		ServerID:          cmp.Or(n.GetServerId(), n.GetId()), // nodes of earlier versions do not send it; their server ID is the node ID
+		UnreachableLeader: n.GetUnreachableLeader(), Servers: int(n.GetServers()),
+		ServerID: cmp.Or(n.GetServerId(), n.GetId()), // nodes of earlier versions do not send it; their server ID is the node ID
 	}
 	if n.GetTimeMs() != 0 {
 		info.Clock = time.UnixMilli(n.GetTimeMs())

@@ -1846,8 +1846,10 @@ type Node struct {
 	LowDisk bool `protobuf:"varint,14,opt,name=low_disk,json=lowDisk,proto3" json:"low_disk,omitempty"`
 	// The ID of the leader, if the node knows one and its calls to it fail.
 	UnreachableLeader string `protobuf:"bytes,15,opt,name=unreachable_leader,json=unreachableLeader,proto3" json:"unreachable_leader,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The number of servers in the node's raft configuration.
+	Servers       uint32 `protobuf:"varint,16,opt,name=servers,proto3" json:"servers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Node) Reset() {
@@ -1983,6 +1985,13 @@ func (x *Node) GetUnreachableLeader() string {
 		return x.UnreachableLeader
 	}
 	return ""
+}
+
+func (x *Node) GetServers() uint32 {
+	if x != nil {
+		return x.Servers
+	}
+	return 0
 }
 
 type SendSignalsRequest struct {
@@ -2270,7 +2279,7 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x1c\n" +
 	"\tforwarded\x18\x03 \x01(\bR\tforwarded\x12)\n" +
 	"\x10operator_address\x18\x04 \x01(\tR\x0foperatorAddress\"\x1c\n" +
-	"\x1aTransferLeadershipResponse\"\xb2\x03\n" +
+	"\x1aTransferLeadershipResponse\"\xcc\x03\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -2289,7 +2298,8 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\atime_ms\x18\f \x01(\x03R\x06timeMs\x12\x18\n" +
 	"\aoptions\x18\r \x01(\tR\aoptions\x12\x19\n" +
 	"\blow_disk\x18\x0e \x01(\bR\alowDisk\x12-\n" +
-	"\x12unreachable_leader\x18\x0f \x01(\tR\x11unreachableLeader\"\xf6\x01\n" +
+	"\x12unreachable_leader\x18\x0f \x01(\tR\x11unreachableLeader\x12\x18\n" +
+	"\aservers\x18\x10 \x01(\rR\aservers\"\xf6\x01\n" +
 	"\x12SendSignalsRequest\x12M\n" +
 	"\tpresences\x18\x01 \x03(\v2/.chat.peer.v1.SendSignalsRequest.PresencesEntryR\tpresences\x12.\n" +
 	"\asignals\x18\x02 \x03(\v2\x14.chat.peer.v1.SignalR\asignals\x12#\n" +

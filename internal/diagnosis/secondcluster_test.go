@@ -1,0 +1,28 @@
+package diagnosis
+
+import (
+	"testing"
+
+	"example.com/chat/internal/node"
+)
+
+// A restored cluster stops only a node that has just started, and only from the place of one of its servers.
+func TestSecondCluster_TestOfBackup(t *testing.T) {
+	for name, change := range map[string]func(*OwnCluster, *OtherCluster){
+		"replaced":      func(*OwnCluster, *OtherCluster) {},
+		"in use":        func(own *OwnCluster, _ *OtherCluster) { own.Uptime = returnTime },
+		"other address": func(_ *OwnCluster, o *OtherCluster) { o.Address = "test:1" },
+		"other node":    func(_ *OwnCluster, o *OtherCluster) { o.NodeID = "test" },
+		"other backup":  func(_ *OwnCluster, o *OtherCluster) { o.ID = node.NewRestoredID("other") },
+		"alone":         func(_ *OwnCluster, o *OtherCluster) { o.Servers = 1 },
+	} {
+		own := OwnCluster{ID: "old", NodeID: "n2", Servers: []node.Server{{ID: "n1", Address: "n1:1"}, {ID: "n2"}}}
+		other := OtherCluster{ID: node.NewRestoredID("old"), NodeID: "n1", Answered: true, Address: "n1:1", Servers: 3}
+		change(&own, &other)
+		var s SecondCluster
+		s.Record(own, other)
+		if err := s.Refusal(); (err != nil) != (name == "replaced") {
+			t.Errorf("%s: the refusal is %v", name, err)
+		}
+	}
+}
