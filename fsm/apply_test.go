@@ -189,7 +189,7 @@ func TestApply_Quarantine(t *testing.T) {
 	}
 	for i, fsm := range ms {
 		rs, err := Results(fsm.Apply(newEntry(t, 22, logStart, send)))
-		if bad := i < 2; err != nil || errors.Is(state.Err(rs[0]), chaterr.ErrQuarantined) != bad || fsm.Audit().Doubtful() != bad {
+		if bad := i < 2; err != nil || errors.Is(state.Err(rs[0]), chaterr.ErrQuarantined) != bad || fsm.Audit().HasUncheckedPanic() != bad {
 			t.Errorf("node %d: got %v, %v, %+v", i, rs, err, fsm.Audit())
 		}
 		fsm.applyAll([]*raft.Log{newEntry(t, 23, logStart, newCommand(t, state.Actor{}, nil, &state.MarkState{}))}, 1)

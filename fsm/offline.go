@@ -18,14 +18,14 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// Refound turns the state into that of a new cluster with the given servers. Afterwards there is one
+// ResetForNewCluster turns the state into that of a new cluster with the given servers. Afterwards there is one
 // snapshot, at the entry (index, term); all others are removed. index must not be lower than that of the
 // last applied entry. raft must not be running.
-func (f *FSM) Refound(c state.NewCluster, servers raft.Configuration, index, term uint64) error {
+func (f *FSM) ResetForNewCluster(c state.NewCluster, servers raft.Configuration, index, term uint64) error {
 	if index < f.state.Applied() {
 		return fmt.Errorf("the state contains entry %d, so the new cluster cannot start at entry %d", f.state.Applied(), index)
 	}
-	if err := f.state.Refound(c); err != nil {
+	if err := f.state.ResetForNewCluster(c); err != nil {
 		return err
 	}
 	f.publishStatus()

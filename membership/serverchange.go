@@ -35,8 +35,8 @@ type serverState struct {
 	ReadReplica bool
 }
 
-// lasting reports whether the server can be a voter for good.
-func (s serverState) lasting() bool { return !s.Leaving && !s.ReadReplica }
+// isEligible reports whether the server can be a voter for good.
+func (s serverState) isEligible() bool { return !s.Leaving && !s.ReadReplica }
 
 // changeKind is one of the changes that raft makes to a single server.
 type changeKind int
@@ -144,8 +144,8 @@ func planChange(servers []serverState, leader string, maxVoters int) (next serve
 	servers = slices.SortedFunc(slices.Values(servers), func(a, b serverState) int { return cmp.Compare(a.ServerID, b.ServerID) })
 	needed := neededVoters(servers, maxVoters)
 	voters := countServers(servers, func(s serverState) bool { return s.Voter })
-	lastingVoters := countServers(servers, func(s serverState) bool { return s.Voter && s.lasting() })
-	standby, hasStandby := findState(servers, func(s serverState) bool { return !s.Voter && s.Ready && s.lasting() })
+	eligibleVoters := countServers(servers, func(s serverState) bool { return s.Voter && s.isEligible() })
+	standby, hasStandby := findState(servers, func(s serverState) bool { return !s.Voter && s.Ready && s.isEligible() })
 
 	// Servers that have failed come first, because the cluster then tolerates one more failure. A needed voter without a replacement
 	// gets the time for a restart: its removal from an odd number of voters gains nothing, and it could not return.
@@ -159,13 +159,13 @@ func planChange(servers []serverState, leader string, maxVoters int) (next serve
 	if found && (hasStandby || voters > needed) {
 		return serverChange{demoteVoter, failed}, nil, true
 	}
-	if lastingVoters < needed && hasStandby {
+	if eligibleVoters < needed && hasStandby {
 		return serverChange{addVoter, standby}, nil, true
 	}
 	// Of several voters that are not needed, the first to go is one that has failed, does not answer or is not ready. Otherwise
 	// the cluster would tolerate fewer failures until it is gone.
 	isSurplus := func(s serverState) bool {
-		return s.Voter && s.ServerID != leader && (s.ReadReplica || s.Leaving && isSafeWithout(servers, s, needed) || s.lasting() && lastingVoters > needed)
+		return s.Voter && s.ServerID != leader && (s.ReadReplica || s.Leaving && isSafeWithout(servers, s, needed) || s.isEligible() && eligibleVoters > needed)
 	}
 	for _, isMissing := range []func(serverState) bool{
 		func(s serverState) bool { return s.Silence > 0 },
@@ -180,7 +180,7 @@ func planChange(servers []serverState, leader string, maxVoters int) (next serve
 			return serverChange{demoteVoter, surplus}, nil, true
 		}
 	}
-	if voters > lastingVoters {
+	if voters > eligibleVoters {
 		if next, waitsFor, ok = planDeparture(servers, leader, needed); ok {
 			return next, nil, true
 		}
@@ -188,9 +188,9 @@ func planChange(servers []serverState, leader string, maxVoters int) (next serve
 	if s, found := findState(servers, func(s serverState) bool { return !s.Voter && s.Leaving }); found {
 		return serverChange{removeServer, s}, nil, true
 	}
-	if lastingVoters > needed {
+	if eligibleVoters > needed {
 		slices.Reverse(servers) // the first servers remain voters
-		surplus, found := findState(servers, func(s serverState) bool { return s.Voter && s.lasting() && s.ServerID != leader })
+		surplus, found := findState(servers, func(s serverState) bool { return s.Voter && s.isEligible() && s.ServerID != leader })
 		if found && isSafeWithout(servers, surplus, needed) {
 			return serverChange{demoteVoter, surplus}, nil, true
 		}
@@ -204,14 +204,14 @@ func planChange(servers []serverState, leader string, maxVoters int) (next serve
 // planDeparture returns the next change for voters that leave or have become read replicas. The leader is the last one, and
 // another voter becomes the leader before.
 func planDeparture(servers []serverState, leader string, needed int) (next serverChange, waitsFor []serverState, ok bool) {
-	departing, found := findState(servers, func(s serverState) bool { return s.Voter && !s.lasting() && s.ServerID != leader })
+	departing, found := findState(servers, func(s serverState) bool { return s.Voter && !s.isEligible() && s.ServerID != leader })
 	if !found {
 		departing, _ = findState(servers, func(s serverState) bool { return s.ServerID == leader })
 	}
-	successor, hasSuccessor := findState(servers, func(s serverState) bool { return s.Voter && s.lasting() && s.Ready })
+	successor, hasSuccessor := findState(servers, func(s serverState) bool { return s.Voter && s.isEligible() && s.Ready })
 	switch {
 	case !isSafeWithout(servers, departing, needed) || !hasSuccessor:
-		waitsFor = slices.DeleteFunc(slices.Clone(servers), func(s serverState) bool { return s.Ready || !s.Voter && !s.lasting() })
+		waitsFor = slices.DeleteFunc(slices.Clone(servers), func(s serverState) bool { return s.Ready || !s.Voter && !s.isEligible() })
 		return serverChange{}, waitsFor, false
 	case departing.ServerID == leader:
 		return serverChange{transferLeadership, successor}, nil, true
@@ -225,7 +225,7 @@ func planDeparture(servers []serverState, leader string, needed int) (next serve
 // neededVoters returns the number of voters that the cluster should have. Above 2 it is odd, because one more voter would
 // not tolerate one more failure. Servers that do not answer count, so that failures do not reduce it.
 func neededVoters(servers []serverState, maxVoters int) int {
-	n := min(countServers(servers, serverState.lasting), maxVoters)
+	n := min(countServers(servers, serverState.isEligible), maxVoters)
 	if n > 2 && n%2 == 0 {
 		n--
 	}

@@ -19,7 +19,7 @@ func checkChange(t *testing.T, c serverChange, leader string) {
 	s := c.server
 	switch c.kind {
 	case addVoter:
-		if s.Voter || !s.Ready || !s.lasting() {
+		if s.Voter || !s.Ready || !s.isEligible() {
 			t.Errorf("%+v became a voter", s)
 		}
 	case demoteVoter:
@@ -81,7 +81,7 @@ func checkPlan(t *testing.T, servers []serverState, leader string, maxVoters int
 		}
 	}
 	missing := slices.ContainsFunc(before, func(s serverState) bool { return !s.Ready })
-	if missing || !slices.ContainsFunc(before, serverState.lasting) {
+	if missing || !slices.ContainsFunc(before, serverState.isEligible) {
 		return
 	}
 	voters := 0

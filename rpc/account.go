@@ -22,7 +22,7 @@ type accountService struct {
 var _ chatpb.AccountServiceServer = accountService{}
 
 func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest) (*chatpb.RegisterResponse, error) {
-	if err := s.requirePrivacy(ctx); err != nil {
+	if err := s.requireSecureTransport(ctx); err != nil {
 		return nil, err
 	}
 	name, err := canonicalNewName("name", r.Name)
@@ -63,7 +63,7 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 func (s accountService) requireOpenRegistration(ctx context.Context, operationID string) error {
 	id, _ := parseOperationID(operationID) // newCommand refuses an invalid one
 	check := func(v *state.View) error {
-		isRetry, _ := v.CarriedOut(0, id) // readSettings returns the error
+		isRetry, _ := v.HasOperation(0, id) // readSettings returns the error
 		settings, err := s.readSettings(v)
 		if err == nil && settings.RegistrationClosed && !isRetry {
 			err = chaterr.ErrRegistrationClosed
@@ -77,7 +77,7 @@ func (s accountService) requireOpenRegistration(ctx context.Context, operationID
 }
 
 func (s accountService) Login(ctx context.Context, r *chatpb.LoginRequest) (*chatpb.LoginResponse, error) {
-	if err := s.requirePrivacy(ctx); err != nil {
+	if err := s.requireSecureTransport(ctx); err != nil {
 		return nil, err
 	}
 	if err := s.waitLinearizableAnonymous(ctx); err != nil {
@@ -235,7 +235,7 @@ func (s accountService) UpdateAccount(ctx context.Context, r *chatpb.UpdateAccou
 // operation was already carried out: the password may have changed since, and the retry must get the first
 // result.
 func (s accountService) confirmPassword(ctx context.Context, operationID, password string) (version uint64, err error) {
-	if err := s.requirePrivacy(ctx); err != nil {
+	if err := s.requireSecureTransport(ctx); err != nil {
 		return 0, err
 	}
 	if err := s.waitLinearizable(ctx); err != nil {
@@ -247,7 +247,7 @@ func (s accountService) confirmPassword(ctx context.Context, operationID, passwo
 	}
 	var carriedOut bool
 	a, err := s.readAccount(func(v *state.View) (a state.Account, ok bool, err error) {
-		if carriedOut, err = v.CarriedOut(callerFromContext(ctx).Account, id); err != nil {
+		if carriedOut, err = v.HasOperation(callerFromContext(ctx).Account, id); err != nil {
 			return a, false, err
 		}
 		return v.Account(callerFromContext(ctx).Account)

@@ -116,7 +116,7 @@ func (s adminService) checkNewCredentials(ctx context.Context, name string) erro
 	case adminCallerFromContext(ctx).isTrusted: // Options.PeerTLS decides, as for a backup
 		return nil
 	default:
-		return s.requirePrivacy(ctx)
+		return s.requireSecureTransport(ctx)
 	}
 }
 

@@ -46,9 +46,9 @@ func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(co
 	adminpb.RegisterAdminServiceServer(wrappingRegistrar{r, s, authorize}, adminService{Service: s})
 }
 
-// authorizeOperator is authorizeCall for operators. The state checks the caller of a change again when it applies the command.
+// authorizeOperator is authenticateCall for operators. The state checks the caller of a change again when it applies the command.
 func (s *Service) authorizeOperator(ctx context.Context, method string) (context.Context, error) {
-	ctx, err := s.authorizeCall(ctx, method)
+	ctx, err := s.authenticateCall(ctx, method)
 	if err == nil {
 		err = s.waitAdminState(ctx, method)
 	}

@@ -43,8 +43,8 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 	}
 }
 
-// requirePrivacy returns ErrTLSRequired if somebody between the client and this node can read a password in the call.
-func (s *Service) requirePrivacy(ctx context.Context) error {
+// requireSecureTransport returns ErrTLSRequired if somebody between the client and this node can read a password in the call.
+func (s *Service) requireSecureTransport(ctx context.Context) error {
 	if !s.clientAddressOf(ctx).isPrivate {
 		return fmt.Errorf("%w; if a proxy ends TLS, the server has to set chat.Options.ClientAddress", chaterr.ErrTLSRequired)
 	}

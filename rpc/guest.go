@@ -19,7 +19,7 @@ import (
 const guestsPerSecond = 20
 
 func (s accountService) CreateGuest(ctx context.Context, r *chatpb.CreateGuestRequest) (*chatpb.CreateGuestResponse, error) {
-	if err := cmp.Or(s.requirePrivacy(ctx), checkSize("display_name", r.DisplayName, state.MaxDisplayName)); err != nil {
+	if err := cmp.Or(s.requireSecureTransport(ctx), checkSize("display_name", r.DisplayName, state.MaxDisplayName)); err != nil {
 		return nil, err
 	}
 	if wait := s.newGuests.Take(s.clientAddressOf(ctx).network); wait > 0 {

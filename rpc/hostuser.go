@@ -168,7 +168,7 @@ func (s *Service) findHostSession(u *hostUser) (caller state.Actor, err error) {
 		return caller, nil
 	}
 	err = s.withView(func(v *state.View) error {
-		ok, err := v.Alive(session.caller)
+		ok, err := v.SessionActive(session.caller)
 		if ok {
 			caller = session.caller
 		}

@@ -197,7 +197,7 @@ func New(o Options) *Service {
 // interceptor must not modify the event frames that it sees, because other streams send the same frames. The
 // requests that it sees have the descriptors of package chatpb, but other Go types.
 func (s *Service) Register(r grpc.ServiceRegistrar) {
-	w := wrappingRegistrar{r, s, s.authorizeCall}
+	w := wrappingRegistrar{r, s, s.authenticateCall}
 	chatpb.RegisterAccountServiceServer(w, accountService{Service: s})
 	chatpb.RegisterRoomServiceServer(w, roomService{Service: s})
 	chatpb.RegisterMessageServiceServer(w, messageService{Service: s})
@@ -318,7 +318,7 @@ func (s *Service) endCall() {
 type wrappingRegistrar struct {
 	registrar grpc.ServiceRegistrar
 	service   *Service
-	authorize authorizeFunc // for unary methods; streams use Service.authorizeCall
+	authorize authorizeFunc // for unary methods; streams use Service.authenticateCall
 }
 
 // authorizeFunc checks the caller of a method, and returns the context for its handler.
@@ -405,7 +405,7 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc) grpc.StreamDe
 	handle := desc.Handler
 	desc.Handler = func(srv any, stream grpc.ServerStream) error {
 		return s.handleCall(method, func() error {
-			ctx, err := s.authorizeCall(stream.Context(), method)
+			ctx, err := s.authenticateCall(stream.Context(), method)
 			if err != nil {
 				return err
 			}
@@ -528,9 +528,9 @@ func (s *Service) isUserCall(ctx context.Context, method string) (isUser bool) {
 	return isUser && err == nil
 }
 
-// authorizeCall authenticates the caller of a method, and waits until this node has the state that the call
+// authenticateCall authenticates the caller of a method, and waits until this node has the state that the call
 // asks for. It returns a context for callerFromContext or callerIsUser.
-func (s *Service) authorizeCall(ctx context.Context, method string) (context.Context, error) {
+func (s *Service) authenticateCall(ctx context.Context, method string) (context.Context, error) {
 	access := methodAccess[method]
 	switch access {
 	case accessStatus:

@@ -114,7 +114,7 @@ func TestMethods_Refused(t *testing.T) {
 		if h.Applied() != before {
 			t.Error("a refused call proposed a command")
 		}
-		if _, err := h.authorizeCall(t.Context(), "/chat.v1.AccountService/New"); !errors.Is(err, chaterr.ErrUnauthenticated) {
+		if _, err := h.authenticateCall(t.Context(), "/chat.v1.AccountService/New"); !errors.Is(err, chaterr.ErrUnauthenticated) {
 			t.Errorf("a method that is not in methodAccess: got %v", err)
 		}
 	})

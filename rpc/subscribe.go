@@ -312,7 +312,7 @@ func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) 
 
 // requireSession returns ErrUnauthenticated if the session of the caller has ended.
 func requireSession(v *state.View, caller state.Actor) error {
-	ok, err := v.Alive(caller)
+	ok, err := v.SessionActive(caller)
 	if err == nil && !ok {
 		err = chaterr.ErrUnauthenticated
 	}

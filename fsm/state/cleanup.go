@@ -313,7 +313,7 @@ func (v *View) FirstUnexpired(room uint64, nowMS, defaultRetentionMS int64) (seq
 	if retention == 0 {
 		return first, false, v.err
 	}
-	// A binary search that begins with the first message, which has not expired in most rooms. After Refound, messages can have times
+	// A binary search that begins with the first message, which has not expired in most rooms. After ResetForNewCluster, messages can have times
 	// in the future. They expire with the next message that has a possible time.
 	low, high := first, rec.LastSeq+1
 	for middle := low; low < high; middle = low + (high-low)/2 {

@@ -8,9 +8,9 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// TestRefound_WrongTime gives a cluster to which a leader with a clock in the future has written a new start. Users can log in
+// TestResetForNewCluster_WrongTime gives a cluster to which a leader with a clock in the future has written a new start. Users can log in
 // and send messages again, and no earlier operation is carried out a second time.
-func TestRefound_WrongTime(t *testing.T) {
+func TestResetForNewCluster_WrongTime(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
 	h.addUser("bob")
@@ -23,10 +23,10 @@ func TestRefound_WrongTime(t *testing.T) {
 	h.nowMS = now
 	h.checkRefused(alice, h.newULID(), send, chaterr.ErrUnauthenticated) // all sessions have expired
 
-	if err := h.state.Refound(NewCluster{ID: "d", NowMS: now}); err != nil {
+	if err := h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: now}); err != nil {
 		t.Fatal(err)
 	}
-	if ok, err := h.newView().Alive(alice); err != nil || ok {
+	if ok, err := h.newView().SessionActive(alice); err != nil || ok {
 		t.Errorf("the session is alive: %v, %v", ok, err)
 	}
 	alice = h.login(alice.Account, 1)
@@ -37,20 +37,20 @@ func TestRefound_WrongTime(t *testing.T) {
 	}
 }
 
-// TestRefound_RightTime: a new cluster still recognizes operations, and sessions continue unless they must end.
-func TestRefound_RightTime(t *testing.T) {
+// TestResetForNewCluster_RightTime: a new cluster still recognizes operations, and sessions continue unless they must end.
+func TestResetForNewCluster_RightTime(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
 	h.addUser("bob")
 	op, send := h.newULID(), &SendMessage{Target: ToUser("bob"), Text: "hello"}
 	h.apply(alice, op, send)
-	if err := h.state.Refound(NewCluster{ID: "d", NowMS: h.nowMS - time.Minute.Milliseconds()}); err != nil {
+	if err := h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: h.nowMS - time.Minute.Milliseconds()}); err != nil {
 		t.Fatal(err)
 	}
 	if r := h.apply(alice, op, send); Err(r) != nil || !r.Duplicate {
 		t.Errorf("got %v", r)
 	}
-	if err := h.state.Refound(NewCluster{ID: "e", EndSessions: true, NowMS: h.nowMS}); err != nil {
+	if err := h.state.ResetForNewCluster(NewCluster{ID: "e", EndSessions: true, NowMS: h.nowMS}); err != nil {
 		t.Fatal(err)
 	}
 	if r := h.apply(alice, op, send); !errors.Is(Err(r), chaterr.ErrUnauthenticated) {
@@ -58,15 +58,15 @@ func TestRefound_RightTime(t *testing.T) {
 	}
 }
 
-// TestRefound_FutureRecords: records with times in the future prevent neither the expiry nor the erasure of later messages.
-func TestRefound_FutureRecords(t *testing.T) {
+// TestResetForNewCluster_FutureRecords: records with times in the future prevent neither the expiry nor the erasure of later messages.
+func TestResetForNewCluster_FutureRecords(t *testing.T) {
 	h := newHarness(t)
 	now := h.nowMS
 	h.nowMS += (100 * 24 * time.Hour).Milliseconds()
 	alice := h.addUser("alice")
 	send := &SendMessage{Target: ToUser("alice"), Text: "hello"}
 	room := h.apply(alice, h.newULID(), send).Room
-	if err := h.state.Refound(NewCluster{ID: "d", NowMS: now}); err != nil {
+	if err := h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: now}); err != nil {
 		t.Fatal(err)
 	}
 	h.nowMS = now
@@ -83,12 +83,12 @@ func TestRefound_FutureRecords(t *testing.T) {
 	}
 }
 
-// TestRefound_NewIDs: a new cluster assigns neither the IDs of the old one nor those of an earlier restore of the same backup.
-func TestRefound_NewIDs(t *testing.T) {
+// TestResetForNewCluster_NewIDs: a new cluster assigns neither the IDs of the old one nor those of an earlier restore of the same backup.
+func TestResetForNewCluster_NewIDs(t *testing.T) {
 	used := map[uint64]bool{newHarness(t).addUser("alice").Account: true}
 	for i := range int64(2) {
 		h := newHarness(t)
-		if err := h.state.Refound(NewCluster{ID: "d", NowMS: h.nowMS + i*time.Minute.Milliseconds()}); err != nil {
+		if err := h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: h.nowMS + i*time.Minute.Milliseconds()}); err != nil {
 			t.Fatal(err)
 		}
 		id := h.addUser("bob").Account

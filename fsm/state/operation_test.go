@@ -117,10 +117,10 @@ func TestOperation_Secrets(t *testing.T) {
 			t.Errorf("change %d: %v", i, r)
 		}
 	}
-	if done, err := h.newView().CarriedOut(alice.Account, op); !done || err != nil {
+	if done, err := h.newView().HasOperation(alice.Account, op); !done || err != nil {
 		t.Errorf("carried out: %v, %v", done, err)
 	}
-	if done, err := h.newView().CarriedOut(alice.Account, h.newULID()); done || err != nil {
+	if done, err := h.newView().HasOperation(alice.Account, h.newULID()); done || err != nil {
 		t.Errorf("another one was carried out: %v, %v", done, err)
 	}
 }

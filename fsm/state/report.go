@@ -132,7 +132,7 @@ func (v *View) ExpiredReports(nowMS int64) (reports []uint64, err error) {
 	return reports, v.err
 }
 
-// isOlder reports whether a record has more than a certain age. A time far in the future, which Refound can leave, counts as
+// isOlder reports whether a record has more than a certain age. A time far in the future, which ResetForNewCluster can leave, counts as
 // old, because the record would otherwise prevent the removal of all later ones.
 func isOlder(timeMS, nowMS, ageMS int64) bool {
 	return nowMS-timeMS > ageMS || timeMS-nowMS > ageMS+OperationSkew.Milliseconds()

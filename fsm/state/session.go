@@ -134,8 +134,8 @@ func (v *View) Session(tokenHash []byte) (a Actor, ok bool, err error) {
 	return Actor{s.Account, s.Session}, true, v.err
 }
 
-// Alive reports whether a session exists and is not expired.
-func (v *View) Alive(a Actor) (bool, error) { return v.sessionActive(a, v.meta.TimeMs), v.err }
+// SessionActive reports whether a session exists and is not expired.
+func (v *View) SessionActive(a Actor) (bool, error) { return v.sessionActive(a, v.meta.TimeMs), v.err }
 
 // Session is the data of a session that a View returns.
 type Session struct {

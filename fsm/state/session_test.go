@@ -31,7 +31,7 @@ func TestCreateSession_Limit(t *testing.T) {
 	}
 	v := h.newView()
 	for i, a := range all {
-		if ok, err := v.Alive(a); err != nil || ok != (i > 0) {
+		if ok, err := v.SessionActive(a); err != nil || ok != (i > 0) {
 			t.Errorf("session %d: alive %v, %v", i, ok, err)
 		}
 	}
@@ -70,7 +70,7 @@ func TestSession_Expires(t *testing.T) {
 	h.mustApply(a, &CreateRoom{Name: "lobby"})
 	h.nowMS++
 	h.checkRefused(a, nil, &CreateRoom{Name: "bar"}, chaterr.ErrUnauthenticated)
-	if ok, err := h.newView().Alive(a); ok || err != nil {
+	if ok, err := h.newView().SessionActive(a); ok || err != nil {
 		t.Errorf("alive %v, %v", ok, err)
 	}
 	h.nowMS -= SessionLifetime.Milliseconds() // the clock of a new leader is behind, but log time does not go back

@@ -105,8 +105,8 @@ func (c newCluster) fillDir(d *Dir, log *zap.Logger) (err error) {
 	if newest, ok := f.Snapshots().Newest(); ok {
 		index, stateTerm = max(index, newest.Index), max(stateTerm, newest.Term)
 	}
-	refounded := state.NewCluster{ID: c.id, EndSessions: c.endSessions, NowMS: time.Now().UnixMilli(), KeepTime: !c.resetTime}
-	if err := f.Refound(refounded, d.Founders(), index, stateTerm); err != nil {
+	cluster := state.NewCluster{ID: c.id, EndSessions: c.endSessions, NowMS: time.Now().UnixMilli(), KeepTime: !c.resetTime}
+	if err := f.ResetForNewCluster(cluster, d.Founders(), index, stateTerm); err != nil {
 		return err
 	}
 	return raftlog.SetTerm(d.log, max(term, stateTerm))

@@ -28,14 +28,14 @@ type Store interface {
 const (
 	boltFile    = "raft.db"
 	entriesDir  = "log"
-	witnessFile = "raft.head"
+	summaryFile = "raft.head"
 )
 
 // Location tells where the files of a log are:
 //
 //	raft.db    raft's term and vote, in raft-boltdb; locked while the log is open
 //	log/       raft's log entries, in Pebble
-//	raft.head  the witness, a summary of what the other two must contain
+//	raft.head  the summary, a summary of what the other two must contain
 type Location struct {
 	// Dir is the directory of raft.db. It is on the machine's disk, because raft-boltdb supports no other file system.
 	Dir string
@@ -44,25 +44,25 @@ type Location struct {
 	// FS is the file system of all other files, and Path is their directory.
 	FS   files.FS
 	Path string
-	// WrapStore lets tests inject faults between the witness and the other files. Otherwise it is nil.
+	// WrapStore lets tests inject faults between the summary and the other files. Otherwise it is nil.
 	WrapStore func(Store) Store
 }
 
 func (l Location) boltPath() string    { return filepath.Join(l.Dir, boltFile) }
 func (l Location) entriesPath() string { return filepath.Join(l.Path, entriesDir) }
-func (l Location) witnessPath() string { return filepath.Join(l.Path, witnessFile) }
+func (l Location) summaryPath() string { return filepath.Join(l.Path, summaryFile) }
 
 // Log is a raft log on disk, with checksums for all entries and values. Values must be used by one goroutine at a time, as
 // raft does. Everything else is safe for concurrent use.
 type Log struct {
 	Store
-	files *witnessedStore // nil after New
+	files *summarizedStore // nil after New
 }
 
 // New returns a log that uses a store without files, such as raft.InmemStore. It is for tests.
 func New(s Store) *Log { return newLog(s, nil) }
 
-func newLog(s Store, f *witnessedStore) *Log {
+func newLog(s Store, f *summarizedStore) *Log {
 	return &Log{Store: &voteStore{Store: checksumStore{batchedDeletes{s}}}, files: f}
 }
 
@@ -94,7 +94,7 @@ func (l Location) openFiles(create bool) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := recoverPanic(func() error { return s.openWitness(l.FS, l.witnessPath()) }); err != nil {
+	if err := recoverPanic(func() error { return s.openSummary(l.FS, l.summaryPath()) }); err != nil {
 		return nil, errors.Join(err, recoverPanic(s.Close))
 	}
 	return newLog(s, s), nil

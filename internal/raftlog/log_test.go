@@ -45,10 +45,10 @@ func TestLocation_OpenDamaged(t *testing.T) {
 		want   error
 	}{
 		"interrupted creation": {func(dir string) error {
-			return errors.Join(remove(dir, boltFile, witnessFile, entriesDir), os.Mkdir(filepath.Join(dir, entriesDir), 0o700),
+			return errors.Join(remove(dir, boltFile, summaryFile, entriesDir), os.Mkdir(filepath.Join(dir, entriesDir), 0o700),
 				os.WriteFile(filepath.Join(dir, boltFile+".123.new"), make([]byte, 5000), 0o600))
 		}, create, nil},
-		"only the witness":           {func(dir string) error { return remove(dir, boltFile, entriesDir) }, create, chaterr.ErrCorrupt},
+		"only the summary":           {func(dir string) error { return remove(dir, boltFile, entriesDir) }, create, chaterr.ErrCorrupt},
 		"no entries":                 {func(dir string) error { return remove(dir, entriesDir) }, false, chaterr.ErrCorrupt},
 		"half of a segment":          {func(dir string) error { return changeEntryFiles(dir, "*.log", truncateHalf) }, false, chaterr.ErrCorrupt},
 		"no segment":                 {func(dir string) error { return changeEntryFiles(dir, "*.log", os.Remove) }, false, chaterr.ErrCorrupt},
@@ -58,7 +58,7 @@ func TestLocation_OpenDamaged(t *testing.T) {
 		"half of raft.db":            {func(dir string) error { return os.Truncate(filepath.Join(dir, boltFile), 3*pageSize) }, false, chaterr.ErrCorrupt},
 		"damaged second meta page":   {func(dir string) error { return flipBit(dir, pageSize+pageHeaderSize+20) }, false, chaterr.ErrCorrupt},
 		"damaged first meta page":    {func(dir string) error { return flipBit(dir, pageHeaderSize+20) }, false, chaterr.ErrCorrupt},
-		"missing witness, no damage": {func(dir string) error { return remove(dir, witnessFile) }, false, nil},
+		"missing summary, no damage": {func(dir string) error { return remove(dir, summaryFile) }, false, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -135,7 +135,7 @@ func TestLocation_OpenLocked(t *testing.T) {
 
 // Verify reports damage in each part of the log.
 func TestLocation_Verify(t *testing.T) {
-	// below returns the store without checksums and without the witness.
+	// below returns the store without checksums and without the summary.
 	below := func(l testLog) Store { return l.files.Store }
 	for name, tt := range map[string]struct {
 		damage func(l testLog) error

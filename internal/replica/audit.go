@@ -39,14 +39,14 @@ func (r *Replica) auditLoop() {
 		if a.Mark != mark {
 			mark, markedAt = a.Mark, time.Now()
 		}
-		due := a.Doubtful() || a.Changes >= maxUnauditedCommands || a.Changes > 0 && time.Since(markedAt) >= r.options.AuditInterval
+		due := a.HasUncheckedPanic() || a.Changes >= maxUnauditedCommands || a.Changes > 0 && time.Since(markedAt) >= r.options.AuditInterval
 		var err error
 		switch {
-		case r.Err() != nil || !a.Compared():
+		case r.Err() != nil || !a.HashEnabled():
 			continue
 		case r.Leading() && a.Pending():
 			err = r.verifyMark(a)
-		case r.Leading() && due, a.Doubtful():
+		case r.Leading() && due, a.HasUncheckedPanic():
 			err = r.proposeInternal(r.ctx, &state.MarkState{})
 		}
 		if err != nil {

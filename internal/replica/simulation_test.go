@@ -272,7 +272,7 @@ func (s *simulation) hasConverged() bool {
 	if l.node().replica.Linearizable(ctx) != nil {
 		return false
 	}
-	if a := l.node().replica.Audit(); s.auditEvery < time.Hour && a.Compared() && (a.Pending() || a.Changes > 0 || a.Doubtful()) {
+	if a := l.node().replica.Audit(); s.auditEvery < time.Hour && a.HashEnabled() && (a.Pending() || a.Changes > 0 || a.HasUncheckedPanic()) {
 		return false
 	}
 	for _, m := range s.machines {

@@ -23,19 +23,19 @@ import (
 	"example.com/chat/internal/memdisk"
 )
 
-// witnessedStore keeps entries in Pebble and values in raft-boltdb, and a summary of both in a third file, the witness.
+// summarizedStore keeps entries in Pebble and values in raft-boltdb, and a summary of both in a third file.
 //
 // Without it, some damage would not be noticed. bbolt has no checksums below its two meta pages, so a flipped bit can remove
 // the vote. Pebble treats damage at the end of a segment as a write that a power cut has interrupted.
 //
-// The witness needs no fsync: it is written after each change, so after a power cut it promises less than the stores
-// contain, never more. Only before a change removes something that it promises, it is updated and synced. witnessedStore is
+// The summary needs no fsync: it is written after each change, so after a power cut it promises less than the stores
+// contain, never more. Only before a change removes something that it promises, it is updated and synced. summarizedStore is
 // safe for concurrent use.
-type witnessedStore struct {
+type summarizedStore struct {
 	Store   // the entries and values; tests wrap them
 	entries *entryStore
 	values  valueStore
-	witness vfs.File // nil if the log is only read
+	summary vfs.File // nil if the log is only read
 
 	writeLock sync.Mutex // held during a change
 
@@ -43,7 +43,7 @@ type witnessedStore struct {
 	contents contents
 }
 
-var _ Store = (*witnessedStore)(nil)
+var _ Store = (*summarizedStore)(nil)
 
 // valueStore is raft-boltdb, or its replacement in memory. It also holds the lock of the log.
 type valueStore interface {
@@ -56,7 +56,7 @@ var (
 	_ valueStore = (*memdisk.Log)(nil)
 )
 
-// contents summarizes a log. The witness contains it in JSON, with its length before it and a CRC32C after it. It is smaller
+// contents summarizes a log. The summary contains it in JSON, with its length before it and a CRC32C after it. It is smaller
 // than a sector, which a disk writes as a whole.
 type contents struct {
 	Format int               `json:"format"`
@@ -65,10 +65,10 @@ type contents struct {
 	Values map[string][]byte `json:"values,omitempty"` // by key, with their checksums
 }
 
-const witnessFormat = 1
+const summaryFormat = 1
 
-// witnessedKeys are the keys of the values that raft must never lose. Both values begin with a term, which only grows.
-var witnessedKeys = []string{termKey, voteKey}
+// summarizedKeys are the keys of the values that raft must never lose. Both values begin with a term, which only grows.
+var summarizedKeys = []string{termKey, voteKey}
 
 func (c contents) has(index uint64) bool { return c.First != 0 && c.First <= index && index <= c.Last }
 
@@ -81,7 +81,7 @@ func (c contents) encode() ([]byte, error) {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli)), nil
 }
 
-// decodeContents decodes the witness. The rest of a longer, earlier version may follow in b.
+// decodeContents decodes the summary. The rest of a longer, earlier version may follow in b.
 func decodeContents(b []byte) (c contents, ok bool) {
 	if len(b) < 4 {
 		return c, false
@@ -90,15 +90,15 @@ func decodeContents(b []byte) (c contents, ok bool) {
 	if n < 4 || n > len(b)-crc32.Size || binary.BigEndian.Uint32(b[n:]) != crc32.Checksum(b[:n], castagnoli) {
 		return c, false
 	}
-	return c, json.Unmarshal(b[4:n], &c) == nil && c.Format == witnessFormat
+	return c, json.Unmarshal(b[4:n], &c) == nil && c.Format == summaryFormat
 }
 
-// checkPromised returns an error if something is missing that an earlier witness has promised.
+// checkPromised returns an error if something is missing that an earlier summary has promised.
 func (c contents) checkPromised(promised contents) error {
 	if promised.Last > c.Last {
 		return fmt.Errorf("%s ends with entry %d, and had entry %d: %w", entriesDir, c.Last, promised.Last, chaterr.ErrCorrupt)
 	}
-	for _, k := range witnessedKeys {
+	for _, k := range summarizedKeys {
 		now, before := c.Values[k], promised.Values[k]
 		if len(before) < 8 {
 			continue
@@ -142,20 +142,20 @@ func (c contents) withoutEntries(low, high uint64) (contents, error) {
 
 // withValue returns the contents after a value was stored.
 func (c contents) withValue(key, value []byte) contents {
-	if slices.Contains(witnessedKeys, string(key)) {
+	if slices.Contains(summarizedKeys, string(key)) {
 		c.Values = maps.Clone(c.Values)
 		c.Values[string(key)] = bytes.Clone(value)
 	}
 	return c
 }
 
-// openStores opens raft-boltdb, which locks the log, and Pebble. It compares them with the witness.
-func (l Location) openStores(create, readOnly bool) (*witnessedStore, error) {
+// openStores opens raft-boltdb, which locks the log, and Pebble. It compares them with the summary.
+func (l Location) openStores(create, readOnly bool) (*summarizedStore, error) {
 	values, err := l.openValues(readOnly)
 	if err != nil {
 		return nil, err
 	}
-	s := &witnessedStore{values: values}
+	s := &summarizedStore{values: values}
 	err = recoverPanic(func() error {
 		if create {
 			if err := l.FS.MakeDir(l.entriesPath()); err != nil {
@@ -174,7 +174,7 @@ func (l Location) openStores(create, readOnly bool) (*witnessedStore, error) {
 		if s.contents, err = s.readContents(); err != nil {
 			return err
 		}
-		if err := s.checkWitness(l.FS, l.witnessPath()); err != nil {
+		if err := s.checkSummary(l.FS, l.summaryPath()); err != nil {
 			return err
 		}
 		if l.WrapStore != nil {
@@ -203,12 +203,12 @@ func (l Location) openValues(readOnly bool) (valueStore, error) {
 	return s, nil
 }
 
-func (s *witnessedStore) readContents() (c contents, err error) {
-	c = contents{Format: witnessFormat, Values: map[string][]byte{}}
+func (s *summarizedStore) readContents() (c contents, err error) {
+	c = contents{Format: summaryFormat, Values: map[string][]byte{}}
 	if c.First, c.Last, err = s.entries.readRange(); err != nil {
 		return c, fmt.Errorf("%s: %w", entriesDir, err)
 	}
-	for _, k := range witnessedKeys {
+	for _, k := range summarizedKeys {
 		if v, err := s.values.Get([]byte(k)); err == nil {
 			c.Values[k] = v
 		} else if !isNotFound(err) {
@@ -218,8 +218,8 @@ func (s *witnessedStore) readContents() (c contents, err error) {
 	return c, nil
 }
 
-// checkWitness compares the contents with the witness. A missing or damaged witness promises nothing.
-func (s *witnessedStore) checkWitness(fsys files.FS, name string) error {
+// checkSummary compares the contents with the summary. A missing or damaged summary promises nothing.
+func (s *summarizedStore) checkSummary(fsys files.FS, name string) error {
 	b, err := fsys.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -230,8 +230,8 @@ func (s *witnessedStore) checkWitness(fsys files.FS, name string) error {
 	return err
 }
 
-// openWitness opens the witness for writing, and creates it if it is missing.
-func (s *witnessedStore) openWitness(fsys files.FS, name string) error {
+// openSummary opens the summary for writing, and creates it if it is missing.
+func (s *summarizedStore) openSummary(fsys files.FS, name string) error {
 	if _, err := fsys.Stat(name); errors.Is(err, fs.ErrNotExist) {
 		b, err := s.contents.encode()
 		if err = errors.Join(err, fsys.WriteFile(name, b), fsys.SyncDir(filepath.Dir(name))); err != nil {
@@ -242,23 +242,23 @@ func (s *witnessedStore) openWitness(fsys files.FS, name string) error {
 	if err != nil {
 		return err
 	}
-	s.witness = f
-	return s.writeWitness(s.contents)
+	s.summary = f
+	return s.writeSummary(s.contents)
 }
 
-// writeWitness writes the witness without an fsync.
-func (s *witnessedStore) writeWitness(c contents) error {
+// writeSummary writes the summary without an fsync.
+func (s *summarizedStore) writeSummary(c contents) error {
 	b, err := c.encode()
 	if err == nil {
-		_, err = s.witness.WriteAt(b, 0)
+		_, err = s.summary.WriteAt(b, 0)
 	}
 	return err
 }
 
 // updateLocked calls change, which changes the contents to next. The caller holds writeLock.
-func (s *witnessedStore) updateLocked(next contents, change func() error) error {
-	if next.checkPromised(s.currentContents()) != nil { // after a power cut, the witness must not promise what change removes
-		if err := errors.Join(s.writeWitness(next), s.witness.SyncData()); err != nil {
+func (s *summarizedStore) updateLocked(next contents, change func() error) error {
+	if next.checkPromised(s.currentContents()) != nil { // after a power cut, the summary must not promise what change removes
+		if err := errors.Join(s.writeSummary(next), s.summary.SyncData()); err != nil {
 			return err
 		}
 	}
@@ -266,30 +266,30 @@ func (s *witnessedStore) updateLocked(next contents, change func() error) error 
 		return err
 	}
 	s.setContents(next)
-	return s.writeWitness(next)
+	return s.writeSummary(next)
 }
 
-func (s *witnessedStore) setContents(c contents) {
+func (s *summarizedStore) setContents(c contents) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.contents = c
 }
 
-func (s *witnessedStore) currentContents() contents {
+func (s *summarizedStore) currentContents() contents {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.contents
 }
 
 // FirstIndex returns 0 if there are no entries.
-func (s *witnessedStore) FirstIndex() (uint64, error) { return s.currentContents().First, nil }
+func (s *summarizedStore) FirstIndex() (uint64, error) { return s.currentContents().First, nil }
 
 // LastIndex returns 0 if there are no entries.
-func (s *witnessedStore) LastIndex() (uint64, error) { return s.currentContents().Last, nil }
+func (s *summarizedStore) LastIndex() (uint64, error) { return s.currentContents().Last, nil }
 
 // GetLog reads an entry. It fails with chaterr.ErrCorrupt if the entry is lost. raft.ErrLogNotFound would be wrong then: raft
 // would assume that a snapshot has replaced the entry, or would panic.
-func (s *witnessedStore) GetLog(index uint64, e *raft.Log) error {
+func (s *summarizedStore) GetLog(index uint64, e *raft.Log) error {
 	existed := s.currentContents().has(index)
 	err := s.Store.GetLog(index, e)
 	if errors.Is(err, raft.ErrLogNotFound) && existed && s.currentContents().has(index) {
@@ -299,10 +299,10 @@ func (s *witnessedStore) GetLog(index uint64, e *raft.Log) error {
 }
 
 // StoreLog appends an entry.
-func (s *witnessedStore) StoreLog(e *raft.Log) error { return s.StoreLogs([]*raft.Log{e}) }
+func (s *summarizedStore) StoreLog(e *raft.Log) error { return s.StoreLogs([]*raft.Log{e}) }
 
 // StoreLogs appends entries.
-func (s *witnessedStore) StoreLogs(logs []*raft.Log) error {
+func (s *summarizedStore) StoreLogs(logs []*raft.Log) error {
 	s.writeLock.Lock()
 	defer s.writeLock.Unlock()
 	next, err := s.currentContents().withEntries(logs)
@@ -313,7 +313,7 @@ func (s *witnessedStore) StoreLogs(logs []*raft.Log) error {
 }
 
 // DeleteRange deletes entries at one end of the log, or all entries.
-func (s *witnessedStore) DeleteRange(low, high uint64) error {
+func (s *summarizedStore) DeleteRange(low, high uint64) error {
 	s.writeLock.Lock()
 	defer s.writeLock.Unlock()
 	next, err := s.currentContents().withoutEntries(low, high)
@@ -327,22 +327,22 @@ func (s *witnessedStore) DeleteRange(low, high uint64) error {
 }
 
 // Set stores a value.
-func (s *witnessedStore) Set(key, value []byte) error {
+func (s *summarizedStore) Set(key, value []byte) error {
 	s.writeLock.Lock()
 	defer s.writeLock.Unlock()
 	return s.updateLocked(s.currentContents().withValue(key, value), func() error { return s.Store.Set(key, value) })
 }
 
 // SetUint64 stores a number.
-func (s *witnessedStore) SetUint64(key []byte, n uint64) error {
+func (s *summarizedStore) SetUint64(key []byte, n uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, n))
 }
 
 // Close closes the files. raft-boltdb is the last one, because it holds the lock.
-func (s *witnessedStore) Close() error {
+func (s *summarizedStore) Close() error {
 	var err error
-	if s.witness != nil {
-		err = s.witness.Close()
+	if s.summary != nil {
+		err = s.summary.Close()
 	}
 	if s.entries != nil {
 		err = errors.Join(err, recoverPanic(s.entries.Close)) // Pebble panics if an entry is being read
