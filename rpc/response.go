@@ -92,7 +92,8 @@ func newCountedStream(ctx context.Context, stream grpc.ServerStream, unread *lim
 func (s *countedStream) Context() context.Context { return s.ctx }
 
 func (s *countedStream) SendMsg(m any) error {
-	if s.uncounted += proto.Size(m.(proto.Message)) + frameOverhead; s.uncounted <= smallMessageBytes {
+	size := proto.MarshalOptions{UseCachedSize: true}.Size(m.(proto.Message)) // computed once for a frame that streams share
+	if s.uncounted += size + frameOverhead; s.uncounted <= smallMessageBytes {
 		return s.ServerStream.SendMsg(m)
 	}
 	frame := copyFields(m.(proto.Message)) // other streams may send the same frame
