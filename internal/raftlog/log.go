@@ -35,7 +35,7 @@ const (
 //
 //	raft.db    raft's term and vote, in raft-boltdb; locked while the log is open
 //	log/       raft's log entries, in Pebble
-//	raft.head  the summary, a summary of what the other two must contain
+//	raft.head  a summary of what the other two must contain
 type Location struct {
 	// Dir is the directory of raft.db. It is on the machine's disk, because raft-boltdb supports no other file system.
 	Dir string
