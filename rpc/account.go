@@ -224,7 +224,7 @@ func (s accountService) UpdateAccount(ctx context.Context, r *chatpb.UpdateAccou
 		return nil, err
 	}
 	resp := &chatpb.UpdateAccountResponse{}
-	return resp, s.readAfterChange(func(v *state.View) error {
+	return resp, s.readAfterChange(ctx, func(v *state.View) error {
 		a, _, err := v.Account(result.Account)
 		resp.Account = toOwnAccount(a)
 		return err

@@ -187,7 +187,7 @@ func (s adminService) UpdateSettings(ctx context.Context, r *adminpb.UpdateSetti
 		return nil, err
 	}
 	resp := &adminpb.UpdateSettingsResponse{}
-	return resp, s.readAfterChange(func(v *state.View) (err error) {
+	return resp, s.readAfterChange(ctx, func(v *state.View) (err error) {
 		resp.Settings, err = s.readSettings(v)
 		return err
 	})

@@ -98,7 +98,7 @@ func (s adminService) changeAccount(ctx context.Context, r changeRequest, passwo
 	if s.logChange(ctx, r, err); err != nil {
 		return nil, explainInvalid(err, "only persons have passwords, and guests cannot be operators; set the kind PERSON and a password")
 	}
-	err = s.readAfterChange(func(v *state.View) error {
+	err = s.readAfterChange(ctx, func(v *state.View) error {
 		a, _, err := v.Account(result.Account)
 		account = toManagedAccount(a)
 		return err

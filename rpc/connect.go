@@ -199,6 +199,9 @@ func (c *connectStream) pauseAfterFailures() error {
 }
 
 func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
+	if len(frame.Sends) == 0 { // no other rate applies to it
+		c.failedCalls.Count(c.caller.Account)
+	}
 	commands, numbers := make([]*state.Command, 0, len(frame.Sends)), make([]uint64, 0, len(frame.Sends))
 	for _, r := range frame.Sends {
 		c.lastNumber++

@@ -242,7 +242,7 @@ func (s messageService) readChangedMessage(ctx context.Context, room, seq uint64
 		return nil, nil
 	}
 	var messages []*chatpb.Message
-	err := s.readAfterChange(func(v *state.View) (err error) {
+	err := s.readAfterChange(ctx, func(v *state.View) (err error) {
 		messages, err = readMessages(ctx, v, room, []uint64{seq}, math.MaxInt)
 		return err
 	})

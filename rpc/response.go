@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
@@ -24,6 +25,8 @@ const (
 	maxUnreadBytes, maxAccountUnreadBytes = 64 << 20, 1 << 20
 	// smallMessageBytes is the size up to which a request or a response needs less memory than its call, and is not counted.
 	smallMessageBytes = 8 << 10
+	// responseBytesPerSecond is the rate of the other unary responses of an account, with a burst of responseBurst.
+	responseBytesPerSecond, responseBurst = 8 << 20, 2 * time.Second
 	// frameOverhead is the memory that gRPC needs to queue a frame, in bytes.
 	frameOverhead = 256
 	// jsonFactor is the size of a message in JSON, divided by its binary size, if all characters are escaped.
@@ -68,6 +71,24 @@ func (s *Service) countResponse(ctx context.Context, method string, m proto.Mess
 	}
 	disableCompression(ctx)
 	limit.AfterCall(ctx, done)
+	return s.delayResponse(ctx, size)
+}
+
+// delayResponse waits while the large responses of a user exceed their rate. Their encoding and compression take no turns, and
+// could otherwise occupy all processors.
+func (s *Service) delayResponse(ctx context.Context, size int) error {
+	account := callerFromContext(ctx).Account
+	if _, local := localUser(ctx); local || account == 0 {
+		return nil
+	}
+	s.responseBytes.CountN(account, size)
+	if wait := s.responseBytes.Wait(account); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
 	return nil
 }
 

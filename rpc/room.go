@@ -74,7 +74,7 @@ func (s roomService) GetRoom(ctx context.Context, r *chatpb.GetRoomRequest) (*ch
 		return nil, err
 	}
 	resp := &chatpb.GetRoomResponse{}
-	err = s.withView(func(v *state.View) error {
+	err = s.withViewInTurn(ctx, func(v *state.View) error {
 		room, err := v.VisibleRoom(callerFromContext(ctx).Account, id)
 		if err == nil && room.Role < state.RoleInvited {
 			err = chaterr.ErrNotMember
@@ -274,9 +274,12 @@ func (s roomService) ListMembers(ctx context.Context, r *chatpb.ListMembersReque
 		if room.Kind == state.Thread {
 			return chaterr.ErrNoSuchRoom
 		}
+		if room.Role == state.RoleInvited && room.Members == 0 { // the inviter has left
+			return nil
+		}
 		caller, _, _ := v.Account(callerFromContext(ctx).Account) // Members returns the error
 		next, err := v.Members(id, afterID, state.Role(r.Role), maxExaminedRecords, func(m state.Member) bool {
-			if caller.Privacy.HideReadMarkers || v.IsBlockedBy(caller.ID, m.Account) {
+			if room.Role < state.RoleReader || caller.Privacy.HideReadMarkers || v.IsBlockedBy(caller.ID, m.Account) {
 				m.ReadSeq = 0
 			}
 			resp.Members = append(resp.Members, toMember(m))
@@ -294,7 +297,7 @@ func (s *Service) readChangedRoom(ctx context.Context, id uint64) (room *chatpb.
 	if isRefusedRetry(ctx) {
 		return toRoom(state.Room{ID: id}), nil
 	}
-	err = s.readAfterChange(func(v *state.View) error {
+	err = s.readAfterChange(ctx, func(v *state.View) error {
 		r, err := v.VisibleRoom(callerFromContext(ctx).Account, id)
 		if errors.Is(err, chaterr.ErrNoSuchRoom) || errors.Is(err, chaterr.ErrNotMember) {
 			r, err = state.Room{ID: id}, nil
@@ -305,11 +308,11 @@ func (s *Service) readChangedRoom(ctx context.Context, id uint64) (room *chatpb.
 	return room, err
 }
 
-// readAfterChange is withView after a change was committed. A node that has been closed or has failed since the change must
-// not answer that it was not done.
-func (s *Service) readAfterChange(f func(*state.View) error) error {
-	err := s.withView(f)
-	if errors.Is(err, chaterr.ErrClosed) || errors.Is(err, chaterr.ErrFault) {
+// readAfterChange is withViewInTurn after a change was committed. A node that has been closed, has failed or is overloaded must
+// not answer that the change was not done.
+func (s *Service) readAfterChange(ctx context.Context, f func(*state.View) error) error {
+	err := s.withViewInTurn(ctx, f)
+	if errors.Is(err, chaterr.ErrClosed) || errors.Is(err, chaterr.ErrFault) || errors.Is(err, chaterr.ErrOverloaded) {
 		err = fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, err)
 	}
 	return err

@@ -84,3 +84,22 @@ func TestPublicDirectory_Off(t *testing.T) {
 	_, err := rooms.JoinRoom(ctx, &chatpb.JoinRoomRequest{Room: &chatpb.JoinRoomRequest_Name{Name: "lobby"}})
 	wantStatus(t, "join by name", err, codes.OK, "")
 }
+
+// TestRoom_RemovedInviter: a banned member cannot watch a private room through the invitation of a second account.
+func TestRoom_RemovedInviter(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	alice, eve, second := h.newUser("alice"), h.newUser("eve"), h.newUser("second")
+	room := h.mustPropose(alice.Actor, &state.CreateRoom{Name: "plans", Kind: state.PrivateRoom, Topic: "secret"}).Room
+	h.mustPropose(alice.Actor, &state.SetRole{Room: room, Name: "eve", Role: state.RoleInvited})
+	h.mustPropose(eve.Actor, &state.JoinRoom{Room: room})
+	h.mustPropose(eve.Actor, &state.SetRole{Room: room, Name: "second", Role: state.RoleInvited})
+	h.mustPropose(alice.Actor, &state.SetRole{Room: room, Name: "eve", Role: state.RoleBanned})
+	ctx, rooms := second.withToken(t.Context()), chatpb.NewRoomServiceClient(h.conn)
+	if resp, err := rooms.ListRooms(ctx, &chatpb.ListRoomsRequest{}); err != nil || len(resp.Rooms) != 1 || hasSecret(resp) {
+		t.Errorf("got %v, %v, want the invitation without the topic", resp, err)
+	}
+	owner := &chatpb.ListMembersRequest{RoomId: formatRoomID(room), Role: chatpb.MemberRole_MEMBER_ROLE_OWNER}
+	if resp, err := rooms.ListMembers(ctx, owner); err != nil || len(resp.Members) > 0 {
+		t.Errorf("got %v, %v, want no members", resp, err)
+	}
+}

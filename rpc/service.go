@@ -141,6 +141,7 @@ type Service struct {
 	reads          *limit.Turns[uint64]        // lists and searches by account
 	failedCalls    *limit.Rates[uint64]        // unary calls and sends on Connect streams, by account
 	unread         *limit.Budget[uint64]       // responses by account
+	responseBytes  *limit.Rates[uint64]        // by account
 	userWaits      *limit.Shares[netip.Prefix] // see maxUserWaits; by client address
 	anonymousWaits *limit.Shares[netip.Prefix] // calls of waitLinearizableAnonymous by client address
 	newGuests      *limit.Rates[netip.Prefix]  // by client address
@@ -181,6 +182,7 @@ func New(o Options) *Service {
 		failedCalls:    limit.NewRates[uint64](failuresPerSecond, time.Second, failureBurst),
 		anonymousWaits: limit.NewShares[netip.Prefix](maxAnonymousWaits), health: newHealthReports(),
 		unread:        limit.NewBudget[uint64](maxUnreadBytes, maxAccountUnreadBytes),
+		responseBytes: limit.NewRates[uint64](responseBytesPerSecond, time.Second, responseBurst),
 		userWaits:     limit.NewShares[netip.Prefix](maxUserWaits),
 		replays:       limit.NewTurns[uint64](math.MaxInt, 1, math.MaxInt),
 		signalRates:   limit.NewRates[uint64](signalsPerSecond, time.Second, signalBurst),

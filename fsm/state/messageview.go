@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"example.com/chat/fsm/fsmpb"
 	"example.com/chat/internal/cursor"
 )
@@ -181,14 +183,14 @@ func (v *View) ChangesHiddenMessage(account uint64, e *Event) (bool, error) {
 	return e.Kind == MessageChanged && v.has(key(keyHide, account, e.Room, e.Seq)), v.err
 }
 
-// maxLastMessages is the number of messages that lastMessage examines.
-const maxLastMessages = 100
+// maxLastMessages and maxLastBytes limit the messages that lastMessage examines.
+const maxLastMessages, maxLastBytes = 100, 128 << 10
 
 // lastMessage returns the newest message of a room that a member can read. It returns nil if there is none, or if the
-// last maxLastMessages messages are hidden or from blocked accounts.
+// examined messages are hidden or from blocked accounts.
 func (v *View) lastMessage(room uint64, rec *fsmpb.Room, account uint64, member *fsmpb.Member) *Message {
-	first := firstReadable(rec, member)
-	for seq := rec.LastSeq; seq >= first && seq+maxLastMessages > rec.LastSeq; seq-- {
+	first, bytes := firstReadable(rec, member), 0
+	for seq := rec.LastSeq; seq >= first && seq+maxLastMessages > rec.LastSeq && bytes < maxLastBytes; seq-- {
 		if v.has(key(keyHide, account, room, seq)) {
 			continue
 		}
@@ -197,6 +199,7 @@ func (v *View) lastMessage(room uint64, rec *fsmpb.Room, account uint64, member 
 			return nil // v.err has the reason
 		}
 		if v.cachedBlocks(account).Has(m.Sender) {
+			bytes += proto.Size(m)
 			continue
 		}
 		out := newMessage(room, seq, m, v.accountName)

@@ -215,7 +215,11 @@ func (t *tx) limitInvitations(account uint64) {
 // hasLostInviter reports whether m is an invitation from an account that is no longer a member. Such an invitation gives no
 // access, because a removed member could otherwise return with a second account.
 func (t *tx) hasLostInviter(room uint64, m *fsmpb.Member) bool {
-	return t.batch.meta.Level >= abuseLevel && m.GetRole() == RoleInvited && t.member(m.Inviter, room).GetLeft()
+	return t.batch.meta.Level >= abuseLevel && t.inviterHasLeft(room, m)
+}
+
+func (r *reader) inviterHasLeft(room uint64, m *fsmpb.Member) bool {
+	return m.GetRole() == RoleInvited && r.member(m.Inviter, room).GetLeft()
 }
 
 // invitations returns the rooms to which an account has an open invitation.

@@ -294,6 +294,9 @@ func (v *View) roomView(id uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Mem
 	case r.Role >= RoleReader:
 		v.addMemberFields(&r, rec, account, m)
 	case r.Role == RoleInvited:
+		if r.Kind == PrivateRoom && v.inviterHasLeft(id, m) { // the account can only decline
+			r = Room{ID: id, Kind: r.Kind, Name: r.Name, CreateTimeMS: r.CreateTimeMS, Role: r.Role}
+		}
 		r.Inviter = v.accountName(m.Inviter)
 	}
 	if r.Kind == DirectRoom {

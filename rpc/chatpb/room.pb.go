@@ -272,9 +272,10 @@ type Room struct {
 	// The name for display, such as "Support Team". Empty if name is also the name for display.
 	DisplayName string `protobuf:"bytes,21,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	// The newest message that the caller can read. It may be deleted. Not set if there is none, if
-	// the caller has hidden the last 100 messages, and in events.
+	// the last 100 messages or 128 KiB are hidden or from blocked users, and in events.
 	LastMessage *Message `protobuf:"bytes,22,opt,name=last_message,json=lastMessage,proto3" json:"last_message,omitempty"`
-	// The user who sent the open invitation. Only set if role is INVITED.
+	// The user who sent the open invitation. Only set if role is INVITED. If this user has left a
+	// private room, the room has only its ID, kind, name and creation time, and lists no members.
 	Inviter string `protobuf:"bytes,23,opt,name=inviter,proto3" json:"inviter,omitempty"`
 	// The message to which a thread belongs.
 	ThreadRoot *MessageId `protobuf:"bytes,16,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`

@@ -2513,10 +2513,12 @@ definitions:
         $ref: '#/definitions/Message'
         description: |-
           The newest message that the caller can read. It may be deleted. Not set if there is none, if
-          the caller has hidden the last 100 messages, and in events.
+          the last 100 messages or 128 KiB are hidden or from blocked users, and in events.
       inviter:
         type: string
-        description: The user who sent the open invitation. Only set if role is INVITED.
+        description: |-
+          The user who sent the open invitation. Only set if role is INVITED. If this user has left a
+          private room, the room has only its ID, kind, name and creation time, and lists no members.
       threadRoot:
         $ref: '#/definitions/MessageId'
         description: The message to which a thread belongs.

@@ -150,14 +150,15 @@ export type Room = Message<"chat.v1.Room"> & {
 
   /**
    * The newest message that the caller can read. It may be deleted. Not set if there is none, if
-   * the caller has hidden the last 100 messages, and in events.
+   * the last 100 messages or 128 KiB are hidden or from blocked users, and in events.
    *
    * @generated from field: chat.v1.Message last_message = 22;
    */
   lastMessage?: Message$1 | undefined;
 
   /**
-   * The user who sent the open invitation. Only set if role is INVITED.
+   * The user who sent the open invitation. Only set if role is INVITED. If this user has left a
+   * private room, the room has only its ID, kind, name and creation time, and lists no members.
    *
    * @generated from field: string inviter = 23;
    */

@@ -1,0 +1,72 @@
+package rpc
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+	"google.golang.org/grpc/codes"
+
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/limit"
+	"example.com/chat/rpc/chatpb"
+)
+
+// TestTurns_Room: calls that return a room wait for a turn, because its last message and its unread counts need many reads.
+// Without a turn, the error must not say that a change was not made.
+func TestTurns_Room(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	alice := h.newUser("alice")
+	room := formatRoomID(h.createLobby(alice))
+	h.reads = limit.NewTurns[uint64](0, 0, 0)
+	ctx, rooms := alice.withToken(t.Context()), chatpb.NewRoomServiceClient(h.conn)
+	_, err := rooms.GetRoom(ctx, &chatpb.GetRoomRequest{RoomId: room})
+	wantStatus(t, "GetRoom", err, codes.ResourceExhausted, "OVERLOADED")
+	_, err = rooms.JoinRoom(ctx, &chatpb.JoinRoomRequest{Room: &chatpb.JoinRoomRequest_RoomId{RoomId: room}})
+	wantStatus(t, "JoinRoom", err, codes.DeadlineExceeded, "UNKNOWN_OUTCOME")
+}
+
+// TestResponses_Rate: large responses of one account have a rate, because they are encoded after the end of their turn.
+func TestResponses_Rate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		alice, mallory := h.newUser("alice"), h.newUser("mallory")
+		room := h.createLobby(alice, mallory)
+		h.sendMessage(alice, room, strings.Repeat("x", state.MaxText))
+		read := func(ctx context.Context, bytes int) time.Duration {
+			start, req := time.Now(), &chatpb.BatchGetMessagesRequest{RoomId: formatRoomID(room), Seqs: slices.Repeat([]uint64{1}, 32)}
+			for range bytes / (32 * state.MaxText) {
+				if _, err := chatpb.NewMessageServiceClient(h.conn).BatchGetMessages(ctx, req); err != nil {
+					t.Fatal(err)
+				}
+			}
+			return time.Since(start).Round(time.Second)
+		}
+		if d := read(mallory.withToken(t.Context()), 24<<20); d != time.Second {
+			t.Errorf("24 MiB took %v, want a second", d)
+		}
+		if d := read(alice.withToken(t.Context()), 8<<20); d != 0 {
+			t.Errorf("another account has waited for %v", d)
+		}
+	})
+}
+
+// TestConnect_EmptyFrames: frames without sends have the rate of failures.
+func TestConnect_EmptyFrames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		c, start := h.openConnect(t, h.newUser("mallory")), time.Now()
+		for range 4 * failuresPerSecond {
+			c.writeSends()
+		}
+		c.writeSends(&chatpb.SendRequest{})
+		c.mustReadOutcomes(1, 1)
+		if d := time.Since(start); d < time.Second {
+			t.Errorf("the frames took %v, want about 2 s", d)
+		}
+	})
+}
