@@ -42,6 +42,9 @@ func TestServerOptions(t *testing.T) {
 		if settings := deaf.settings; settings[http2.SettingMaxHeaderListSize] != 16<<10 || settings[http2.SettingMaxConcurrentStreams] != 256 {
 			t.Errorf("the node allows %v", settings)
 		}
+		if window := deaf.settings[http2.SettingInitialWindowSize]; window*256>>20 != 341 { // the figure in SECURITY.md
+			t.Errorf("a stream has a window of %d bytes", window)
+		}
 		deaf.readUntilEnd(false)
 		if d := time.Since(deaf.start); d > 90*time.Second {
 			t.Errorf("a connection that answers no ping lasted %v", d)

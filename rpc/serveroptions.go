@@ -31,13 +31,25 @@ const maxUnreadSchemaBytes = 16 << 20
 // the heartbeats of raft could wait behind thousands of new calls, until the leader loses its leadership.
 const callsPerYield = 8
 
+const (
+	maxReceiveBytes = 1 << 20
+	// streamWindow is the data that gRPC buffers for a stream, even after its handler has returned. It is static, because a client can
+	// make a dynamic window grow to 16 MiB. A smaller one would slow down tunnels and save little: gRPC can add the size of a message to
+	// the window if the message needs more than three quarters of it.
+	streamWindow = maxReceiveBytes*4/3 + 1
+	// connWindow limits no memory, because gRPC renews it as soon as data arrives.
+	connWindow = 16 << 20
+)
+
 // ServerOptions returns the options that chat.ServerOptions documents.
 func ServerOptions() []grpc.ServerOption {
 	l := callLimits{slowCalls: limit.NewSlowCalls(), unreadSchemas: limit.NewBudget[uint64](maxUnreadSchemaBytes, 0)}
 	return []grpc.ServerOption{
 		grpc.ConnectionTimeout(3 * time.Second),
 		grpc.MaxHeaderListSize(16 << 10),
-		grpc.MaxRecvMsgSize(1 << 20),
+		grpc.MaxRecvMsgSize(maxReceiveBytes),
+		grpc.StaticStreamWindowSize(streamWindow),
+		grpc.StaticConnWindowSize(connWindow),
 		grpc.MaxConcurrentStreams(256),
 		grpc.ReadBufferSize(4 << 10), // with TLS or LimitListener, an idle connection keeps its buffer
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: 10 * time.Minute, Time: time.Minute}),
