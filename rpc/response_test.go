@@ -14,6 +14,8 @@ import (
 	"google.golang.org/grpc/codes"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/reflection"
+	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
+	"google.golang.org/grpc/status"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/limit"
@@ -105,6 +107,40 @@ func TestServerOptions_SlowCalls(t *testing.T) {
 		time.Sleep(time.Second)
 		if got, want := open.Load(), int32(limit.MaxSlowCalls+4); got != want { // with Subscribe, Watch, and twice Connect
 			t.Errorf("%d calls are open, want %d", got, want)
+		}
+	})
+}
+
+// TestServerOptions_StandardStreams: health and reflection refuse groups, and reflection has a rate.
+func TestServerOptions_StandardStreams(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		h.server.Stop()
+		synctest.Wait()
+		server := grpc.NewServer(ServerOptions()...)
+		healthpb.RegisterHealthServer(server, h.Health())
+		reflection.Register(server)
+		listener := h.network.Listen("host")
+		go func() { _ = server.Serve(listener) }() // ends with Stop
+		defer server.Stop()
+		call := func(method string, data ...byte) codes.Code {
+			request := &healthpb.HealthListRequest{} // a message without fields
+			request.ProtoReflect().SetUnknown(data)
+			stream := beginRawCall(t.Context(), t, h.conn, method)
+			_ = stream.SendMsg(request) // RecvMsg returns the error
+			return status.Code(stream.RecvMsg(&healthpb.HealthListRequest{}))
+		}
+		const info = reflectionpb.ServerReflection_ServerReflectionInfo_FullMethodName
+		const listServices, startGroup, endGroup = 0x3a, 0x7b, 0x7c
+		for _, method := range []string{healthpb.Health_Watch_FullMethodName, info} {
+			if got := call(method, listServices, 0, startGroup, endGroup); got != codes.InvalidArgument {
+				t.Errorf("%s with a group: %v", method, got)
+			}
+		}
+		for i := range reflectionBurst + 1 {
+			if got := call(info, listServices, 0); (got == codes.OK) != (i < reflectionBurst) {
+				t.Fatalf("request %d: %v", i, got)
+			}
 		}
 	})
 }

@@ -8,12 +8,15 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
 	grpcproto "google.golang.org/grpc/encoding/proto"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 	"google.golang.org/protobuf/proto"
 
@@ -26,6 +29,9 @@ const unaryTimeout = time.Minute
 
 // maxUnreadSchemaBytes limits the responses of the reflection service that clients have not read.
 const maxUnreadSchemaBytes = 16 << 20
+
+// All clients together can send reflectionRate requests per second to the reflection service, and reflectionBurst at once.
+const reflectionRate, reflectionBurst = 100, 500
 
 // callsPerYield is the average number of calls that the goroutine of a connection starts before it yields the processor. Otherwise
 // the heartbeats of raft could wait behind thousands of new calls, until the leader loses its leadership.
@@ -43,7 +49,10 @@ const (
 
 // ServerOptions returns the options that chat.ServerOptions documents.
 func ServerOptions() []grpc.ServerOption {
-	l := callLimits{slowCalls: limit.NewSlowCalls(), unreadSchemas: limit.NewBudget[uint64](maxUnreadSchemaBytes, 0)}
+	l := callLimits{
+		slowCalls: limit.NewSlowCalls(), unreadSchemas: limit.NewBudget[uint64](maxUnreadSchemaBytes, 0),
+		reflections: rate.NewLimiter(reflectionRate, reflectionBurst),
+	}
 	return []grpc.ServerOption{
 		grpc.ConnectionTimeout(3 * time.Second),
 		grpc.MaxHeaderListSize(16 << 10),
@@ -63,11 +72,15 @@ func ServerOptions() []grpc.ServerOption {
 type callLimits struct {
 	slowCalls     limit.SlowCalls
 	unreadSchemas *limit.Budget[uint64]
+	reflections   *rate.Limiter
 }
 
 // limitCall tracks a call, and sets the deadline of a unary one. A handler could not do that, because it cannot end the wait for
 // a request.
 func (l callLimits) limitCall(ctx context.Context, info *tap.Info) (context.Context, error) {
+	if rand.N(callsPerYield) == 0 {
+		runtime.Gosched()
+	}
 	transport := ctx // gRPC cancels it at the end of the call
 	var cancel context.CancelFunc
 	switch method := info.FullMethodName; {
@@ -77,9 +90,6 @@ func (l callLimits) limitCall(ctx context.Context, info *tap.Info) (context.Cont
 		ctx, cancel = context.WithCancel(ctx)
 	default:
 		return ctx, nil
-	}
-	if rand.N(callsPerYield) == 0 {
-		runtime.Gosched()
 	}
 	from, _ := peer.FromContext(ctx) // each call has one
 	return l.slowCalls.Track(ctx, transport, from.Addr, cancel), nil
@@ -92,16 +102,30 @@ func (l callLimits) limitStandardStream(srv any, stream grpc.ServerStream, info 
 	if info.FullMethod == healthpb.Health_Watch_FullMethodName {
 		stream = trackedStream{stream}
 	} else if isReflection(info.FullMethod) {
-		stream = newCountedStream(stream.Context(), stream, l.unreadSchemas)
+		stream = reflectionStream{newCountedStream(stream.Context(), stream, l.unreadSchemas), l.reflections}
 	}
 	return handle(srv, stream)
+}
+
+// reflectionStream is a stream that ends at a request above the rate.
+type reflectionStream struct {
+	grpc.ServerStream
+	requests *rate.Limiter
+}
+
+func (s reflectionStream) RecvMsg(req any) error {
+	err := receiveRequest(s.ServerStream.RecvMsg, req)
+	if err == nil && !s.requests.Allow() {
+		return status.Error(codes.ResourceExhausted, "too many requests for reflection; try again in a few seconds")
+	}
+	return err
 }
 
 // trackedStream is a stream with one request, which is no slow call after a small request has arrived.
 type trackedStream struct{ grpc.ServerStream }
 
 func (s trackedStream) RecvMsg(req any) error {
-	err := s.ServerStream.RecvMsg(req)
+	err := receiveRequest(s.ServerStream.RecvMsg, req)
 	untrackSmallRequest(s.Context(), req)
 	return err
 }
