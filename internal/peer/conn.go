@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -71,6 +72,7 @@ type Conn struct {
 	readCipher    frameCipher   // set at the end of the handshake
 	writeCipher   frameCipher   // set at the end of the handshake; guarded by writeLock
 	closed        chan struct{} // closed by Close
+	validHello    atomic.Bool   // set during the handshake, on the accepting node
 	closeOnce     sync.Once
 	readDeadline  *deadline
 	writeDeadline *deadline
@@ -111,13 +113,24 @@ func (s clientStream) receive() ([]byte, error) {
 	return m.GetData(), err
 }
 
+// maxHandshakeFrames limits the frames of an unauthenticated caller, who could otherwise occupy a processor with empty ones. It leaves
+// room for the handshake, for the bufferedFrames that follow it at once, and for keepalives.
+const maxHandshakeFrames = 32
+
 type serverStream struct {
-	stream grpc.BidiStreamingServer[peerpb.TunnelRequest, peerpb.TunnelResponse]
+	authenticated atomic.Bool
+	frames        int // received before authenticated was set
+	stream        grpc.BidiStreamingServer[peerpb.TunnelRequest, peerpb.TunnelResponse]
 }
 
-func (s serverStream) context() context.Context { return s.stream.Context() }
-func (s serverStream) send(b []byte) error      { return s.stream.Send(&peerpb.TunnelResponse{Data: b}) }
-func (s serverStream) receive() ([]byte, error) {
+func (s *serverStream) context() context.Context { return s.stream.Context() }
+func (s *serverStream) send(b []byte) error      { return s.stream.Send(&peerpb.TunnelResponse{Data: b}) }
+func (s *serverStream) receive() ([]byte, error) {
+	if !s.authenticated.Load() {
+		if s.frames++; s.frames > maxHandshakeFrames {
+			return nil, errors.New("too many frames during the handshake")
+		}
+	}
 	m, err := s.stream.Recv()
 	return m.GetData(), err
 }

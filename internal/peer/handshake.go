@@ -155,6 +155,7 @@ func (t *Tunnels) serverHandshake(c *Conn) error {
 	if err := t.verifyPeer(c.ctx, node.IDOfServer(hello.From)); err != nil {
 		return err // checkHello comes later, because its errors contain data of this node
 	}
+	c.validHello.Store(true)
 	p := Purpose(hello.Purpose)
 	id := []byte(t.localID(p))
 	refusal := t.checkHello(&hello)

@@ -9,6 +9,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"example.com/chat/internal/limit"
 )
 
 // maxPendingHandshakes limits the number of streams that are in the handshake. Each has three
@@ -83,14 +85,19 @@ func (p *pendingHandshakes) removeLocked(h *pendingHandshake) {
 	p.handshakes = slices.DeleteFunc(p.handshakes, func(other *pendingHandshake) bool { return other == h })
 }
 
-// evictionCandidateLocked returns the oldest handshake of the host that has the most.
+// evictionCandidateLocked returns the oldest handshake of the host that has the most. It skips those with a valid hello, unless
+// they have more than half of the places: a hello may be a recorded one.
 func (p *pendingHandshakes) evictionCandidateLocked() *pendingHandshake {
+	candidates := slices.DeleteFunc(slices.Clone(p.handshakes), func(h *pendingHandshake) bool { return h.conn.validHello.Load() })
+	if len(candidates) <= maxPendingHandshakes/2 {
+		candidates = p.handshakes
+	}
 	count := map[string]int{}
-	for _, h := range p.handshakes {
+	for _, h := range candidates {
 		count[h.host]++
 	}
-	candidate := p.handshakes[0]
-	for _, h := range p.handshakes {
+	candidate := candidates[0]
+	for _, h := range candidates {
 		if count[h.host] > count[candidate.host] {
 			candidate = h
 		}
@@ -98,8 +105,7 @@ func (p *pendingHandshakes) evictionCandidateLocked() *pendingHandshake {
 	return candidate
 }
 
-// hostKey returns the part of an address that identifies a host: the IPv4 address, or the /64
-// prefix of an IPv6 address, because one host usually controls the whole prefix.
+// hostKey returns the part of an address that identifies a host; see limit.NetworkOf.
 func hostKey(a net.Addr) string {
 	host, _, err := net.SplitHostPort(a.String())
 	if err != nil {
@@ -109,8 +115,5 @@ func hostKey(a net.Addr) string {
 	if err != nil {
 		return host
 	}
-	if ip = ip.Unmap(); ip.Is4() {
-		return ip.String()
-	}
-	return netip.PrefixFrom(ip.WithZone(""), 64).Masked().String()
+	return limit.NetworkOf(ip).String()
 }

@@ -107,7 +107,7 @@ func TestPendingHandshakes_Eviction(t *testing.T) {
 	}
 }
 
-// All addresses in one IPv6 /64 count as one host.
+// All addresses in one IPv6 /48 count as one host.
 func TestPendingHandshakes_HostKey(t *testing.T) {
 	for _, tt := range []struct {
 		a, b net.Addr
@@ -116,7 +116,8 @@ func TestPendingHandshakes_HostKey(t *testing.T) {
 		{&net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 1}, &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 2}, true},
 		{&net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 1}, &net.TCPAddr{IP: net.IPv4(10, 0, 0, 2), Port: 1}, false},
 		{&net.TCPAddr{IP: net.ParseIP("2001:db8::1")}, &net.TCPAddr{IP: net.ParseIP("2001:db8::ffff:1:2")}, true},
-		{&net.TCPAddr{IP: net.ParseIP("2001:db8::1")}, &net.TCPAddr{IP: net.ParseIP("2001:db8:0:1::1")}, false},
+		{&net.TCPAddr{IP: net.ParseIP("2001:db8::1")}, &net.TCPAddr{IP: net.ParseIP("2001:db8:0:1::1")}, true},
+		{&net.TCPAddr{IP: net.ParseIP("2001:db8::1")}, &net.TCPAddr{IP: net.ParseIP("2001:db8:1::1")}, false},
 		{&net.TCPAddr{IP: net.ParseIP("::ffff:10.0.0.1"), Port: 1}, &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 2}, true},
 		{&net.TCPAddr{IP: net.ParseIP("fe80::1"), Zone: "eth0"}, &net.TCPAddr{IP: net.ParseIP("fe80::2"), Zone: "eth1"}, true},
 		{&net.UnixAddr{Name: "a"}, &net.UnixAddr{Name: "b"}, false},
@@ -145,6 +146,39 @@ func TestPendingHandshakes_Close(t *testing.T) {
 		}
 		if took := time.Since(start); took != 0 {
 			t.Errorf("took %v", took)
+		}
+	})
+}
+
+// Strangers with many addresses do not displace a valid hello, and recorded hellos do not displace a new handshake.
+func TestPendingHandshakes_ValidHello(t *testing.T) {
+	var p pendingHandshakes
+	add := func(host string, valid bool) *pendingHandshake {
+		h, _ := p.add(host, &Conn{readDeadline: newDeadline()}) // fails only after close
+		h.conn.validHello.Store(valid)
+		return h
+	}
+	node := add("node", true)
+	for i := range 2 * maxPendingHandshakes {
+		add(fmt.Sprint(i), false)
+	}
+	for range 2 * maxPendingHandshakes {
+		add("recorder", true)
+	}
+	if late := add("late", false); node.evicted || late.evicted {
+		t.Errorf("evicted: node %v, late %v", node.evicted, late.evicted)
+	}
+}
+
+func TestPendingHandshakes_EmptyFrames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _, _, _ := newPair(t, nil)
+		s := openStream(t, newUnauthenticatedConn(t, n, "stranger"))
+		for range maxHandshakeFrames {
+			_ = s.Send(&peerpb.TunnelRequest{}) // Recv returns the error
+		}
+		if _, err := s.Recv(); status.Code(err) != codes.InvalidArgument {
+			t.Errorf("got %v", err)
 		}
 	})
 }

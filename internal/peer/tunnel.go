@@ -130,7 +130,8 @@ func (t *Tunnels) Tunnel(stream grpc.BidiStreamingServer[peerpb.TunnelRequest, p
 			}
 		}
 	}
-	c := newConn(serverStream{stream}, endWith(nil), endWith(status.Error(codes.Aborted, "tunnel aborted")))
+	frames := &serverStream{stream: stream}
+	c := newConn(frames, endWith(nil), endWith(status.Error(codes.Aborted, "tunnel aborted")))
 	err := t.authenticateCaller(c)
 	switch {
 	case c.ctx.Err() != nil || status.Code(err) == codes.DeadlineExceeded || errors.Is(err, errClosing) || errors.Is(err, errNotInCluster):
@@ -141,6 +142,7 @@ func (t *Tunnels) Tunnel(stream grpc.BidiStreamingServer[peerpb.TunnelRequest, p
 		})
 		return err
 	}
+	frames.authenticated.Store(true)
 	handler, ok := t.addConn(c)
 	if !ok {
 		return status.Errorf(codes.Unavailable, "node %q does not accept tunnels for %s", t.options.ID, c.local.Purpose)

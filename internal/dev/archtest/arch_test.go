@@ -28,7 +28,7 @@ var allowedImports = map[string][]string{
 	"rpc/adminpb":          {"rpc/chatpb"},
 	"rpc/web":              {"rpc/chatpb", "internal/grpcerr", "internal/limit"},
 	"rpc/client":           {"rpc/chatpb", "internal/grpcdial", "internal/grpcerr", "internal/cursor"},
-	"internal/peer":        {"internal/peer/peerpb", "internal/grpcdial", "internal/grpcerr", "internal/node"},
+	"internal/peer":        {"internal/peer/peerpb", "internal/limit", "internal/grpcdial", "internal/grpcerr", "internal/node"},
 	"internal/peer/peerpb": {},
 	"membership":           {"internal/node"},
 	"internal/replica":     {"internal/limit", "internal/datadir", "internal/replication", "fsm", "fsm/state", "internal/raftlog", "internal/node", "internal/zaplog"},
