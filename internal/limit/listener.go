@@ -42,7 +42,27 @@ func (l listener) Accept() (net.Conn, error) {
 			continue
 		}
 		SetUserTimeout(c, UserTimeout) // gRPC does not recognize the connection that it gets
-		return &countedConn{c, remove}, nil
+		counted := &countedConn{c, remove}
+		if from, ok := c.RemoteAddr().(*net.TCPAddr); ok {
+			openConns.Store(from, remove)
+			counted.remove = func() {
+				openConns.Delete(from)
+				remove()
+			}
+		}
+		return counted, nil
+	}
+}
+
+// openConns has the function that ends the counting of each TCP connection. The key is the pointer that RemoteAddr returns, because a
+// handler of gRPC has no other access to its connection.
+var openConns sync.Map // from *net.TCPAddr to func()
+
+// ExemptConn keeps a listener from counting and evicting the connection whose method RemoteAddr has returned from.
+func ExemptConn(from net.Addr) {
+	key, _ := from.(*net.TCPAddr)
+	if remove, ok := openConns.Load(key); ok {
+		remove.(func())()
 	}
 }
 

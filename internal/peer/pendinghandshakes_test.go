@@ -3,14 +3,17 @@ package peer
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"example.com/chat/internal/limit"
 	"example.com/chat/internal/peer/peerpb"
 )
 
@@ -181,4 +184,30 @@ func TestPendingHandshakes_EmptyFrames(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
+}
+
+// After the handshake, a connection has no place in the limit of the listener, so it cannot be evicted.
+func TestHandshake_ExemptsConn(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	accepted := make(chan *Conn, 1)
+	start := func(id string) *Tunnels {
+		x := NewTunnels(Options{ID: id, Secret: []byte("secret"), ClusterID: func() string { return "" }, Logger: zap.NewNop()})
+		x.Handle(Call, func(c *Conn) { accepted <- c })
+		t.Cleanup(func() { _ = x.Close() }) // nothing depends on it
+		return x
+	}
+	conns, server := limit.NewShares[netip.Prefix](1), grpc.NewServer()
+	start("b").Register(server)
+	go func() { _ = server.Serve(limit.NewListener(l, conns)) }() // ends with Stop
+	defer server.Stop()
+	if _, err := start("a").Dial(t.Context(), Call, "b", l.Addr().String()); err != nil {
+		t.Fatal(err)
+	}
+	<-accepted
+	if _, ok := conns.Add(netip.Prefix{}, func() {}); !ok {
+		t.Error("the connection of the node is counted")
+	}
 }

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/limit"
 	"example.com/chat/internal/peer/peerpb"
 )
 
@@ -143,6 +144,7 @@ func (t *Tunnels) Tunnel(stream grpc.BidiStreamingServer[peerpb.TunnelRequest, p
 		return err
 	}
 	frames.authenticated.Store(true)
+	limit.ExemptConn(remoteAddr(c.ctx)) // a node has several connections, so it would be the first to lose one
 	handler, ok := t.addConn(c)
 	if !ok {
 		return status.Errorf(codes.Unavailable, "node %q does not accept tunnels for %s", t.options.ID, c.local.Purpose)
