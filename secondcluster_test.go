@@ -2,6 +2,7 @@ package chat_test
 
 import (
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -86,6 +87,31 @@ func TestSecondCluster_OldNodesReturn(t *testing.T) {
 				expectError(t, n.Err(), chat.ErrOtherCluster)
 			}
 			must(restored.Err())
+		}
+	})
+}
+
+// TestSecondCluster_SeedsAreMembers: new nodes form no cluster while their seeds have one, even if equal IDs hide those from gossip.
+func TestSecondCluster_SeedsAreMembers(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		var seeds []string
+		for _, old := range c.Nodes[:3] {
+			n := c.Add(func(o *chat.Options) { o.NodeID, o.BootstrapExpect, o.Seeds = old.Name, 3, []string{"nowhere:1"} })
+			seeds = append(seeds, n.Addr)
+		}
+		for _, n := range c.Nodes[3:] {
+			n.Stop()
+			n.Options.Seeds = slices.Concat(seeds, c.Nodes[0].Options.Seeds)
+		}
+		c.Nodes[4].Options.Seeds, c.Nodes[5].Options.Seeds = seeds, seeds // only the proposer knows the members
+		for _, n := range slices.Backward(c.Nodes[3:]) {
+			n.Restart()
+		}
+		time.Sleep(10 * time.Second)
+		if id := c.Nodes[3].Status().ClusterID; id != "" && id != c.Nodes[0].Status().ClusterID {
+			t.Errorf("the new nodes have formed cluster %s", id)
 		}
 	})
 }

@@ -131,9 +131,34 @@ func (m *Membership) joinOrForm() {
 		m.setProblem("waiting for node %q to form the cluster", candidates[max(first, 0)].ID)
 		return
 	}
+	if err := m.checkSeeds(candidates); err != nil {
+		m.setProblem("%v", err)
+		return
+	}
 	if err := m.tryForm(candidates); err != nil {
 		m.setProblem("cannot form a cluster yet: %v", err)
 	}
+}
+
+// checkSeeds returns an error if a seed other than the candidates answers as a member of a cluster. Gossip may not have reached
+// that seed yet, and it hides a member that has the node ID of a candidate.
+func (m *Membership) checkSeeds(candidates []node.Info) error {
+	var seeds []node.Info
+	for _, addr := range m.options.Seeds {
+		if !slices.ContainsFunc(candidates, func(n node.Info) bool { return n.Address == addr }) {
+			seeds = append(seeds, node.Info{Address: addr})
+		}
+	}
+	return m.callNodes(seeds, func(ctx context.Context, seed node.Info) func() error {
+		n, err := m.options.ProbeSeed(ctx, seed.Address)
+		return func() error {
+			if err != nil || !n.Formed {
+				return nil
+			}
+			return fmt.Errorf("node %q at %s is a member of cluster %q; waiting to join it, which needs a node ID that no member has",
+				n.ID, seed.Address, n.ClusterID)
+		}
+	})
 }
 
 // tryForm makes one attempt to form a cluster with some nodes, this one included. If some of them already belong to a

@@ -101,7 +101,9 @@ type Options struct {
 	Transport   memberlist.NodeAwareTransport
 	// SeedName returns the name under which Transport dials an address whose node ID is unknown.
 	SeedName func(addr string) string
-	Logger   *zap.Logger
+	// ProbeSeed returns the description of the node at an address whose node ID is unknown.
+	ProbeSeed func(ctx context.Context, addr string) (node.Info, error)
+	Logger    *zap.Logger
 	// GossipLogger receives the log lines of memberlist.
 	GossipLogger *log.Logger
 	// StableFor is how long a non-voter must have kept up with the leader before it can become a voter.
