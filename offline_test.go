@@ -294,3 +294,36 @@ func TestRecover(t *testing.T) {
 		}
 	})
 }
+
+// TestRecover_RemovedNode: the directory of a removed node is enough for a new cluster, which other nodes can join.
+func TestRecover_RemovedNode(t *testing.T) {
+	heavy.Only(t)
+	dir := filepath.Join(t.TempDir(), "removed")
+	var id string
+	var lost []string
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3, chattest.OnDisk())
+		c.Client("alice")
+		n := c.Leader()
+		must(n.Leave(within(t, time.Minute)))
+		time.Sleep(5 * time.Second)
+		n.Stop()
+		must(os.Rename(n.Options.DataDir, dir))
+		id = n.Name
+		for _, other := range c.Nodes {
+			if other != n {
+				lost = append(lost, other.Name)
+			}
+		}
+	})
+	mustGet(chat.Recover(t.Context(), dir, lost...))
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		c.Nodes[0].Stop()
+		n := c.Add(func(o *chat.Options) { o.NodeID, o.DataDir = id, dir })
+		must(n.Ready(within(t, time.Minute)))
+		added := c.Add(func(o *chat.Options) { o.NodeID, o.Seeds = "added", []string{n.Addr} })
+		must(added.Ready(within(t, time.Minute)))
+		mustGet(c.Dial(added).Login(t.Context(), "alice", chattest.Password))
+	})
+}

@@ -34,6 +34,10 @@ func recoverNode(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 
 func printRecoveryPlan(t *toolFlags, r chat.Recovery, out io.Writer) error {
 	text := fmt.Sprintf("node %s at %s would become the only node of a new cluster\n", r.NodeID, r.Address)
+	if r.Address == "" {
+		text = fmt.Sprintf("node %s would become the only node of a new cluster\n", r.NodeID) +
+			"  warning: it was removed, or has not joined completely; prefer the directory of one of these servers, or a newer backup\n"
+	}
 	var ids []string
 	for _, s := range r.Removed {
 		ids = append(ids, s.ID)

@@ -26,7 +26,7 @@ import (
 
 // Recovery describes what Recover does.
 type Recovery struct {
-	NodeID, Address string
+	NodeID, Address string        // the address is empty if the node is not a server of the old cluster
 	ClusterID       string        // ID of the old cluster
 	NewClusterID    string        // ID of the new cluster; empty if nothing was changed
 	Lost            []node.Server // other servers of the old cluster
@@ -88,7 +88,8 @@ func openExistingDir(dir string) (*Dir, error) {
 // createRecovered creates the data directory of the new cluster beside d, and returns its path.
 func (d *Dir) createRecovered(r Recovery, log *zap.Logger) (newDir string, err error) {
 	c := newCluster{
-		id: r.NewClusterID, nodeID: r.NodeID, addr: r.Address,
+		id: r.NewClusterID, nodeID: r.NodeID,
+		addr:      node.Server{ID: r.NodeID, Address: r.Address}.RaftAddress(), // the node corrects an unknown address when it starts
 		copyState: func(stateDir string) error { return fsm.CopyDir(d.StateDir(), stateDir) },
 		fillState: func(f *fsm.FSM) (term uint64, err error) {
 			if err := d.replayLog(f); err != nil {
@@ -127,8 +128,8 @@ func (d *Dir) planRecovery(log *zap.Logger) (r Recovery, err error) {
 	switch {
 	case r.ClusterID == "":
 		return r, fmt.Errorf("node %q does not belong to a cluster yet: start it", r.NodeID)
-	case r.Address == "":
-		return r, fmt.Errorf("node %q was removed from cluster %q, or has not joined it completely, so other nodes have newer data: use the data directory of one of its servers, %s, or restore a backup",
+	case r.Address == "" && checked.Applied == 0 && d.LastEntryTimeMS() == 0:
+		return r, fmt.Errorf("node %q has no data of cluster %q: use the data directory of one of its servers, %s, or restore a backup",
 			r.NodeID, r.ClusterID, others)
 	case !voters:
 		return r, fmt.Errorf("node %q needs no other node for a majority: start it as before", r.NodeID)
