@@ -31,3 +31,18 @@ func TestLacksSpace(t *testing.T) {
 		}
 	}
 }
+
+// TestCheckSpaceAfter: a change is refused only if it causes the lack of space.
+func TestCheckSpaceAfter(t *testing.T) {
+	servers := []node.Server{{ID: "a", ServerID: "a", Voter: true}, {ID: "b", ServerID: "b"}}
+	steps := []node.Step{{Action: node.BecomeVoter, NodeID: "b"}, {Action: node.LeaveCluster, NodeID: "a"}}
+	for low, refused := range map[string]bool{"": false, "a": false, "b": true, "ab": false} {
+		contacts := map[string]contact{}
+		for _, id := range low {
+			contacts[string(id)] = contact{info: node.Info{LowDisk: true}}
+		}
+		if err := checkSpaceAfter(steps, servers, contacts); (err != nil) != refused {
+			t.Errorf("with little space on %q: %v", low, err)
+		}
+	}
+}

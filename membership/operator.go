@@ -69,6 +69,9 @@ func (m *Membership) RemoveServers(ctx context.Context, ids []string, planOnly b
 		return nil, fmt.Errorf("%w: no servers to remove", chaterr.ErrInvalid)
 	}
 	steps, err = planSteps(m.serverStates(servers, append(leaving, serverIDs...)), m.options.Self.ServerID, m.maxVoters(), serverIDs)
+	if err == nil {
+		err = checkSpaceAfter(steps, servers, m.currentContacts())
+	}
 	if err != nil || planOnly {
 		return steps, err
 	}

@@ -112,6 +112,27 @@ func checkAllLeft(servers, waitsFor []serverState, requested []string) error {
 	}
 }
 
+// checkSpaceAfter returns ErrQuorumAtRisk if the voters have enough disk space for new messages now, but not after the steps.
+func checkSpaceAfter(steps []node.Step, servers []node.Server, contacts map[string]contact) error {
+	after := slices.Clone(servers)
+	var low []string
+	for i, s := range servers {
+		for _, step := range steps {
+			if step.NodeID == s.ID {
+				after[i].Voter = step.Action == node.BecomeVoter || step.Action == node.BecomeLeader
+			}
+		}
+		if after[i].Voter && contacts[s.ServerID].info.LowDisk {
+			low = append(low, s.ID)
+		}
+	}
+	if lacksSpace(servers, contacts) || !lacksSpace(after, contacts) {
+		return nil
+	}
+	return fmt.Errorf("%w: the cluster would refuse new messages, because there is little free disk space on %s; free some space first",
+		chaterr.ErrQuorumAtRisk, strings.Join(low, " and "))
+}
+
 // describeMissing returns a text such as "n2 and n3 answer and keep up".
 func describeMissing(servers []serverState) string {
 	var ids []string
