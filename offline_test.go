@@ -327,3 +327,20 @@ func TestRecover_RemovedNode(t *testing.T) {
 		mustGet(c.Dial(added).Login(t.Context(), "alice", chattest.Password))
 	})
 }
+
+// TestDataDir_Moved: a node fails when its directory is gone, and so acknowledges no further changes.
+func TestDataDir_Moved(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		n := chattest.New(t, 1, chattest.OnDisk()).Nodes[0]
+		dir := n.Options.DataDir
+		synctest.Wait()
+		must(os.Rename(dir, dir+"-moved"))
+		time.Sleep(2 * time.Second)
+		expectError(t, n.Err(), chat.ErrFault)
+		must(os.Rename(dir+"-moved", dir))
+		n.Kill()
+		n.Restart()
+		must(n.Ready(within(t, time.Minute)))
+	})
+}

@@ -40,6 +40,8 @@ type Dir struct {
 	fs   *files.Watched // for all files except raft.db
 	log  *raftlog.Log
 
+	onDisk bool // path is on the disk of the machine
+
 	writing sync.Mutex // held while node.json is replaced
 	mu      sync.Mutex // guards id
 	id      identity
@@ -61,6 +63,9 @@ func Open(path, nodeID string) (d *Dir, err error) {
 		}
 		return err
 	})
+	if err == nil {
+		d.onDisk = true
+	}
 	return d, err
 }
 
@@ -178,6 +183,21 @@ func (d *Dir) Space() (free, total uint64) {
 		return 0, 0
 	}
 	return usage.AvailBytes, usage.TotalBytes
+}
+
+// CheckPresent returns an error if the directory was deleted, moved or replaced. Writes to its open files still succeed then, but
+// the next start would not find them. CheckPresent ignores read errors, and may hang with the disk.
+func (d *Dir) CheckPresent() error {
+	if !d.onDisk || !d.writing.TryLock() {
+		return nil
+	}
+	defer d.writing.Unlock()
+	id, exists, err := readIdentity(files.FS{FS: files.Disk}, d.path)
+	if err != nil || exists && id.Instance == d.Instance() {
+		return nil
+	}
+	return fmt.Errorf("the data directory %s was deleted, moved or replaced while its node ran; "+
+		"stop the node, and start it with that directory, or let it join with an empty one", d.path)
 }
 
 // Log returns the raft log.

@@ -42,6 +42,9 @@ func (r *Replica) diskSpaceLoop() {
 		read := make(chan struct{})
 		go func() { // ends when the disk answers
 			defer close(read)
+			if err := r.options.Dir.CheckPresent(); err != nil && r.ctx.Err() == nil {
+				r.Fail(err)
+			}
 			free, total := r.options.Dir.Space()
 			r.lowDisk.Store(isLow(free, total, r.options.MinFreeDisk, r.lowDisk.Load()))
 		}()
