@@ -27,7 +27,7 @@ func Restore(backup io.Reader, dir, nodeID, addr string, resetTime bool, log *za
 		return err
 	}
 	if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
-		return fmt.Errorf("%s: %w: not empty; move it away, or choose another directory", dir, fs.ErrExist)
+		return fmt.Errorf("%s: %w: not empty; stop its node first and then move it away, or choose another directory", dir, fs.ErrExist)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
