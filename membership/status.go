@@ -314,7 +314,8 @@ func (m *Membership) recentDuplicatesLocked() (findings []node.Finding) {
 		}
 		findings = append(findings, node.Critical("DUPLICATE_NODE_ID", id,
 			fmt.Sprintf("two nodes have the ID %s, at %s and %s", id, d.otherAddress, d.address),
-			"stop one of them, or give it another ID and an empty data directory"))
+			fmt.Sprintf("keep the server at %s, which has the data; stop the node at %s, or give it another ID and an empty data directory",
+				d.otherAddress, d.address)))
 	}
 	slices.SortFunc(findings, func(a, b node.Finding) int { return strings.Compare(a.Node, b.Node) })
 	return findings
