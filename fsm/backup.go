@@ -50,7 +50,7 @@ func (f *FSM) WriteBackup(w io.Writer) (err error) {
 		_, err = io.Copy(w, stream)
 		return err
 	}
-	return f.sendRecords(w, stream.(*snapshotReader).snapshot)
+	return f.sendRecords(&rateLimitedWriter{w: w, bytesPerSecond: f.snapshots.rate}, stream.(*snapshotReader).snapshot)
 }
 
 // sendRecords writes a snapshot in backupFormat. It reads links to the tables, because Pebble locks a directory, and raft may

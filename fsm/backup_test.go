@@ -5,9 +5,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -101,4 +104,16 @@ func TestBackup_ReceiverDiskFails(t *testing.T) {
 	if _, err := receiveStream(bytes.NewReader(backup), files.FS{FS: disk}, "state"); !errors.Is(err, errorfs.ErrInjected) {
 		t.Errorf("got %v, want the error of the disk", err)
 	}
+}
+
+// A backup has the rate of snapshots, because its node has other work.
+func TestBackup_RateLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fsm, backup := newBackup(t, backupLevel, 2)
+		fsm.snapshots.rate = float64(len(backup)) / 10
+		start := time.Now()
+		if err := fsm.WriteBackup(io.Discard); err != nil || time.Since(start) < 5*time.Second {
+			t.Errorf("got %v after %v, want about 10 s", err, time.Since(start))
+		}
+	})
 }
