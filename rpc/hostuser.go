@@ -139,7 +139,7 @@ func (s *Service) checkHostName(user string, local bool) (name string, err error
 	case name != user:
 		return "", grpcerr.Invalid("user", "%q would share the account %q; the host program must use canonical names, in lower case", user, name)
 	case !local && s.isReservedName(name):
-		return "", fmt.Errorf("%w: the host program has reserved the name %q for itself", chaterr.ErrNotAllowed, name)
+		return "", fmt.Errorf("%w: the host program has reserved the name %q for itself; use another account", chaterr.ErrNotAllowed, name)
 	}
 	return name, nil
 }

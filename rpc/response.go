@@ -33,7 +33,8 @@ const (
 	jsonFactor = 6
 )
 
-var errUnread = fmt.Errorf("%w: the caller has not read its earlier responses", chaterr.ErrOverloaded)
+var errUnread = fmt.Errorf("%w: the caller has not read its earlier responses, or this one is too large at the moment; "+
+	"read them, or ask for a smaller page", chaterr.ErrOverloaded)
 
 // reservations has the function release of each counted response until responseCodec takes it. gRPC passes no context to a
 // codec, and another type of response would break the interceptors of the host program.

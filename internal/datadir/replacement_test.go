@@ -38,7 +38,7 @@ func TestRecover_SymbolicLink(t *testing.T) {
 	dir, _ := newStoppedNode(t, false, raft.Server{ID: "b/1", Address: raft.ServerAddress(node.Server{ID: "b"}.RaftAddress())})
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(dir, link); err != nil {
-		t.Skip(err)
+		t.Skip("this system cannot create symbolic links:", err)
 	}
 	r, err := Recover(t.Context(), link, zap.NewNop(), []string{"b"})
 	if err != nil {
