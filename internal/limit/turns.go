@@ -2,6 +2,7 @@ package limit
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -75,6 +76,7 @@ func (t *Turns[K]) wait(ctx context.Context, caller K, turn <-chan struct{}) err
 	defer remove()
 	select {
 	case <-turn:
+		runtime.Gosched()         // otherwise, the requests pass the processor on to each other, ahead of the heartbeats of raft
 		return context.Cause(ctx) // select chooses at random if ctx has ended, too
 	case <-evicted:
 		return chaterr.ErrOverloaded

@@ -18,16 +18,18 @@ import (
 // minCompressedSize is the size in bytes from which messages are compressed.
 const minCompressedSize = 1 << 10
 
-func handlerOptions() connect.HandlerOption {
+func newHandlerOptions(turns codingTurns) connect.HandlerOption {
 	return connect.WithHandlerOptions(
-		connect.WithCodec(protoCodec), connect.WithCodec(jsonCodec), connect.WithCodec(jsonUTF8Codec),
+		connect.WithCodec(newProtoCodec(turns)), connect.WithCodec(newJSONCodec("json", turns)),
+		connect.WithCodec(newJSONCodec("json; charset=utf-8", turns)), turns.withGzip(),
 		connect.WithReadMaxBytes(maxRequestSize), connect.WithCompressMinBytes(minCompressedSize))
 }
 
 func (s *serviceMux) unaryHandler(path string, m grpc.MethodDesc, service any) http.Handler {
 	call := func(ctx context.Context, req *connect.Request[message]) (*connect.Response[message], error) {
 		t := &transportStream{method: path, header: http.Header{}, trailer: http.Header{}}
-		out, err := m.Handler(service, newCallContext(ctx, req.Header(), req.Peer().Addr, t), req.Msg.decode, s.options.UnaryInterceptor)
+		ctx = newCallContext(ctx, req.Header(), req.Peer().Addr, t)
+		out, err := m.Handler(service, ctx, func(to any) error { return req.Msg.decode(ctx, to) }, s.options.UnaryInterceptor)
 		connectionFromContext(ctx).extendWriteDeadline()
 		if err != nil {
 			return nil, convertError(err, t.header, t.trailer)
@@ -37,7 +39,7 @@ func (s *serviceMux) unaryHandler(path string, m grpc.MethodDesc, service any) h
 		maps.Copy(res.Trailer(), t.trailer)
 		return res, nil
 	}
-	return connect.NewUnaryHandler(path, call, handlerOptions())
+	return connect.NewUnaryHandler(path, call, s.handlerOptions)
 }
 
 // newCallContext returns the context of a gRPC call. It has the request headers as metadata, and the address and the TLS

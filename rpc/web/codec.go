@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"net/http"
 
@@ -16,20 +17,22 @@ import (
 // message is a request or a response. Only the gRPC method knows the type of a request, so the request remains encoded
 // until the method decodes it.
 type message struct {
-	value     proto.Message // of a response
-	data      []byte        // of a request
-	unmarshal func([]byte, proto.Message) error
+	value proto.Message // of a response
+	data  []byte        // of a request
+	codec codec         // of a request
 }
 
 // decode decodes a request into a message of its type. A request without data has no fields.
-func (m *message) decode(to any) error {
+func (m *message) decode(ctx context.Context, to any) error {
 	if len(m.data) == 0 {
 		return nil
 	}
-	if err := m.unmarshal(m.data, to.(proto.Message)); err != nil {
-		return grpcerr.ToStatus(grpcerr.Invalid("request", "cannot be decoded: %.200s", err.Error()))
-	}
-	return nil
+	return m.codec.turns.do(ctx, len(m.data), func() error {
+		if err := m.codec.unmarshal(m.data, to.(proto.Message)); err != nil {
+			return grpcerr.ToStatus(grpcerr.Invalid("request", "cannot be decoded: %.200s", err.Error()))
+		}
+		return nil
+	})
 }
 
 // codec encodes and decodes messages for connect.
@@ -37,16 +40,20 @@ type codec struct {
 	name      string
 	marshal   func([]byte, proto.Message) ([]byte, error)
 	unmarshal func([]byte, proto.Message) error
+	turns     codingTurns
 }
 
 var _ connect.Codec = codec{}
 
-// JSON omits unset fields. The binary format ignores unknown fields, so that a newer client can call an older node.
-var (
-	protoCodec    = codec{"proto", proto.MarshalOptions{}.MarshalAppend, proto.Unmarshal}
-	jsonCodec     = codec{"json", protojson.MarshalOptions{}.MarshalAppend, unmarshalJSON}
-	jsonUTF8Codec = codec{"json; charset=utf-8", jsonCodec.marshal, jsonCodec.unmarshal}
-)
+// newProtoCodec returns the binary format. It ignores unknown fields, so that a newer client can call an older node.
+func newProtoCodec(turns codingTurns) codec {
+	return codec{"proto", proto.MarshalOptions{}.MarshalAppend, proto.Unmarshal, turns}
+}
+
+// newJSONCodec returns a format that omits unset fields.
+func newJSONCodec(name string, turns codingTurns) codec {
+	return codec{name, protojson.MarshalOptions{}.MarshalAppend, unmarshalJSON, turns}
+}
 
 // maxJSONValues and maxJSONObjects are more than a valid request has. Package rpc has such limits for the binary format.
 const maxJSONValues, maxJSONObjects = 1024, 32
@@ -76,15 +83,20 @@ func unmarshalJSON(data []byte, m proto.Message) error {
 func (c codec) Name() string                  { return c.name }
 func (c codec) Marshal(m any) ([]byte, error) { return c.MarshalAppend(nil, m) }
 
+// MarshalAppend encodes a *message or a proto.Message, such as the status of an error for gRPC and gRPC-Web.
 func (c codec) MarshalAppend(to []byte, m any) ([]byte, error) {
 	if response, ok := m.(*message); ok {
-		return c.marshal(to, response.value)
+		m = response.value
 	}
-	return c.marshal(to, m.(proto.Message)) // the status of an error for gRPC and gRPC-Web
+	err := c.turns.do(context.Background(), proto.Size(m.(proto.Message)), func() (err error) {
+		to, err = c.marshal(to, m.(proto.Message))
+		return err
+	})
+	return to, err
 }
 
 func (c codec) Unmarshal(data []byte, m any) error {
-	*m.(*message) = message{data: bytes.Clone(data), unmarshal: c.unmarshal} // connect reuses the memory of data
+	*m.(*message) = message{data: bytes.Clone(data), codec: c} // connect reuses the memory of data
 	return nil
 }
 

@@ -1,9 +1,14 @@
 package web
 
 import (
+	"compress/gzip"
+	"context"
+	"io"
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
@@ -46,7 +51,7 @@ func TestJSON_Memory(t *testing.T) {
 			used, allowed := ^uint64(0), uint64(3*len(text)+128<<10)
 			for attempt := 0; attempt < 3 && used > allowed; attempt++ { // the first use of a type allocates, as do other goroutines
 				runtime.ReadMemStats(&before)
-				_ = jsonCodec.unmarshal([]byte(text), m.New().Interface()) // may refuse it
+				_ = unmarshalJSON([]byte(text), m.New().Interface()) // may refuse it
 				runtime.ReadMemStats(&after)
 				used = after.TotalAlloc - before.TotalAlloc
 			}
@@ -60,7 +65,42 @@ func TestJSON_Memory(t *testing.T) {
 
 // TestJSON_Text: the characters of a text do not count as values.
 func TestJSON_Text(t *testing.T) {
-	if err := jsonCodec.unmarshal([]byte(`{"text":"`+strings.Repeat(`\"{,`, 4000)+`"}`), &chatpb.SendRequest{}); err != nil {
+	if err := unmarshalJSON([]byte(`{"text":"`+strings.Repeat(`\"{,`, 4000)+`"}`), &chatpb.SendRequest{}); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestCodingTurns: only the work for large messages waits for a turn.
+func TestCodingTurns(t *testing.T) {
+	works := map[string]func(codingTurns, string) error{
+		"decode": func(turns codingTurns, text string) error {
+			m := message{data: []byte(`{"text":"` + text + `"}`), codec: newJSONCodec("json", turns)}
+			return m.decode(context.Background(), &chatpb.SendRequest{})
+		},
+		"encode": func(turns codingTurns, text string) error {
+			_, err := newJSONCodec("json", turns).Marshal(&message{value: &chatpb.Message{Text: text}})
+			return err
+		},
+		"compress": func(turns codingTurns, text string) error {
+			_, err := compressor{gzip.NewWriter(io.Discard), turns}.Write([]byte(text))
+			return err
+		},
+	}
+	for name, work := range works {
+		synctest.Test(t, func(t *testing.T) {
+			turns, end := newCodingTurns(), time.Now().Add(time.Second)
+			for range runtime.GOMAXPROCS(0) {
+				go turns.do(context.Background(), maxSmallSize+1, func() error {
+					time.Sleep(time.Until(end))
+					return nil
+				})
+			}
+			synctest.Wait()
+			for _, size := range []int{100, 2 * maxSmallSize} {
+				if err := work(turns, strings.Repeat("x", size)); err != nil || time.Now().Equal(end) != (size > maxSmallSize) {
+					t.Errorf("%s %d bytes: %v, %v before a turn was free", name, size, err, time.Until(end))
+				}
+			}
+		})
 	}
 }

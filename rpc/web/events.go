@@ -12,7 +12,6 @@ import (
 	"connectrpc.com/connect"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/grpcerr"
@@ -32,10 +31,10 @@ func (s *serviceMux) eventsHandler(path string, m grpc.StreamDesc, service any) 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		request, _ := proto.Marshal(parseSubscribeRequest(r)) // cannot fail for UTF-8
 		t := &transportStream{method: path, header: w.Header(), trailer: http.Header{}}
-		out := &eventWriter{w: w, connection: connectionFromContext(r.Context())}
+		out := &eventWriter{w: w, json: newJSONCodec("json", s.turns), connection: connectionFromContext(r.Context())}
 		err := s.runStream(m, service, &serverStream{
 			transportStream: t, ctx: newCallContext(r.Context(), r.Header, r.RemoteAddr, t),
-			request: &message{data: request, unmarshal: proto.Unmarshal},
+			request: &message{data: request, codec: newProtoCodec(s.turns)},
 			send:    func(m proto.Message) error { return out.write(m.(*chatpb.SubscribeResponse)) },
 		})
 		isEventSource := strings.Contains(r.Header.Get("Accept"), "text/event-stream")
@@ -79,6 +78,7 @@ func isTemporary(err error) bool {
 type eventWriter struct {
 	w          http.ResponseWriter
 	connection *connection
+	json       codec
 	started    bool
 }
 
@@ -97,7 +97,7 @@ func (e *eventWriter) write(frame *chatpb.SubscribeResponse) error {
 		return err
 	}
 	for _, event := range frame.Events {
-		data, err := protojson.Marshal(event)
+		data, err := e.json.Marshal(event)
 		if err != nil {
 			return err
 		}
@@ -111,7 +111,7 @@ func (e *eventWriter) write(frame *chatpb.SubscribeResponse) error {
 		}
 	}
 	for _, signal := range frame.Signals {
-		data, err := protojson.Marshal(signal)
+		data, err := e.json.Marshal(signal)
 		if err != nil {
 			return err
 		}

@@ -155,7 +155,8 @@ type Options struct {
 // The functions in chat.Options, such as Authenticator, and the interceptors receive the context of the HTTP request, with
 // the values that the middleware of the host program has stored there, and all request headers as metadata.
 func NewHandler(n Registrar, o Options) http.Handler {
-	s := &serviceMux{options: o, slowCalls: limit.NewSlowCalls()}
+	turns := newCodingTurns()
+	s := &serviceMux{options: o, slowCalls: limit.NewSlowCalls(), turns: turns, handlerOptions: newHandlerOptions(turns)}
 	n.RegisterClients(s)
 	if o.RegisterAdmin != nil {
 		o.RegisterAdmin(s)
@@ -195,9 +196,11 @@ func (c *connection) extendWriteDeadline() {
 
 // serviceMux creates an HTTP handler for each gRPC method that is registered.
 type serviceMux struct {
-	options   Options
-	mux       http.ServeMux
-	slowCalls limit.SlowCalls
+	options        Options
+	mux            http.ServeMux
+	slowCalls      limit.SlowCalls
+	turns          codingTurns
+	handlerOptions connect.HandlerOption
 }
 
 var _ grpc.ServiceRegistrar = (*serviceMux)(nil)

@@ -62,7 +62,7 @@ func (s *serviceMux) streamHandler(path string, m grpc.StreamDesc, service any) 
 		}
 		return nil
 	}
-	return connect.NewServerStreamHandler(path, call, handlerOptions())
+	return connect.NewServerStreamHandler(path, call, s.handlerOptions)
 }
 
 // runStream calls the method with the interceptor of the host program.
@@ -92,7 +92,7 @@ func (s *serverStream) RecvMsg(m any) error {
 	}
 	request := s.request
 	s.request = nil
-	return request.decode(m)
+	return request.decode(s.ctx, m)
 }
 
 // SendMsg returns a status like that of gRPC. The node would log any other error, although it is normal that clients disconnect.

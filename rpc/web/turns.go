@@ -1,0 +1,70 @@
+package web
+
+import (
+	"cmp"
+	"compress/gzip"
+	"context"
+	"io"
+	"math"
+	"net/netip"
+	"runtime"
+	"slices"
+
+	"connectrpc.com/connect"
+	"google.golang.org/grpc/peer"
+
+	"example.com/chat/internal/limit"
+)
+
+// maxSmallSize is the size in bytes up to which a message needs no turn.
+const maxSmallSize = 4 << 10
+
+// codingTurns lets large messages be decoded, encoded and compressed on half of the processors. Each of them takes milliseconds, so
+// that the heartbeats of raft would wait too long behind a hundred. The limits for slow calls and unread responses bound the number
+// of messages that wait.
+type codingTurns struct{ turns *limit.Turns[netip.Prefix] }
+
+func newCodingTurns() codingTurns {
+	slots := max(1, runtime.GOMAXPROCS(0)/2)
+	return codingTurns{limit.NewTurns[netip.Prefix](slots, slots, math.MaxInt)}
+}
+
+// do runs the work for a message. The addresses of requests take turns. All responses count as one address, because connect passes
+// no context to a codec.
+func (t codingTurns) do(ctx context.Context, size int, work func() error) error {
+	if size <= maxSmallSize {
+		return work()
+	}
+	var from netip.Addr
+	if p, ok := peer.FromContext(ctx); ok {
+		from, _ = limit.ParseAddr(p.Addr)
+	}
+	return t.turns.Do(ctx, limit.NetworkOf(from), work)
+}
+
+// withGzip replaces the compression of connect by a faster one that takes turns.
+func (t codingTurns) withGzip() connect.HandlerOption {
+	return connect.WithCompression("gzip", func() connect.Decompressor { return &gzip.Reader{} }, func() connect.Compressor {
+		w, _ := gzip.NewWriterLevel(io.Discard, gzip.BestSpeed) // the level is valid
+		return compressor{w, t}
+	})
+}
+
+// compressor writes to a buffer of connect, so a turn never waits for a client.
+type compressor struct {
+	*gzip.Writer
+	turns codingTurns
+}
+
+func (c compressor) Write(p []byte) (written int, err error) {
+	for part := range slices.Chunk(p, 256<<10) {
+		if err := c.turns.do(context.Background(), len(part), func() error {
+			n, err := c.Writer.Write(part)
+			written += n
+			return cmp.Or(err, c.Flush()) // otherwise, Close would compress the last 64 KiB
+		}); err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
