@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -51,6 +52,19 @@ func (r *requestDecoder) ProtoMethods() *protoiface.Methods {
 		}
 		return protoiface.UnmarshalOutput{Flags: protoiface.UnmarshalInitialized}, nil
 	}}
+}
+
+// Unmarshal applies the limits of requests to the methods outside of this package that strangers can call.
+func (c serverCodec) Unmarshal(data mem.BufferSlice, v any) error {
+	if m, ok := v.(generatedMessage); ok {
+		switch proto.MessageName(m) {
+		case "grpc.health.v1.HealthCheckRequest", "grpc.health.v1.HealthListRequest", "chat.peer.v1.TunnelRequest":
+			buffer := data.MaterializeToBuffer(mem.DefaultBufferPool())
+			defer buffer.Free()
+			return decodeRequest(buffer.ReadOnlyData(), m, maxRequestValues)
+		}
+	}
+	return c.CodecV2.Unmarshal(data, v)
 }
 
 // decodeSends decodes each send of a frame on its own. A send that cannot be decoded becomes nil, which newSendCommand

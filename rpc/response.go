@@ -36,7 +36,7 @@ const (
 var errUnread = fmt.Errorf("%w: the caller has not read its earlier responses, or this one is too large at the moment; "+
 	"read them, or ask for a smaller page", chaterr.ErrOverloaded)
 
-// reservations has the function release of each counted response until responseCodec takes it. gRPC passes no context to a
+// reservations has the function release of each counted response until serverCodec takes it. gRPC passes no context to a
 // codec, and another type of response would break the interceptors of the host program.
 var reservations sync.Map // from proto.Message to func()
 
@@ -138,15 +138,18 @@ func copyFields(m proto.Message) proto.Message {
 	return out.Interface()
 }
 
-// responseCodec is the codec for Protocol Buffers, and ends the reservation of a response when gRPC frees its memory. gRPC keeps a
+// serverCodec is the codec for Protocol Buffers, and ends the reservation of a response when gRPC frees its memory. gRPC keeps a
 // response for as long as the client does not read it, even after the end and the deadline of its call.
-type responseCodec struct{ encoding.CodecV2 }
+type serverCodec struct{ encoding.CodecV2 }
 
-func (c responseCodec) Marshal(v any) (mem.BufferSlice, error) {
-	m, ok := v.(interface {
-		proto.Message
-		ProtoMessage() // a generated type, which is a pointer and therefore a valid key
-	})
+// generatedMessage is a message of a generated type, which is a pointer and therefore a valid key.
+type generatedMessage interface {
+	proto.Message
+	ProtoMessage()
+}
+
+func (c serverCodec) Marshal(v any) (mem.BufferSlice, error) {
+	m, ok := v.(generatedMessage)
 	if !ok {
 		return c.CodecV2.Marshal(v)
 	}

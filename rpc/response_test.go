@@ -12,13 +12,16 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/encoding"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/reflection"
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/limit"
+	"example.com/chat/internal/peer/peerpb"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -111,7 +114,7 @@ func TestServerOptions_SlowCalls(t *testing.T) {
 	})
 }
 
-// TestServerOptions_StandardStreams: health and reflection refuse groups, and reflection has a rate.
+// TestServerOptions_StandardStreams: health, reflection and tunnels refuse groups, and reflection has a rate.
 func TestServerOptions_StandardStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -135,6 +138,12 @@ func TestServerOptions_StandardStreams(t *testing.T) {
 		for _, method := range []string{healthpb.Health_Watch_FullMethodName, info} {
 			if got := call(method, listServices, 0, startGroup, endGroup); got != codes.InvalidArgument {
 				t.Errorf("%s with a group: %v", method, got)
+			}
+		}
+		for _, request := range []any{&healthpb.HealthCheckRequest{}, &healthpb.HealthListRequest{}, &peerpb.TunnelRequest{}} {
+			codec := serverCodec{encoding.GetCodecV2("proto")}
+			if codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer{startGroup, endGroup}}, request) == nil {
+				t.Errorf("%T with a group is accepted", request)
 			}
 		}
 		for i := range reflectionBurst + 1 {

@@ -64,7 +64,7 @@ func ServerOptions() []grpc.ServerOption {
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: 10 * time.Minute, Time: time.Minute}),
 		grpc.InTapHandle(l.limitCall),
 		grpc.ChainStreamInterceptor(l.limitStandardStream),
-		grpc.ForceServerCodecV2(responseCodec{encoding.GetCodecV2(grpcproto.Name)}),
+		grpc.ForceServerCodecV2(serverCodec{encoding.GetCodecV2(grpcproto.Name)}),
 	}
 }
 
