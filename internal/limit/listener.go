@@ -1,9 +1,12 @@
 package limit
 
 import (
+	"cmp"
+	"math"
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -11,12 +14,12 @@ import (
 const UserTimeout = 20 * time.Second
 
 // Connections counts the connections of the process by the network of the peer. It allows 80 % of the file descriptors, so that
-// the rest is free for files. It is nil if the system has no limit.
+// the rest is free for files. From its first call on, connections are also closed if the process lacks memory.
 var Connections = sync.OnceValue(func() *Shares[netip.Prefix] {
-	if descriptors := maxDescriptors(); descriptors > 0 {
-		return NewShares[netip.Prefix](descriptors / 5 * 4)
-	}
-	return nil
+	watchMemory()
+	conns := NewShares[netip.Prefix](cmp.Or(maxDescriptors()/5*4, math.MaxInt))
+	conns.admitsFirst = true // otherwise, a caller with enough addresses could exclude a node that restarts
+	return conns
 })
 
 // NewListener returns a listener that counts its connections in conns, and closes those that are evicted.
@@ -42,36 +45,57 @@ func (l listener) Accept() (net.Conn, error) {
 			continue
 		}
 		SetUserTimeout(c, UserTimeout) // gRPC does not recognize the connection that it gets
-		counted := &countedConn{c, remove}
-		if from, ok := c.RemoteAddr().(*net.TCPAddr); ok {
-			openConns.Store(from, remove)
-			counted.remove = func() {
-				openConns.Delete(from)
-				remove()
-			}
-		}
-		return counted, nil
+		return newCountedConn(c, NetworkOf(addr), remove), nil
 	}
 }
 
-// openConns has the function that ends the counting of each TCP connection. The key is the pointer that RemoteAddr returns, because a
-// handler of gRPC has no other access to its connection.
-var openConns sync.Map // from *net.TCPAddr to func()
+// countedConns has the counted TCP connections of the process. The key is the pointer that RemoteAddr returns, because a handler of
+// gRPC has no other access to its connection.
+var countedConns sync.Map // from *net.TCPAddr to *countedConn
 
-// ExemptConn keeps a listener from counting and evicting the connection whose method RemoteAddr has returned from.
+// ExemptConn ends all limits for the connection whose method RemoteAddr has returned from.
 func ExemptConn(from net.Addr) {
 	key, _ := from.(*net.TCPAddr)
-	if remove, ok := openConns.Load(key); ok {
-		remove.(func())()
+	if c, ok := countedConns.Load(key); ok {
+		c.(*countedConn).stopCounting()
 	}
 }
 
 type countedConn struct {
 	net.Conn
-	remove func()
+	network      netip.Prefix
+	received     atomic.Int64 // bytes
+	stopCounting func()
+	uncounted    chan struct{} // closed by stopCounting
+}
+
+func newCountedConn(conn net.Conn, network netip.Prefix, removeShare func()) *countedConn {
+	c := &countedConn{Conn: conn, network: network, uncounted: make(chan struct{})}
+	key, isTCP := conn.RemoteAddr().(*net.TCPAddr)
+	c.stopCounting = sync.OnceFunc(func() {
+		countedConns.Delete(key)
+		removeShare()
+		close(c.uncounted)
+	})
+	if isTCP {
+		countedConns.Store(key, c)
+	}
+	return c
+}
+
+func (c *countedConn) Read(p []byte) (int, error) {
+	if resumed := readPause.Load(); resumed != nil {
+		select {
+		case <-*resumed:
+		case <-c.uncounted:
+		}
+	}
+	n, err := c.Conn.Read(p)
+	c.received.Add(int64(n))
+	return n, err
 }
 
 func (c *countedConn) Close() error {
-	defer c.remove()
+	defer c.stopCounting()
 	return c.Conn.Close()
 }

@@ -6,6 +6,7 @@ package limit
 import (
 	"container/heap"
 	"container/list"
+	"math/rand/v2"
 	"sync"
 )
 
@@ -15,6 +16,7 @@ import (
 type Shares[K comparable] struct {
 	max          int
 	evictsOldest bool // the caller loses its oldest request instead
+	admitsFirst  bool // if all callers have one request, a new caller displaces a random one
 
 	mu     sync.Mutex // guards the fields below
 	count  int
@@ -74,7 +76,9 @@ func (s *Shares[K]) add(caller K, r *request) (own *share[K], evicted *request) 
 		return own, nil
 	}
 	largest := s.sorted[0]
-	if largest.requests.Len() == own.requests.Len() {
+	if s.admitsFirst && largest.requests.Len() == 1 {
+		largest = s.sorted[(own.position+1+rand.N(s.max))%len(s.sorted)]
+	} else if largest.requests.Len() == own.requests.Len() {
 		largest = own
 	}
 	evicted = largest.requests.Back().Value.(*request)

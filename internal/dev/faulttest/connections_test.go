@@ -4,7 +4,9 @@ package faulttest
 
 import (
 	"bufio"
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -17,42 +19,23 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/reflection"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/client"
 )
 
 // TestLimitListener opens more connections from one address than the process of a node may have. Users at other addresses can
-// send messages and connect. The node runs in a process of its own with 1,024 file descriptors, which ends with its standard input.
+// send messages and connect.
 func TestLimitListener(t *testing.T) {
 	if os.Getenv("CHAT_LIMITED_NODE") != "" {
 		runLimitedNode(t)
 		return
 	}
-	node := exec.Command(os.Args[0], "-test.run=^TestLimitListener$")
-	node.Env = append(os.Environ(), "CHAT_LIMITED_NODE="+t.TempDir())
-	stdin, err := node.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	stdout, err := node.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := node.Start(); err != nil {
-		t.Fatal(err)
-	}
-	lines := bufio.NewReader(stdout)
-	addr, _ := lines.ReadString('\n') // empty after an error, which the output contains
-	defer func() {
-		_ = stdin.Close()
-		out, _ := io.ReadAll(lines)
-		if err := node.Wait(); err != nil {
-			t.Errorf("%v\n%s%s", err, addr, out)
-		}
-	}()
-	addr = strings.TrimSpace(addr)
+	addr := startLimitedNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 
@@ -95,6 +78,72 @@ func TestLimitListener(t *testing.T) {
 	}
 }
 
+// TestLimitListener_ManyAddresses: a new address can connect although as many others as the node allows have one connection each.
+func TestLimitListener_ManyAddresses(t *testing.T) {
+	addr := startLimitedNode(t)
+	for i := range 900 {
+		if _, err := dialHTTP2(t, net.IPv4(127, 1, byte(i>>8), byte(i)), addr).ReadFrame(); err != nil {
+			t.Fatalf("connection %d: %v", i, err)
+		}
+	}
+}
+
+// TestLimitListener_Memory: a stranger sends data on streams whose responses it does not read. gRPC keeps this data, although the
+// calls have ended. The node closes this connection, and no other.
+func TestLimitListener_Memory(t *testing.T) {
+	heavy.Only(t)
+	t.Setenv("GOMEMLIMIT", "192MiB")
+	addr := startLimitedNode(t)
+	user, stranger := dialHTTP2(t, net.IPv4(127, 0, 0, 2), addr), dialHTTP2(t, net.IPv4(127, 0, 0, 3), addr)
+	var header bytes.Buffer
+	for _, f := range [][2]string{
+		{":method", "POST"}, {":scheme", "http"}, {":path", "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"},
+		{":authority", "node"}, {"content-type", "application/grpc"},
+	} {
+		_ = hpack.NewEncoder(&header).WriteField(hpack.HeaderField{Name: f[0], Value: f[1]}) // cannot fail
+	}
+	listServices, invalidRequests := []byte{0, 0, 0, 0, 2, 0x3a, 0}, make([]byte, 16<<10)
+	for id := uint32(1); id < 2*256; id += 2 { // writes fail after the node has closed the connection
+		_ = stranger.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: header.Bytes(), EndHeaders: true})
+		_ = stranger.WriteData(id, false, listServices)
+		for range 80 {
+			_ = stranger.WriteData(id, false, invalidRequests)
+		}
+	}
+	if err := readUntilPingAck(stranger); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatal("the node keeps a connection with 320 MiB")
+	}
+	if err := errors.Join(user.WritePing(false, [8]byte{}), readUntilPingAck(user)); err != nil {
+		t.Errorf("the other connection: %v", err)
+	}
+}
+
+// dialHTTP2 opens a connection whose streams accept no data. It is closed at the end of the test.
+func dialHTTP2(t *testing.T, from net.IP, to string) *http2.Framer {
+	t.Helper()
+	conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}).Dial("tcp", to)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() }) // the node may have closed it
+	f := http2.NewFramer(conn, conn)
+	_, err = io.WriteString(conn, http2.ClientPreface)
+	deadline := time.Now().Add(time.Minute) // before the node closes a connection that answers no ping
+	if err := errors.Join(err, f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize}), conn.SetDeadline(deadline)); err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+func readUntilPingAck(f *http2.Framer) error {
+	for {
+		frame, err := f.ReadFrame()
+		if ping, ok := frame.(*http2.PingFrame); err != nil || ok && ping.IsAck() {
+			return err
+		}
+	}
+}
+
 // dialFrom connects a client from an address of this machine. It is closed at the end of the test.
 func dialFrom(t *testing.T, ctx context.Context, from, to string) *client.Client {
 	t.Helper()
@@ -106,6 +155,33 @@ func dialFrom(t *testing.T, ctx context.Context, from, to string) *client.Client
 	}
 	t.Cleanup(func() { _ = c.Close() }) // the node may be gone
 	return c
+}
+
+// startLimitedNode starts a node in a process of its own with 1,024 file descriptors. It ends with the test.
+func startLimitedNode(t *testing.T) (addr string) {
+	node := exec.Command(os.Args[0], "-test.run=^TestLimitListener$")
+	node.Env = append(os.Environ(), "CHAT_LIMITED_NODE="+t.TempDir())
+	stdin, err := node.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	stdout, err := node.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := node.Start(); err != nil {
+		t.Fatal(err)
+	}
+	lines := bufio.NewReader(stdout)
+	addr, _ = lines.ReadString('\n') // empty after an error, which the output contains
+	t.Cleanup(func() {
+		_ = stdin.Close()
+		out, _ := io.ReadAll(lines)
+		if err := node.Wait(); err != nil {
+			t.Errorf("%v\n%s%s", err, addr, out)
+		}
+	})
+	return strings.TrimSpace(addr)
 }
 
 func runLimitedNode(t *testing.T) {
@@ -124,6 +200,7 @@ func runLimitedNode(t *testing.T) {
 	}
 	server := grpc.NewServer(chat.ServerOptions()...)
 	n.Register(server)
+	reflection.Register(server)
 	go func() { _ = server.Serve(chat.LimitListener(l)) }() // ends with Shutdown
 	if err := n.Start(t.Context()); err != nil {
 		t.Fatal(err)
