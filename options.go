@@ -91,7 +91,8 @@ type Options struct {
 	//
 	// Without ClusterSecret, each node needs a certificate that is valid for its NodeID as a DNS name. Its gRPC
 	// server must present this certificate, and verify those of its clients (at least tls.VerifyClientCertIfGiven).
-	// PeerTLS must contain the certificate, too.
+	// PeerTLS must contain the certificate, too, and its authority in RootCAs. Each certificate of this authority gives access to
+	// all data, so use the authority only for nodes and operators.
 	//
 	// A certificate can be renewed without a restart if PeerTLS has GetClientCertificate, and the configuration of the
 	// gRPC server has GetCertificate.
@@ -613,6 +614,7 @@ func (o Options) validate() error {
 	refuseIf(len(o.OldClusterSecret) > 0 && len(o.OldClusterSecret) < minSecretSize, "OldClusterSecret has %d bytes: want the former ClusterSecret, or none", len(o.OldClusterSecret))
 	refuseIf(len(o.OldClusterSecret) > 0 && len(o.ClusterSecret) == 0, "OldClusterSecret is set, but ClusterSecret is not: want the new secret in ClusterSecret")
 	refuseIf(len(o.ClusterSecret) == 0 && o.PeerTLS == nil && o.BootstrapExpect != 1, "ClusterSecret and PeerTLS are empty, so the nodes cannot identify each other: want the same ClusterSecret of %d random bytes on all nodes, or PeerTLS with a certificate for each node ID", minSecretSize)
+	refuseIf(len(o.ClusterSecret) == 0 && o.PeerTLS != nil && o.PeerTLS.RootCAs == nil, "ClusterSecret is empty and PeerTLS has no RootCAs, so any public certificate would identify a node: want a ClusterSecret, or the authority of the cluster in RootCAs")
 	refuseIf(o.UserExists != nil && o.Authenticator == nil, "UserExists is set, but Authenticator is not: want both, or neither if users register with passwords")
 	refuseIf(o.Heartbeat < 50*time.Millisecond, "Heartbeat %v: want 50ms or more", o.Heartbeat)
 	refuseIf(o.DiskTimeout < 100*time.Millisecond, "DiskTimeout %v: want 100ms or more", o.DiskTimeout)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"math"
 	"path/filepath"
 	"reflect"
@@ -64,11 +65,14 @@ func TestOptions_Faults(t *testing.T) {
 		"a long cluster name":        {func(o *Options) { o.ClusterName = strings.Repeat("x", 65) }, "ClusterName has 65 bytes"},
 		"a short secret":             {func(o *Options) { o.ClusterSecret = o.ClusterSecret[1:] }, "ClusterSecret has 31 bytes: want at least 32"},
 		"a short old secret":         {func(o *Options) { o.OldClusterSecret = []byte("s") }, "OldClusterSecret has 1 bytes: want the former ClusterSecret, or none"},
-		"only an old secret":         {func(o *Options) { o.OldClusterSecret, o.ClusterSecret, o.PeerTLS = o.ClusterSecret, nil, &tls.Config{} }, "OldClusterSecret is set, but ClusterSecret is not"},
+		"only an old secret": {func(o *Options) {
+			o.OldClusterSecret, o.ClusterSecret, o.PeerTLS = o.ClusterSecret, nil, &tls.Config{RootCAs: x509.NewCertPool()}
+		}, "OldClusterSecret is set, but ClusterSecret is not"},
 		"no secret":                  {func(o *Options) { o.ClusterSecret = nil }, "ClusterSecret and PeerTLS are empty"},
 		"no secret, on one machine":  {func(o *Options) { o.ClusterSecret, o.Advertise = nil, "127.0.0.1:8443" }, "ClusterSecret and PeerTLS are empty"},
 		"no secret, to join":         {func(o *Options) { o.ClusterSecret, o.BootstrapExpect = nil, 0 }, "ClusterSecret and PeerTLS are empty"},
-		"no secret, but TLS":         {func(o *Options) { o.ClusterSecret, o.PeerTLS = nil, &tls.Config{} }, ""},
+		"TLS without an authority":   {func(o *Options) { o.ClusterSecret, o.PeerTLS = nil, &tls.Config{} }, "PeerTLS has no RootCAs"},
+		"no secret, but TLS":         {func(o *Options) { o.ClusterSecret, o.PeerTLS = nil, &tls.Config{RootCAs: x509.NewCertPool()} }, ""},
 		"no secret, alone":           {func(o *Options) { o.ClusterSecret, o.BootstrapExpect, o.Seeds = nil, 1, nil }, ""},
 		"a fast heartbeat":           {func(o *Options) { o.Heartbeat = 49 * time.Millisecond }, "Heartbeat 49ms: want 50ms or more"},
 		"a heartbeat back in time":   {func(o *Options) { o.Heartbeat = -time.Second }, "Heartbeat -1s"},

@@ -6,6 +6,8 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -255,10 +257,30 @@ func (t *Tunnels) verifyPeer(ctx context.Context, node string) error {
 	if len(info.State.VerifiedChains) == 0 {
 		return refuse("node %q has shown no certificate that TLS could verify", node)
 	}
+	if err := verifyAuthority(info.State.VerifiedChains[0], t.options.TLS); err != nil {
+		return refuse("the certificate of node %q is not from an authority in PeerTLS.RootCAs: %v", node, err)
+	}
 	if err := info.State.PeerCertificates[0].VerifyHostname(node); err != nil {
 		return refuse("the certificate is not one of node %q: %v", node, err)
 	}
 	return nil
+}
+
+// verifyAuthority checks that an authority of the cluster has issued a certificate. The server of the host program may trust further
+// ones, for its own clients.
+func verifyAuthority(chain []*x509.Certificate, config *tls.Config) error {
+	if config == nil || config.RootCAs == nil { // the authorities of the system issue certificates to everybody
+		return errors.New("the field is nil")
+	}
+	o := x509.VerifyOptions{Roots: config.RootCAs, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
+	for _, cert := range chain {
+		o.Intermediates.AddCert(cert)
+		if cert.NotBefore.After(o.CurrentTime) { // TLS has checked the time, and a connection can last longer than its certificate
+			o.CurrentTime = cert.NotBefore
+		}
+	}
+	_, err := chain[0].Verify(o)
+	return err
 }
 
 // remoteAddr returns the address of the caller, for log lines and for the limit of handshakes.

@@ -18,7 +18,11 @@ import (
 // Without a secret, the only proof is a certificate that TLS has verified and that is valid for the
 // node ID.
 func TestVerifyPeer(t *testing.T) {
-	cert := &x509.Certificate{DNSNames: []string{"n1"}}
+	authority := newAuthority(t)
+	cert, err := x509.ParseCertificate(authority.issue(t, "n1")[0].Certificate[0])
+	if err != nil {
+		t.Fatal(err)
+	}
 	verified := credentials.TLSInfo{State: tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}, VerifiedChains: [][]*x509.Certificate{{cert}}}}
 	unverified := credentials.TLSInfo{State: tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}}}
 	far := &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1)}
@@ -40,7 +44,7 @@ func TestVerifyPeer(t *testing.T) {
 		"TLS without a certificate":       {"", far, credentials.TLSInfo{}, "n1", false},
 		"a certificate, and no node ID":   {"", far, verified, "", false},
 	} {
-		tunnels := NewTunnels(Options{ID: "me", Secret: []byte(tt.secret), Logger: zap.NewNop()})
+		tunnels := NewTunnels(Options{ID: "me", Secret: []byte(tt.secret), TLS: &tls.Config{RootCAs: authority.pool}, Logger: zap.NewNop()})
 		err := tunnels.verifyPeer(peer.NewContext(context.Background(), &peer.Peer{Addr: tt.addr, AuthInfo: tt.auth}), tt.node)
 		if (err == nil) != tt.want || err != nil && status.Code(err) != codes.PermissionDenied {
 			t.Errorf("%s: got %v", name, err)
