@@ -1,7 +1,7 @@
 // Package cli implements a chat client for the terminal.
 //
 // Without a command, the client is interactive. With a command, it executes only this command, as the user of the last
-// login command: the session is stored in a file between calls.
+// login command: the session is stored in a file between calls, and is used only for addresses of the same cluster.
 package cli
 
 import (
@@ -149,6 +149,9 @@ func execute(ctx context.Context, f flags, in *os.File, out io.Writer) (err erro
 	if err != nil {
 		return err
 	}
+	if !saved.belongsTo(f) {
+		saved.User, saved.Token = "", ""
+	}
 	lines := bufio.NewReader(in)
 	s.user = saved.User
 	s.readLine = func() (string, error) { return readLine(lines) }
@@ -158,7 +161,7 @@ func execute(ctx context.Context, f flags, in *os.File, out io.Writer) (err erro
 		if s.client.Token() == saved.Token { // another call may have stored another session meanwhile
 			return err
 		}
-		saved.User, saved.Token = s.user, s.client.Token()
+		saved.User, saved.Token, saved.Servers, saved.TLS = s.user, s.client.Token(), s.knownServers(ctx), f.tls != nil
 		return errors.Join(err, saved.save())
 	})
 }

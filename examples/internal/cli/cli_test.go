@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -347,5 +348,23 @@ func TestRun_Flags(t *testing.T) {
 	cancel()
 	if code := Run(ctx, "cli", []string{"--servers", "127.0.0.1:1", "status"}, stdinFile(t, ""), io.Discard, io.Discard); code != exitFailed {
 		t.Errorf("canceled context: got %d", code)
+	}
+}
+
+// TestRun_SessionOfOtherCluster: the saved token goes only to an address of its cluster, and only with TLS if the login had TLS.
+func TestRun_SessionOfOtherCluster(t *testing.T) {
+	t.Parallel()
+	addr, file := startNode(t), filepath.Join(t.TempDir(), "s")
+	runOnce(t, "correct-horse", "--servers", addr, "--session", file, "register", "alice")
+	saved, err := loadSession(file)
+	otherServers, withTLS := saved, saved
+	otherServers.Servers, withTLS.TLS = []string{"chat.example:443"}, true
+	for i, k := range []savedSession{saved, otherServers, withTLS} {
+		if err := errors.Join(err, k.save()); err != nil {
+			t.Fatal(err)
+		}
+		if code, _, errs := runOnce(t, "", "--servers", addr, "--session", file, "rooms"); (code == 0) != (i == 0) {
+			t.Errorf("session %d: exit code %d, %s", i, code, errs)
+		}
 	}
 }

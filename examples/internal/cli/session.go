@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -60,9 +61,27 @@ func (s *session) confirm(roomID string, object map[string]any, format string, a
 
 // savedSession is a session that is stored between calls of the program, in a file that only its owner can read.
 type savedSession struct {
-	file  string
-	User  string `json:"user"`
-	Token string `json:"token"`
+	file    string
+	User    string   `json:"user"`
+	Token   string   `json:"token"`
+	Servers []string `json:"servers"` // addresses of the cluster at the login
+	TLS     bool     `json:"tls"`
+}
+
+// belongsTo reports whether the flags name the cluster of the session. Another one must not receive its token.
+func (k savedSession) belongsTo(f flags) bool {
+	return (f.tls != nil || !k.TLS) && slices.ContainsFunc(f.servers, func(addr string) bool { return slices.Contains(k.Servers, addr) })
+}
+
+// knownServers returns the addresses from the command line, and those that the cluster reports.
+func (s *session) knownServers(ctx context.Context) []string {
+	addrs := slices.Clone(s.servers)
+	status, _ := s.client.Status(ctx) // the session also works without further addresses
+	for _, server := range status.Servers {
+		addrs = append(addrs, server.Address)
+	}
+	slices.Sort(addrs)
+	return slices.Compact(addrs)
 }
 
 // loadSession reads a session from a file. The session is empty if the file does not exist.
