@@ -94,6 +94,9 @@ func toStateRules(r *chatpb.Rules) *state.Rules {
 	}
 	if r.Retention != nil {
 		retention := r.Retention.AsDuration().Milliseconds()
+		if retention == 0 && r.Retention.AsDuration() != 0 {
+			retention = 1 // too short, whereas 0 would mean forever
+		}
 		out.RetentionMs = &retention
 	}
 	return out

@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/rpc/chatpb"
@@ -85,11 +86,19 @@ func TestPublicDirectory_Off(t *testing.T) {
 	wantStatus(t, "join by name", err, codes.OK, "")
 }
 
+// TestRoom_TinyRetention: a lifetime below a millisecond does not become 0, which means forever.
+func TestRoom_TinyRetention(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	request := &chatpb.CreateRoomRequest{Name: "plans", Rules: &chatpb.Rules{Retention: durationpb.New(1)}}
+	_, err := chatpb.NewRoomServiceClient(h.conn).CreateRoom(h.newUser("eve").withToken(t.Context()), request)
+	wantStatus(t, "CreateRoom", err, codes.InvalidArgument, "INVALID")
+}
+
 // TestRoom_RemovedInviter: a banned member cannot watch a private room through the invitation of a second account.
 func TestRoom_RemovedInviter(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice, eve, second := h.newUser("alice"), h.newUser("eve"), h.newUser("second")
-	room := h.mustPropose(alice.Actor, &state.CreateRoom{Name: "plans", Kind: state.PrivateRoom, Topic: "secret"}).Room
+	room := h.mustPropose(alice.Actor, &state.CreateRoom{Name: "plans", Kind: state.PrivateRoom, Topic: "secret", DisplayName: "secret"}).Room
 	h.mustPropose(alice.Actor, &state.SetRole{Room: room, Name: "eve", Role: state.RoleInvited})
 	h.mustPropose(eve.Actor, &state.JoinRoom{Room: room})
 	h.mustPropose(eve.Actor, &state.SetRole{Room: room, Name: "second", Role: state.RoleInvited})
@@ -97,6 +106,9 @@ func TestRoom_RemovedInviter(t *testing.T) {
 	ctx, rooms := second.withToken(t.Context()), chatpb.NewRoomServiceClient(h.conn)
 	if resp, err := rooms.ListRooms(ctx, &chatpb.ListRoomsRequest{}); err != nil || len(resp.Rooms) != 1 || hasSecret(resp) {
 		t.Errorf("got %v, %v, want the invitation without the topic", resp, err)
+	}
+	if resp, err := chatpb.NewAccountServiceClient(h.conn).ExportAccount(ctx, &chatpb.ExportAccountRequest{}); err != nil || hasSecret(resp) {
+		t.Errorf("got %v, %v, want an export without the display name", resp, err)
 	}
 	owner := &chatpb.ListMembersRequest{RoomId: formatRoomID(room), Role: chatpb.MemberRole_MEMBER_ROLE_OWNER}
 	if resp, err := rooms.ListMembers(ctx, owner); err != nil || len(resp.Members) > 0 {

@@ -120,7 +120,9 @@ func (e *exportPage) addRoom() (done bool) {
 		if rec.Kind == DirectRoom {
 			r.Peer = e.accountName(directPeer(rec, e.owner))
 		} else if isVisible(parent, parentMember) {
-			r.Name, r.DisplayName = rec.Name, e.details(r.ID).DisplayName
+			if r.Name = rec.Name; !e.inviterHasLeft(r.ID, m) {
+				r.DisplayName = e.details(r.ID).DisplayName
+			}
 		}
 		e.add(r)
 	}

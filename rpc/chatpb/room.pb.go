@@ -568,7 +568,7 @@ type Rules struct {
 	// The lifetime of messages, at least one minute. 0 to keep them forever, and unset for
 	// Settings.retention. It can be longer than Settings.retention, unless the host program refuses
 	// that. Messages are removed at most a minute later, or a sixtieth of the lifetime if that is
-	// longer.
+	// longer. Millions of messages or threads that expire at once delay this by some minutes.
 	Retention *durationpb.Duration `protobuf:"bytes,9,opt,name=retention,proto3" json:"retention,omitempty"`
 	// Send messages to the threads of the room. The default is the same role as for send.
 	ThreadReply MemberRole `protobuf:"varint,10,opt,name=thread_reply,json=threadReply,proto3,enum=chat.v1.MemberRole" json:"thread_reply,omitempty"`

@@ -2592,7 +2592,7 @@ definitions:
           The lifetime of messages, at least one minute. 0 to keep them forever, and unset for
           Settings.retention. It can be longer than Settings.retention, unless the host program refuses
           that. Messages are removed at most a minute later, or a sixtieth of the lifetime if that is
-          longer.
+          longer. Millions of messages or threads that expire at once delay this by some minutes.
       threadReply:
         $ref: '#/definitions/MemberRole'
         description: Send messages to the threads of the room. The default is the

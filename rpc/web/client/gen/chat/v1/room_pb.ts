@@ -297,7 +297,7 @@ export type Rules = Message<"chat.v1.Rules"> & {
    * The lifetime of messages, at least one minute. 0 to keep them forever, and unset for
    * Settings.retention. It can be longer than Settings.retention, unless the host program refuses
    * that. Messages are removed at most a minute later, or a sixtieth of the lifetime if that is
-   * longer.
+   * longer. Millions of messages or threads that expire at once delay this by some minutes.
    *
    * @generated from field: google.protobuf.Duration retention = 9;
    */
