@@ -18,6 +18,7 @@ type Rates struct {
 type admission struct {
 	messages, messageBytes, rooms *limit.Rates[uint64]     // by account
 	changes                       *limit.Rates[changeKind] // commands that do not count as messages
+	changesWithoutSpace           *limit.Rates[changeKind] // all commands while the disks are full
 	knownRooms                    map[directRoom]struct{}  // exist, or were counted
 }
 
@@ -34,6 +35,11 @@ const (
 	changeBurst         = state.MaxRooms / minChangesPerSecond * time.Second
 	// bytesPerChange is the size of a payload that counts as one more change.
 	bytesPerChange = 512
+	// extraBytesPerChange is the same for Result.ExtraBytes.
+	extraBytesPerChange = 5 << 10
+	// noSpaceSlowdown divides the rate of a changeKind while the disks are full, but not its burst. Even a command without an effect
+	// stores the ID of its operation for a day.
+	noSpaceSlowdown = 500
 )
 
 // directRoom is the direct room of an account and another one.
@@ -52,11 +58,12 @@ func newAdmission(r Rates) admission {
 		changesPerSecond = max(changesPerSecond, minChangesPerSecond)
 	}
 	return admission{
-		changes:      limit.NewRates[changeKind](changesPerSecond, time.Second, changeBurst),
-		messages:     limit.NewRates[uint64](r.MessagesPerSecond, time.Second, messageBurst),
-		messageBytes: limit.NewRates[uint64](r.MessageBytesPerSecond, time.Second, messageBurst),
-		rooms:        limit.NewRates[uint64](r.RoomsPerDay, day, day),
-		knownRooms:   map[directRoom]struct{}{},
+		changes:             limit.NewRates[changeKind](changesPerSecond, time.Second, changeBurst),
+		changesWithoutSpace: limit.NewRates[changeKind](changesPerSecond, noSpaceSlowdown*time.Second, noSpaceSlowdown*changeBurst),
+		messages:            limit.NewRates[uint64](r.MessagesPerSecond, time.Second, messageBurst),
+		messageBytes:        limit.NewRates[uint64](r.MessageBytesPerSecond, time.Second, messageBurst),
+		rooms:               limit.NewRates[uint64](r.RoomsPerDay, day, day),
+		knownRooms:          map[directRoom]struct{}{},
 	}
 }
 
@@ -66,7 +73,7 @@ func (r *Replica) admit(batch []*proposal) []*proposal {
 	admitted := batch[:0]
 	for _, p := range batch {
 		var err error
-		if noSpace && state.AddsData(p.command) {
+		if noSpace && !r.admission.allowWithoutSpace(p) {
 			err = chaterr.ErrNoSpace
 		} else if !p.exempt {
 			err = r.admission.checkRates(p, r.options.FSM.View)
@@ -78,6 +85,12 @@ func (r *Replica) admit(batch []*proposal) []*proposal {
 		admitted = append(admitted, p)
 	}
 	return admitted
+}
+
+// allowWithoutSpace counts a command while the disks are full, and reports whether it may be proposed.
+func (a *admission) allowWithoutSpace(p *proposal) bool {
+	c := p.command
+	return !state.AddsData(c) && (p.exempt || c.Account == 0 || a.changesWithoutSpace.Take(changeKind{c.Account, int32(c.Kind)}) == 0)
 }
 
 // checkRates counts a command, or returns a chaterr.RateError.
@@ -108,8 +121,12 @@ func (a *admission) checkRates(p *proposal, view func() (*state.View, error)) er
 // countExtraBytes counts bytes that the size of a command does not show. A reaction writes and delivers its whole message again.
 func (a *admission) countExtraBytes(batch []*proposal, results []*state.Result) {
 	for i, p := range batch {
-		if n := results[i].ExtraBytes; n > 0 && !p.exempt {
-			a.messageBytes.CountN(p.command.Account, int(n))
+		switch c, n := p.command, int(results[i].ExtraBytes); {
+		case n == 0 || p.exempt:
+		case state.NotifiesOthers(c):
+			a.messageBytes.CountN(c.Account, n)
+		default:
+			a.changes.CountN(changeKind{c.Account, int32(c.Kind)}, n/extraBytesPerChange)
 		}
 	}
 }

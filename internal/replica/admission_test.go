@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
@@ -61,6 +62,38 @@ func TestAdmission_AllCommands(t *testing.T) {
 		})
 		if want := logout.Kind.Descriptor().Values().Len() - 1; kinds != want {
 			t.Errorf("checked %d kinds, want %d", kinds, want)
+		}
+	})
+}
+
+// TestAdmission_NoSpace: while the disks are full, an account can store few IDs of operations in an hour.
+func TestAdmission_NoSpace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, allowed := newAdmission(Rates{MessagesPerSecond: 50}), 0
+		c, _ := state.NewCommand(state.Actor{Account: 1}, nil, &state.MarkRead{})
+		for range 3600 {
+			if time.Sleep(time.Second); a.allowWithoutSpace(&proposal{command: c}) {
+				allowed++
+			}
+		}
+		if allowed < 1000 || allowed > 1400 {
+			t.Errorf("%d commands are allowed", allowed)
+		}
+	})
+}
+
+// TestAdmission_DeletedReply: the deletion of a reply counts the bytes of the root, which all members receive again.
+func TestAdmission_DeletedReply(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, l := newRetentionSim(t)
+		l.propose(l.sim.rng, nil, &state.SendMessage{Target: state.ToRoom(l.room), Text: strings.Repeat("x", 16_000)})
+		thread := l.propose(l.sim.rng, nil, &state.SendMessage{Target: state.ToRoom(l.room), ThreadRoot: 1, Text: "x"}).Room
+		deletion := &state.DeleteMessages{Room: thread, Seqs: []uint64{1}}
+		c, _ := state.NewCommand(l.actor, nil, deletion)
+		a := newAdmission(Rates{MessagesPerSecond: 50})
+		a.countExtraBytes([]*proposal{{command: c}}, []*state.Result{l.propose(l.sim.rng, nil, deletion)})
+		if n := countAdmitted(&a, c); n != 998 {
+			t.Errorf("%d further deletions are admitted, want 998", n)
 		}
 	})
 }
