@@ -196,7 +196,7 @@ func TestOpen_LittleSpace(t *testing.T) {
 	}
 }
 
-// TestOpen_Locked opens a directory a second time, before and after Close, and verifies it before.
+// TestOpen_Locked opens a directory a second time, before and after Close, and verifies and restores it before.
 func TestOpen_Locked(t *testing.T) {
 	heavy.Only(t)
 	path := t.TempDir()
@@ -209,6 +209,9 @@ func TestOpen_Locked(t *testing.T) {
 	}
 	if _, err := Verify(path, zap.NewNop()); !errors.Is(err, chaterr.ErrDataDirInUse) {
 		t.Errorf("Verify: %v", err)
+	}
+	if err := Restore(nil, path, "a", "a:1", false, zap.NewNop()); !errors.Is(err, chaterr.ErrDataDirInUse) {
+		t.Errorf("Restore: %v", err)
 	}
 	if err := d.Close(); err != nil {
 		t.Fatal(err)

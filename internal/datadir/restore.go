@@ -13,6 +13,7 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/files"
 	"example.com/chat/internal/node"
 	"example.com/chat/internal/raftlog"
@@ -27,6 +28,9 @@ func Restore(backup io.Reader, dir, nodeID, addr string, resetTime bool, log *za
 		return err
 	}
 	if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
+		if diskLocation(dir).IsLocked() {
+			return fmt.Errorf("%s: %w; do not move it before its node has stopped", dir, chaterr.ErrDataDirInUse)
+		}
 		return fmt.Errorf("%s: %w: not empty; stop its node first and then move it away, or choose another directory", dir, fs.ErrExist)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

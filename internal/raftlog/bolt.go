@@ -30,6 +30,18 @@ func prepareBolt(path string, create bool) error {
 	return nil
 }
 
+// IsLocked reports whether a node has the log open. It changes no file, and waits up to a second for the lock.
+func (l Location) IsLocked() bool {
+	if checkBolt(l.boltPath()) != nil { // bbolt could crash
+		return false
+	}
+	s, err := openBolt(l.boltPath(), true)
+	if err == nil {
+		_ = s.Close() // the file is only read
+	}
+	return errors.Is(err, bbolt.ErrTimeout)
+}
+
 // openBolt opens raft-boltdb. If that panics because of damage, openBolt closes and unlocks the file.
 func openBolt(path string, readOnly bool) (s *raftboltdb.BoltStore, err error) {
 	var file *os.File
