@@ -191,3 +191,24 @@ func TestGetCluster_JustStopped(t *testing.T) {
 		}
 	})
 }
+
+// TestStatus_MajorityLost: gossip needs long to notice a failure, and mistakes an emptied node for the server with its ID.
+func TestStatus_MajorityLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		asked := c.Leader()
+		lost, emptied := c.Others(asked)[0], c.Others(asked)[1]
+		lost.Kill()
+		time.Sleep(15 * time.Second)
+		emptied.Kill()
+		emptied.Wipe()
+		emptied.Options.Seeds = []string{lost.Addr}
+		emptied.Restart()
+		time.Sleep(10 * time.Second)
+		if got := findingText(asked, "NO_QUORUM"); !strings.Contains(got, "1 of 3 voters answer") {
+			t.Errorf("got %+v, want NO_QUORUM", asked.Status().Findings)
+		}
+		lost.Restart()
+		c.Until("the finding ends", func() bool { return findingText(asked, "NO_QUORUM") == "" })
+	})
+}

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -17,12 +18,12 @@ const (
 )
 
 // probeLeaderLoop finds out whether this node can call the leader. Raft uses only connections that the leader opens, so it does not
-// notice a leader to which no follower can forward commands.
+// notice a leader to which no follower can forward commands. Without a leader, it calls all voters.
 func (m *Membership) probeLeaderLoop() {
 	previous, unanswered := "", 0
-	for {
+	for pause := leaderProbeInterval; ; {
 		select {
-		case <-time.After(leaderProbeInterval):
+		case <-time.After(pause):
 		case <-m.ctx.Done():
 			return
 		}
@@ -40,7 +41,40 @@ func (m *Membership) probeLeaderLoop() {
 			leader = ""
 		}
 		m.unreachableLeader.Store(leader)
+		missing := m.findMissingVoters()
+		m.mu.Lock()
+		m.missing = missing
+		m.mu.Unlock()
+		if pause = leaderProbeInterval; len(missing) > 0 {
+			pause = updateInterval
+		}
 	}
+}
+
+// findMissingVoters returns the server IDs of the voters that do not answer, or nothing if a leader is known. Gossip notices the
+// failure of several nodes late, and its pings do not show that a node has another data directory.
+func (m *Membership) findMissingVoters() (missing []string) {
+	if m.options.Raft.Leader() != "" {
+		return nil
+	}
+	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for _, s := range servers {
+		if !s.Voter {
+			continue
+		}
+		calls.Go(func() {
+			s.Address, _ = m.options.AddressBook.serverAddr(s.ID)
+			if info, err := m.probeServer(m.ctx, s); err != nil || info.ServerID != s.ServerID {
+				mu.Lock()
+				defer mu.Unlock()
+				missing = append(missing, s.ServerID)
+			}
+		})
+	}
+	calls.Wait()
+	return missing
 }
 
 // transferIfUnreachable passes the leadership on if a majority of the voters cannot call this node, and reports whether it did.

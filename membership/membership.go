@@ -150,6 +150,7 @@ type Membership struct {
 	removed      error                // see Removed
 	gossipErrors map[string]string    // by address, why gossip could not connect to it
 	contacts     map[string]contact   // by server ID; only updateLoop changes it; nil if this node is not the leader
+	missing      []string             // server IDs of the voters that did not answer while no leader was known
 	removals     []node.Removal       // as updateLoop has last read them
 	waitsFor     []serverState        // servers whose answers are missing for a removal; empty if this node is not the leader
 	duplicates   map[string]duplicate // by node ID

@@ -25,7 +25,7 @@ type ServerStatus struct {
 	node.Server
 	ReadReplica bool // it never becomes a voter; known only on the leader and on the server itself
 	Leaving     bool // an operator removes it
-	Alive       bool // it answers the leader; on other nodes, gossip considers it alive
+	Alive       bool // it answers the leader; on other nodes, gossip sees it and findMissingVoters does not return it
 	LastAnswer  time.Time
 	Lag         uint64        // number of entries that it has not applied; known only on the leader
 	LostData    bool          // its node runs with another data directory
@@ -53,6 +53,7 @@ func (m *Membership) StatusWith(isAlive func(node.Server) bool) (s Status) {
 	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
 	m.mu.Lock()
 	contacts, removals, waitsFor, removed, duplicates := m.contacts, m.removals, m.waitsFor, m.removed, m.recentDuplicatesLocked()
+	missing := m.missing
 	m.mu.Unlock()
 	applied, now := m.options.Raft.Applied(), time.Now()
 	for _, server := range servers {
@@ -65,6 +66,9 @@ func (m *Membership) StatusWith(isAlive func(node.Server) bool) (s Status) {
 		if c, ok := contacts[server.ServerID]; ok {
 			status.Alive, status.LastAnswer, status.ReadReplica = c.unanswered < silentAfter, c.lastAnswer, c.info.ReadReplica
 			status.Lag, status.ClockError = max(applied, c.info.Applied)-c.info.Applied, c.clockError
+		}
+		if slices.Contains(missing, server.ServerID) && m.options.Raft.Leader() == "" {
+			status.Alive = false
 		}
 		status.Leaving = slices.ContainsFunc(removals, func(r node.Removal) bool { return r.ServerID == server.ServerID })
 		s.Servers = append(s.Servers, status)
