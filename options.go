@@ -403,7 +403,8 @@ type Status struct {
 	// Level is the feature level of the cluster: the highest level that all its servers support.
 	Level uint32
 	// Voters is the number of voters. FailuresTolerated is how many more of them may fail before the cluster stops
-	// accepting changes. It is -1 if the cluster accepts none now.
+	// accepting changes. It is -1 if the cluster accepts none now. The leader counts voters with little free disk space as failed,
+	// because new messages need a majority without them.
 	Voters, FailuresTolerated int
 	// Servers are the nodes in the newest raft configuration that this node knows, itself included.
 	Servers []Server

@@ -619,3 +619,31 @@ func TestReadReplica(t *testing.T) {
 		c.Until("the voter is a read replica", func() bool { return findServer(t, c.Leader(), voter.Name).Role == chat.Replica })
 	})
 }
+
+// TestServers_LowDisk: a standby server with little disk space does not become a voter, and such a voter adds no tolerance.
+func TestServers_LowDisk(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3, chattest.OnDisk())
+		leader := c.Leader()
+		voter := c.Others(leader)[0]
+		for range 2 {
+			c.Add(func(o *chat.Options) { o.MinFreeDisk = 1 << 60 })
+		}
+		time.Sleep(30 * time.Second)
+		if s := leader.Status(); s.Voters != 3 || s.FailuresTolerated != 1 || !strings.Contains(findingText(leader, "LOW_DISK"), "n4") {
+			t.Errorf("with full standby servers: %+v", s)
+		}
+		err := leader.Cluster().Remove(within(t, time.Minute), voter.Name)
+		if !errors.Is(err, chat.ErrQuorumAtRisk) || !strings.Contains(err.Error(), "disk space") {
+			t.Errorf("removal of a voter: %v", err)
+		}
+		voter.Stop()
+		voter.Options.MinFreeDisk = 1 << 60
+		voter.Restart()
+		c.Until("the leader reports the voter", func() bool { return strings.Contains(findingText(leader, "LOW_DISK"), voter.Name) })
+		if s := leader.Status(); s.FailuresTolerated != 0 {
+			t.Errorf("with a full voter: %+v", s)
+		}
+	})
+}

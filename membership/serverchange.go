@@ -33,10 +33,15 @@ type serverState struct {
 	Leaving bool
 	// ReadReplica is set if the server must not be a voter.
 	ReadReplica bool
+	// LowDisk is set if the server has little free disk space. Such a non-voter is never ready.
+	LowDisk bool
 }
 
 // isEligible reports whether the server can be a voter for good.
 func (s serverState) isEligible() bool { return !s.Leaving && !s.ReadReplica }
+
+// needsSpace reports whether its disk prevents the server from becoming a voter.
+func (s serverState) needsSpace() bool { return s.LowDisk && s.Answers && !s.Voter }
 
 // changeKind is one of the changes that raft makes to a single server.
 type changeKind int
@@ -80,11 +85,11 @@ func (c serverChange) apply(servers []serverState, leader string) ([]serverState
 
 // planSteps returns the changes with which the leader removes all servers that are Leaving, and the number of failures that the
 // cluster tolerates after each. It fails with ErrQuorumAtRisk if some of the requested ones have to stay. It assumes that all
-// servers that answer will soon be ready.
+// servers that answer will soon be ready, except for non-voters with little disk space.
 func planSteps(servers []serverState, leader string, maxVoters int, requested []string) (steps []node.Step, err error) {
 	servers = slices.Clone(servers)
 	for i, s := range servers {
-		servers[i].Ready = s.Answers
+		servers[i].Ready = s.Answers && !s.needsSpace()
 	}
 	for {
 		next, waitsFor, ok := planChange(servers, leader, maxVoters)
@@ -95,7 +100,7 @@ func planSteps(servers []serverState, leader string, maxVoters int, requested []
 		action := map[changeKind]node.StepAction{
 			addVoter: node.BecomeVoter, demoteVoter: node.BecomeStandby, removeServer: node.LeaveCluster, transferLeadership: node.BecomeLeader,
 		}[next.kind]
-		steps = append(steps, node.Step{Action: action, NodeID: next.server.ID, FailuresTolerated: toleratedFailures(servers)})
+		steps = append(steps, node.Step{Action: action, NodeID: next.server.ID, FailuresTolerated: toleratedForMessages(servers)})
 	}
 }
 
@@ -105,6 +110,10 @@ func checkAllLeft(servers, waitsFor []serverState, requested []string) error {
 	switch {
 	case i < 0:
 		return nil
+	case slices.ContainsFunc(waitsFor, serverState.needsSpace):
+		low, _ := findState(waitsFor, serverState.needsSpace)
+		return fmt.Errorf("%w: server %q has to stay, because %s has too little free disk space to become a voter; free some space first",
+			chaterr.ErrQuorumAtRisk, servers[i].ID, low.ID)
 	case len(waitsFor) > 0:
 		return fmt.Errorf("%w: server %q has to stay until %s; start or remove those servers first", chaterr.ErrQuorumAtRisk, servers[i].ID, describeMissing(waitsFor))
 	default:
@@ -150,6 +159,12 @@ func toleratedFailures(servers []serverState) int {
 	voters := countServers(servers, func(s serverState) bool { return s.Voter })
 	answering := countServers(servers, func(s serverState) bool { return s.Voter && s.Answers })
 	return max(answering-voters/2-1, -1)
+}
+
+// toleratedForMessages returns how many further voters may fail before the cluster refuses new messages. See lacksSpace.
+func toleratedForMessages(servers []serverState) int {
+	low := countServers(servers, func(s serverState) bool { return s.Voter && s.Answers && s.LowDisk })
+	return max(toleratedFailures(servers)-low, -1)
 }
 
 // planChange returns the next change that the leader makes, or ok = false if there is none. leader is the server ID of the

@@ -16,6 +16,7 @@ import (
 type Status struct {
 	Servers []ServerStatus
 	// Voters is the number of voters. FailuresTolerated is how many more of them may fail; it is -1 without a majority.
+	// On the leader, voters with little free disk space count as failed.
 	Voters, FailuresTolerated int
 	Findings                  []node.Finding
 }
@@ -76,13 +77,13 @@ func (m *Membership) StatusWith(isAlive func(node.Server) bool) (s Status) {
 			s.Voters++
 		}
 	}
-	answering := 0
+	usable := 0
 	for _, server := range s.Servers {
-		if server.Voter && server.Alive {
-			answering++
+		if server.Voter && server.Alive && !contacts[server.ServerID].info.LowDisk {
+			usable++
 		}
 	}
-	s.FailuresTolerated = max(answering-s.Voters/2-1, -1)
+	s.FailuresTolerated = max(usable-s.Voters/2-1, -1)
 	if removed != nil {
 		s.Findings = []node.Finding{node.Critical("NODE_REMOVED", m.options.Self.ID, removed.Error(), "stop the node and delete its data directory, or keep "+m.options.Self.ID)}
 		return s
@@ -124,16 +125,22 @@ func (m *Membership) findOtherSecrets() []node.Finding {
 		"give all nodes the same secret, and restart those that had another one")}
 }
 
-// findFullDisks returns a finding while this node, as the leader, refuses new data.
+// findFullDisks returns a finding if this node, as the leader, knows servers with little free disk space.
 func findFullDisks(servers []node.Server, contacts map[string]contact) []node.Finding {
-	if !lacksSpace(servers, contacts) {
-		return nil
-	}
+	refuses := lacksSpace(servers, contacts)
 	var low []string
 	for _, s := range servers {
-		if s.Voter && contacts[s.ServerID].info.LowDisk {
+		if contacts[s.ServerID].info.LowDisk && (s.Voter || !refuses) {
 			low = append(low, s.ID)
 		}
+	}
+	if len(low) == 0 {
+		return nil
+	}
+	if !refuses {
+		return []node.Finding{node.Warning("LOW_DISK", "",
+			"there is little free disk space on "+strings.Join(low, " and ")+": such a server cannot replace a voter that fails",
+			"free some space there")}
 	}
 	return []node.Finding{node.Critical("LOW_DISK", "",
 		"the cluster refuses new messages, because there is little free disk space on "+strings.Join(low, " and "),
@@ -163,12 +170,12 @@ func findServerProblems(s Status, now time.Time) (findings []node.Finding) {
 			fmt.Sprintf("the data directory of %s was replaced, and the other voters are no majority", strings.Join(emptied, " and ")),
 			"keep the directories of the other servers, which have the only copies; unless the replaced directories still exist, "+
 				"stop all nodes, and recover the cluster from the server with the newest log: highest term first, then most entries"))
-	case s.FailuresTolerated < 0:
+	case answering <= s.Voters/2:
 		findings = append(findings, node.Critical("NO_QUORUM", "",
 			fmt.Sprintf("%d of %d voters answer, and %d are necessary: nothing can be changed", answering, s.Voters, s.Voters/2+1),
 			start+", or repair the network; if other servers have replaced them, ask those; "+
 				"if their disks are lost, recover the cluster from one node"))
-	case s.FailuresTolerated == 0 && len(silent) > 0:
+	case answering == s.Voters/2+1 && len(silent) > 0:
 		findings = append(findings, node.Critical("NO_FAILURE_TOLERATED", "",
 			fmt.Sprintf("%d of %d voters answer: the next failure stops all changes", answering, s.Voters), start+", or a new node"))
 	case s.Voters == 2 && len(standby) > 0:
