@@ -137,7 +137,8 @@ type Options struct {
 	// nil allows all calls. It may differ between nodes and may change at a restart.
 	//
 	// It runs on the node that receives the call, before a change is proposed or a room is read. It must be fast and safe for
-	// concurrent use. It does not run for the host program: Node.Client, Sinks and Node.Recipients.
+	// concurrent use. It does not run for the host program: Node.Client, Sinks and Node.Badge. Node.Recipients asks it about each
+	// recipient, with the method ListMessages. ctx is then not that of the user's call, so identify the user by Action.User.
 	//
 	// For lists, searches and event streams, it also runs for each room and each account in the results, with the same Method.
 	// A refusal then omits this room or account. For a presence, the method is always BatchGetPresences. So a room or user is

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/rpc/chatpb"
 )
 
 // recipientsPerView is the number of accounts that Recipients examines in one view.
@@ -25,12 +26,38 @@ func (s *Service) Recipients(ctx context.Context, roomID string, seq uint64, onl
 			return err
 		}
 		for _, r := range page {
-			if !f(r) {
-				return nil
+			if ok, err := s.authorizeRecipient(ctx, r.User, room); err != nil || ok && !f(r) {
+				return err
 			}
 		}
 	}
 	return nil
+}
+
+// authorizeRecipient reports whether the Authorizer lets a user list the messages of a room.
+func (s *Service) authorizeRecipient(ctx context.Context, user string, room uint64) (bool, error) {
+	if s.options.Authorizer == nil {
+		return true, nil
+	}
+	a := Action{User: user, Method: chatpb.MessageService_ListMessages_FullMethodName}
+	a.Request = &chatpb.ListMessagesRequest{Target: &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: formatRoomID(room)}}}
+	err := s.withView(func(v *state.View) error {
+		account, ok, _ := v.AccountByName(user) // Parent returns the error
+		parent, err := v.Parent(room)
+		if ok && parent != 0 {
+			a.RoomID = formatRoomID(parent)
+			a.RoomName, a.Target, err = v.RoomNames(account.ID, parent)
+		}
+		return err
+	})
+	if err != nil || a.RoomID == "" { // the account or the room may have just been deleted
+		return false, err
+	}
+	refusal := s.options.Authorizer(ctx, a)
+	if refusal != nil && isTemporary(refusal) {
+		return false, refusal
+	}
+	return refusal == nil, nil
 }
 
 // Badge returns state.View.Badge for a user, or 0 if the user has no account.
