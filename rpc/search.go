@@ -106,7 +106,7 @@ func (s *Service) findAllowedRooms(ctx context.Context, q search.Query, from sea
 	}
 	allowed := map[uint64]bool{}
 	for _, room := range rooms {
-		allowed[room.ID] = !visibility.hidesRoom(ctx, formatRoomID(room.ID))
+		allowed[room.ID] = !visibility.hidesRoom(ctx, room.ID)
 	}
 	return allowed, visibility.Err()
 }

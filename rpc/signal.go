@@ -65,7 +65,7 @@ func (s *eventStream) collectSignals(ctx context.Context, sub *fanout.Subscripti
 	}
 	queued := sub.TakeSignals()
 	if s.visibility != nil {
-		queued = slices.DeleteFunc(queued, func(q *fanout.Signal) bool { return s.visibility.hidesRoom(ctx, formatRoomID(q.Room)) })
+		queued = slices.DeleteFunc(queued, func(q *fanout.Signal) bool { return s.visibility.hidesRoom(ctx, q.Room) })
 	}
 	if err := s.visibility.Err(); err != nil || len(queued) == 0 {
 		return err

@@ -19,7 +19,7 @@ const refusalLifetime = time.Second
 type visibility struct {
 	service *Service
 	call    Action
-	rooms   map[string]roomDecision // by ID
+	rooms   map[uint64]roomDecision
 	err     error
 }
 
@@ -43,7 +43,11 @@ func (v *visibility) omitHidden(ctx context.Context, resp any) error {
 	if v == nil {
 		return nil
 	}
-	hidesRoom := func(r *chatpb.Room) bool { return r != nil && v.hidesRoom(ctx, r.Id) }
+	hidesID := func(id string) bool {
+		room, err := parseRoomID(id)
+		return err != nil || v.hidesRoom(ctx, room)
+	}
+	hidesRoom := func(r *chatpb.Room) bool { return r != nil && hidesID(r.Id) }
 	hidesAccount := func(a *chatpb.Account) bool { return v.hidesUser(ctx, v.call.Method, a.Name) }
 	switch r := resp.(type) {
 	case *chatpb.ListRoomsResponse:
@@ -51,9 +55,9 @@ func (v *visibility) omitHidden(ctx context.Context, resp any) error {
 	case *chatpb.SearchRoomsResponse:
 		r.Rooms = slices.DeleteFunc(r.Rooms, hidesRoom)
 	case *chatpb.ListThreadsResponse:
-		r.Threads = slices.DeleteFunc(r.Threads, func(t *chatpb.Room) bool { return v.hidesRoom(ctx, t.ThreadRoot.GetRoomId()) })
+		r.Threads = slices.DeleteFunc(r.Threads, func(t *chatpb.Room) bool { return hidesID(t.ThreadRoot.GetRoomId()) })
 	case *chatpb.ListSavedMessagesResponse:
-		r.Messages = slices.DeleteFunc(r.Messages, func(m *chatpb.Message) bool { return v.hidesRoom(ctx, m.RoomId) })
+		r.Messages = slices.DeleteFunc(r.Messages, func(m *chatpb.Message) bool { return hidesID(m.RoomId) })
 	case *chatpb.ExportAccountResponse: // the other records are the caller's own data
 		r.Records = slices.DeleteFunc(r.Records, func(e *chatpb.ExportRecord) bool { return hidesRoom(e.GetRoom()) })
 	case *chatpb.ListAccountsResponse:
@@ -72,20 +76,20 @@ func (v *visibility) hidesEvent(ctx context.Context, e *state.Event) bool {
 	if m, ok := e.Object.(state.Member); ok && m.Name == v.call.User && m.Role < state.RoleInvited {
 		return false
 	}
-	return v.hidesRoom(ctx, formatRoomID(e.Room))
+	return v.hidesRoom(ctx, e.Room)
 }
 
-func (v *visibility) hidesRoom(ctx context.Context, id string) bool {
+func (v *visibility) hidesRoom(ctx context.Context, id uint64) bool {
 	if v == nil || v.err != nil {
 		return v != nil
 	}
 	d, ok := v.rooms[id]
 	if !ok || d.hidden && time.Since(d.time) >= refusalLifetime {
-		a := Action{Method: v.call.Method, Request: v.call.Request, RoomID: id}
+		a := Action{Method: v.call.Method, Request: v.call.Request, RoomID: formatRoomID(id)}
 		v.err = v.service.completeAction(ctx, &a)
 		d = roomDecision{v.refuses(ctx, a), time.Now()}
 		if v.rooms == nil {
-			v.rooms = map[string]roomDecision{}
+			v.rooms = map[uint64]roomDecision{}
 		}
 		v.rooms[id] = d
 	}

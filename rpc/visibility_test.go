@@ -71,6 +71,29 @@ func TestVisibility_AllMethods(t *testing.T) {
 	}
 }
 
+// TestVisibility_Export: no page of an export has the record of a hidden room.
+func TestVisibility_Export(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	alice, _ := h.addSecrets()
+	for _, h.options.Authorizer = range []func(context.Context, Action) error{nil, hideLobbyAndBob} {
+		revealed := false
+		for token, more := "", true; more; more = token != "" {
+			req := &chatpb.ExportAccountRequest{PageToken: token}
+			resp, err := chatpb.NewAccountServiceClient(h.conn).ExportAccount(alice.withToken(t.Context()), req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, r := range resp.Records {
+				revealed = revealed || r.GetRoom() != nil
+			}
+			token = resp.NextPageToken
+		}
+		if want := h.options.Authorizer == nil; revealed != want {
+			t.Errorf("revealed is %t, want %t", revealed, want)
+		}
+	}
+}
+
 // addSecrets creates a user who can read the word "secret" in the lobby, in a direct room with bob, and in his profile.
 func (h *testHost) addSecrets() (alice testUser, lobby string) {
 	alice, bob := h.newUser("alice"), h.newUser("bob")
@@ -186,4 +209,12 @@ func TestVisibility_Presence(t *testing.T) {
 			t.Errorf("got %v, want both offline, and then only alice online", got)
 		}
 	})
+}
+
+// TestVisibility_KnownRoom: the check of an event allocates nothing, because it runs for each subscriber.
+func TestVisibility_KnownRoom(t *testing.T) {
+	v, e := &visibility{rooms: map[uint64]roomDecision{1000: {}}}, &state.Event{Room: 1000}
+	if n := testing.AllocsPerRun(100, func() { v.hidesEvent(t.Context(), e) }); n != 0 {
+		t.Errorf("got %v allocations, want 0", n)
+	}
 }
