@@ -20,15 +20,18 @@ func checkExpectedUser(ctx context.Context, user string) error {
 	if len(values) == 0 {
 		return nil
 	}
+	expected, _ := url.PathUnescape(values[0]) // empty after an error
+	if expected == user {
+		return nil // ensureHostSession checks the name
+	}
 	name, err := canonicalName("user", user)
 	if err != nil {
 		return err
 	}
-	expected, err := url.PathUnescape(values[0])
-	if err == nil {
-		expected, err = canonicalName(expectedUserKey, expected)
+	if expected != name {
+		expected, _ = canonicalName(expectedUserKey, expected) // empty after an error
 	}
-	if err != nil || expected != name {
+	if expected != name {
 		return fmt.Errorf("%w: the credentials belong to another user than %s names; load the page again",
 			chaterr.ErrUnauthenticated, expectedUserKey)
 	}
