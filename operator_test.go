@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -171,6 +172,41 @@ func TestOperator_TwoClusters(t *testing.T) {
 		other.Stop()
 		if _, err := c.Client("alice", first, second, third).Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+// TestOperator_OldCopy starts a voter with an old copy of its directory, so that a majority lacks a message. The third node
+// replaces its state at the next audit, and reports where the message is.
+func TestOperator_OldCopy(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		old := t.TempDir()
+		c := chattest.New(t, 3, chattest.OnDisk())
+		send := func(n *chattest.Node, user string, count int) {
+			sender := c.Client(user, n)
+			for range count {
+				mustGet(sender.Send(t.Context(), client.ToUser(user), client.Draft{Text: "hello"}))
+			}
+		}
+		intact, copied, absent := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+		absent.Stop()
+		copied.Stop()
+		if err := errors.Join(os.CopyFS(old, os.DirFS(copied.Options.DataDir)), os.Chmod(old, 0o700)); err != nil {
+			t.Fatal(err)
+		}
+		copied.Restart()
+		send(intact, "alice", 1)
+		intact.Stop()
+		copied.Stop()
+		copied.Options.DataDir = old
+		copied.Restart()
+		absent.Restart()
+		send(copied, "bob", 10)
+		intact.Restart()
+		time.Sleep(90 * time.Second)
+		if f := mustGet(copied.Cluster().Diagnose(t.Context())); len(f) != 1 || f[0].Code != "STATE_REPLACED" || f[0].Node != intact.Name {
+			t.Errorf("got %+v, want STATE_REPLACED for %s", f, intact.Name)
 		}
 	})
 }
