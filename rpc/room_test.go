@@ -115,3 +115,21 @@ func TestRoom_RemovedInviter(t *testing.T) {
 		t.Errorf("got %v, %v, want no members", resp, err)
 	}
 }
+
+// TestListMembers_Invited: an invited user sees the owner of a room, but the read marker only after joining.
+func TestListMembers_Invited(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	alice, bob := h.newUser("alice"), h.newUser("bob")
+	room := h.mustPropose(alice.Actor, &state.CreateRoom{Name: "plans", Kind: state.PrivateRoom}).Room
+	h.sendMessage(alice, room, "hello")
+	h.mustPropose(alice.Actor, &state.MarkRead{Room: room, Seq: 1})
+	h.mustPropose(alice.Actor, &state.SetRole{Room: room, Name: "bob", Role: state.RoleInvited})
+	owner := &chatpb.ListMembersRequest{RoomId: formatRoomID(room), Role: chatpb.MemberRole_MEMBER_ROLE_OWNER}
+	for _, want := range []uint64{0, 1} {
+		resp, err := chatpb.NewRoomServiceClient(h.conn).ListMembers(bob.withToken(t.Context()), owner)
+		if err != nil || len(resp.Members) != 1 || resp.Members[0].ReadSeq != want {
+			t.Errorf("got %v, %v, want the owner with the read marker %d", resp, err, want)
+		}
+		h.mustPropose(bob.Actor, &state.JoinRoom{Room: room})
+	}
+}

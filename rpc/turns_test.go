@@ -30,6 +30,29 @@ func TestTurns_Room(t *testing.T) {
 	wantStatus(t, "JoinRoom", err, codes.DeadlineExceeded, "UNKNOWN_OUTCOME")
 }
 
+// TestTurns_Replay: a stream reads its stored events after the other streams of its account, and waits for no other account.
+func TestTurns_Replay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		alice, mallory := h.newUser("alice"), h.newUser("mallory")
+		room := h.createLobby(alice, mallory)
+		_, first := h.mustSubscribe(alice, "")
+		h.sendMessage(alice, room, "hello")
+		go func() {
+			_ = h.replays.Do(t.Context(), mallory.Account, func() error { time.Sleep(time.Second); return nil })
+		}()
+		synctest.Wait()
+		for i, u := range []testUser{alice, mallory} {
+			start := time.Now()
+			h.mustSubscribe(u, first.Cursor)
+			if got, want := time.Since(start).Round(time.Second), time.Duration(i)*time.Second; got != want {
+				t.Errorf("account %d has waited for %v, want %v", u.Account, got, want)
+			}
+		}
+		time.Sleep(time.Second) // until the turn has ended
+	})
+}
+
 // TestResponses_Rate: large responses of one account have a rate, because they are encoded after the end of their turn.
 func TestResponses_Rate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

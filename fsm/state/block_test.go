@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"example.com/chat/internal/chaterr"
@@ -38,4 +39,24 @@ func TestBlockAccount_OldMessages(t *testing.T) {
 		t.Errorf("alice follows %v", got)
 	}
 	h.checkRefused(bob, nil, &UpdateMessage{Room: direct, Seq: 1, Text: "edited"}, chaterr.ErrNotAccepted)
+}
+
+// TestBlockAccount_LastMessage: the search for the last message of a room ends after maxLastBytes of blocked messages.
+func TestBlockAccount_LastMessage(t *testing.T) {
+	h := newHarness(t)
+	alice, bob := h.addUser("alice"), h.addUser("bob")
+	room := h.mustApply(alice, &CreateRoom{Name: "lobby"}).Room
+	h.mustApply(bob, &JoinRoom{Room: room})
+	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "hello"})
+	h.mustApply(alice, &BlockAccount{Name: "bob"})
+	for _, want := range []bool{true, false} {
+		for range maxLastBytes / MaxText / 2 {
+			h.mustApply(bob, &SendMessage{Target: ToRoom(room), Text: strings.Repeat("x", MaxText)})
+		}
+		v := h.newView()
+		a, _ := v.access(alice.Account, room)
+		if got := v.lastMessage(room, a.rec, alice.Account, a.member) != nil; got != want {
+			t.Errorf("with %d messages: found is %t, want %t", a.rec.LastSeq, got, want)
+		}
+	}
 }
