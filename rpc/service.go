@@ -15,7 +15,6 @@ import (
 	"net/netip"
 	"runtime"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,7 +26,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
-	"example.com/chat/internal/auth"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/fanout"
 	"example.com/chat/internal/grpcerr"
@@ -49,19 +47,10 @@ const (
 const serversKey = "chat-servers"
 
 const (
-	// catchUpTimeout is the longest time that a call waits for the state that it asks for.
-	catchUpTimeout = 10 * time.Second
-	// maxAnonymousWaits is the number of calls that may wait for the newest state before their caller is
-	// authenticated. Such a wait takes less than a millisecond, unless the node lags behind.
-	maxAnonymousWaits = 1024
-	// maxUserWaits is the number of calls that may wait for a log index, or pause after a failure.
-	maxUserWaits = 4096
 	// failurePause is the minimum time by which an error is delayed if the calls of an account fail more often than failuresPerSecond.
 	failurePause = 500 * time.Millisecond
 	// unaryFailureCost is the number of failed sends on a stream that a failed unary call counts as.
 	unaryFailureCost = 10
-	// maxLeaderless is how long a node without a leader accepts session tokens. It does not learn that a session has ended.
-	maxLeaderless = time.Hour
 	// maxAccountReads is the number of lists and searches of one account that run at a time. Further ones wait, up to
 	// maxWaitingReads of all accounts.
 	maxAccountReads, maxWaitingReads = 4, 1024
@@ -492,255 +481,6 @@ func publicError(err error) error {
 		}
 	}
 	return err
-}
-
-// callerKey is the context key of the caller's state.Actor.
-type callerKey struct{}
-
-// callerFromContext returns the caller's account and session, or the zero Actor if the method needs no
-// authentication.
-func callerFromContext(ctx context.Context) state.Actor {
-	a, _ := ctx.Value(callerKey{}).(state.Actor)
-	return a
-}
-
-// isUserKey is the context key of the result of isUserCall.
-type isUserKey struct{}
-
-// callerIsUser reports whether the caller of a status method is an authenticated user.
-func callerIsUser(ctx context.Context) bool {
-	isUser, _ := ctx.Value(isUserKey{}).(bool)
-	return isUser
-}
-
-// isUserCall reports whether the caller of a status method is an authenticated user. It returns false if an
-// error or a panic prevents the check, because a failed node must still report its status.
-func (s *Service) isUserCall(ctx context.Context, method string) (isUser bool) {
-	err := s.runWithRecover(method, func() error {
-		_, byHost, err := s.identifyByHost(ctx)
-		if isUser = byHost; byHost || err != nil {
-			return err
-		}
-		hash, err := bearerTokenHash(ctx)
-		if err == nil {
-			_, isUser, err = s.readSession(hash)
-		}
-		return err
-	})
-	return isUser && err == nil
-}
-
-// authenticateCall authenticates the caller of a method, and waits until this node has the state that the call
-// asks for. It returns a context for callerFromContext or callerIsUser.
-func (s *Service) authenticateCall(ctx context.Context, method string) (context.Context, error) {
-	access := methodAccess[method]
-	switch access {
-	case accessStatus:
-		return context.WithValue(ctx, isUserKey{}, s.isUserCall(ctx, method)), nil
-	case accessPublic: // these methods wait for the newest state themselves if they need it
-		if s.isIdentifiedByHost(ctx) {
-			return nil, chaterr.ErrHostAccounts
-		}
-		return ctx, nil
-	}
-	caller, err := s.authenticateCaller(ctx, access)
-	if err != nil {
-		return nil, err
-	}
-	return context.WithValue(ctx, callerKey{}, caller), nil
-}
-
-// requiredState returns a function that waits for the state that a call asks for in its metadata: a
-// consistency level, or the newest log index that the caller has seen. It returns nil if the call need not
-// wait.
-func (s *Service) requiredState(ctx context.Context) (wait func(context.Context) error, err error) {
-	md, _ := metadata.FromIncomingContext(ctx)
-	switch level := firstValue(md, consistencyKey); level {
-	case "local":
-		return nil, nil
-	case "linearizable":
-		return s.waitLinearizable, nil
-	case "":
-	default:
-		return nil, grpcerr.Invalid(consistencyKey, "is neither linearizable nor local")
-	}
-	text := firstValue(md, indexKey)
-	if text == "" {
-		return nil, nil
-	}
-	index, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		return nil, grpcerr.Invalid(indexKey, "is not a number")
-	}
-	if index <= s.options.Replica.Applied() {
-		return nil, nil
-	}
-	return func(ctx context.Context) error { return s.waitApplied(ctx, index) }, nil
-}
-
-// waitApplied waits until this node has applied the log entry with this index, at most for catchUpTimeout.
-func (s *Service) waitApplied(ctx context.Context, index uint64) error {
-	wait := func(ctx context.Context) error {
-		return withCatchUpTimeout(ctx, func(ctx context.Context) error { return s.options.Replica.WaitApplied(ctx, index) })
-	}
-	if index <= s.options.Replica.Applied() {
-		return wait(ctx)
-	}
-	return s.waitInShare(ctx, s.userWaits, wait)
-}
-
-// waitLinearizable waits until this node has applied all commands that were acknowledged before, at most for
-// catchUpTimeout.
-func (s *Service) waitLinearizable(ctx context.Context) error {
-	return withCatchUpTimeout(ctx, s.options.Replica.Linearizable)
-}
-
-// waitLinearizableAnonymous is waitLinearizable for callers that are not authenticated. It limits the number
-// of calls that wait, so that such callers cannot exhaust the memory of a node that lags behind. Above the
-// limit, the newest call of the address with the most calls fails with ErrNoLeader, which makes clients try
-// another node.
-func (s *Service) waitLinearizableAnonymous(ctx context.Context) error {
-	return s.waitInShare(ctx, s.anonymousWaits, s.waitLinearizable)
-}
-
-var errTooManyWaits = fmt.Errorf("%w: this node lags behind, and too many callers wait for it", chaterr.ErrNoLeader)
-
-// waitInShare calls wait with a context that ends if the call is evicted from waits.
-func (s *Service) waitInShare(ctx context.Context, waits *limit.Shares[netip.Prefix], wait func(context.Context) error) error {
-	waitCtx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	remove, ok := waits.Add(s.clientAddressOf(ctx).network, func() { cancel(errTooManyWaits) })
-	if !ok {
-		return errTooManyWaits
-	}
-	defer remove()
-	err := wait(waitCtx)
-	if err != nil && context.Cause(waitCtx) == errTooManyWaits {
-		err = errTooManyWaits
-	}
-	return err
-}
-
-// withCatchUpTimeout calls wait with a timeout of catchUpTimeout. After the timeout it returns ErrNoLeader,
-// so that clients try another node, even if their calls have no deadline.
-func withCatchUpTimeout(ctx context.Context, wait func(context.Context) error) error {
-	limited, cancel := context.WithTimeout(ctx, catchUpTimeout)
-	defer cancel()
-	err := wait(limited)
-	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		return fmt.Errorf("%w: this node lags behind", chaterr.ErrNoLeader)
-	}
-	return err
-}
-
-func firstValue(md metadata.MD, key string) string {
-	if v := md.Get(key); len(v) > 0 {
-		return v[0]
-	}
-	return ""
-}
-
-// bearerTokenHash returns the hash of the session token in the metadata of a call.
-func bearerTokenHash(ctx context.Context) (hash []byte, err error) {
-	md, _ := metadata.FromIncomingContext(ctx)
-	values := md.Get(authorizationKey)
-	if len(values) == 0 {
-		return nil, chaterr.ErrUnauthenticated
-	}
-	scheme, token, _ := strings.Cut(values[0], " ")
-	hash, ok := auth.HashToken(token)
-	if len(values) > 1 || !ok || !strings.EqualFold(scheme, "Bearer") {
-		return nil, fmt.Errorf("%w: malformed token", chaterr.ErrUnauthenticated)
-	}
-	return hash, nil
-}
-
-// authenticateCaller returns the session of the caller, in the state that the call asks for. A caller can
-// ask for any log index, even one that does not exist yet. Therefore the call waits only after the caller is
-// authenticated.
-func (s *Service) authenticateCaller(ctx context.Context, access access) (state.Actor, error) {
-	wait, err := s.requiredState(ctx)
-	if err != nil {
-		return state.Actor{}, err
-	}
-	if user, byHost, err := s.identifyByHost(ctx); err != nil {
-		return state.Actor{}, err
-	} else if byHost {
-		if err := checkExpectedUser(ctx, user); err != nil {
-			return state.Actor{}, err
-		}
-		if wait != nil {
-			if err := wait(ctx); err != nil {
-				return state.Actor{}, err
-			}
-		}
-		return s.ensureHostSession(ctx, user, access)
-	}
-	hash, err := bearerTokenHash(ctx)
-	if err != nil {
-		return state.Actor{}, err
-	}
-	caller, err := s.findSession(ctx, hash)
-	if err != nil || wait == nil {
-		return caller, err
-	}
-	if err := wait(ctx); err != nil {
-		return state.Actor{}, err
-	}
-	return s.findSession(ctx, hash) // the session may have ended in the newer state
-}
-
-// findSession returns the session of a token. A session that is missing on this node may be newer than the
-// node's state. Therefore findSession checks the newest state before it refuses a token.
-func (s *Service) findSession(ctx context.Context, tokenHash []byte) (state.Actor, error) {
-	if err := s.checkNotCutOff(); err != nil {
-		return state.Actor{}, err
-	}
-	session, ok, err := s.readSession(tokenHash)
-	if err == nil && !ok {
-		if err = s.waitLinearizableAnonymous(ctx); err == nil {
-			session, ok, err = s.readSession(tokenHash)
-		}
-	}
-	if err == nil && !ok {
-		err = chaterr.ErrUnauthenticated
-	}
-	return session, err
-}
-
-// checkNotCutOff returns an error if this node may not know which sessions have ended.
-func (s *Service) checkNotCutOff() error {
-	if s.options.Replica.LeaderlessFor() < maxLeaderless {
-		return nil
-	}
-	return fmt.Errorf("%w: this node has been cut off from the others for an hour, and does not know which sessions have ended", chaterr.ErrNoLeader)
-}
-
-// checkSession returns an error if the session of a stream has ended, or if this node may not know that. ctx is the context of the
-// stream.
-func (s *Service) checkSession(ctx context.Context, caller state.Actor) error {
-	err := s.checkNotCutOff()
-	if s.isIdentifiedByHost(ctx) {
-		err = s.checkHostUser(ctx, caller.Account)
-	}
-	if err != nil {
-		return err
-	}
-	return s.withView(func(v *state.View) error {
-		s.renewGuest(v, caller)
-		return requireSession(v, caller)
-	})
-}
-
-// readSession looks up the session of a token in the state of this node.
-func (s *Service) readSession(tokenHash []byte) (session state.Actor, ok bool, err error) {
-	err = s.withView(func(v *state.View) error {
-		if session, ok, err = v.Session(tokenHash); ok {
-			s.renewGuest(v, session)
-		}
-		return err
-	})
-	return session, ok, err
 }
 
 // withView calls read with a view of the current state.

@@ -1,0 +1,176 @@
+package rpc
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/auth"
+	"example.com/chat/internal/chaterr"
+)
+
+// maxLeaderless is how long a node without a leader accepts session tokens. It does not learn that a session has ended.
+const maxLeaderless = time.Hour
+
+// callerKey is the context key of the caller's state.Actor.
+type callerKey struct{}
+
+// callerFromContext returns the caller's account and session, or the zero Actor if the method needs no
+// authentication.
+func callerFromContext(ctx context.Context) state.Actor {
+	a, _ := ctx.Value(callerKey{}).(state.Actor)
+	return a
+}
+
+// isUserKey is the context key of the result of isUserCall.
+type isUserKey struct{}
+
+// callerIsUser reports whether the caller of a status method is an authenticated user.
+func callerIsUser(ctx context.Context) bool {
+	isUser, _ := ctx.Value(isUserKey{}).(bool)
+	return isUser
+}
+
+// isUserCall reports whether the caller of a status method is an authenticated user. It returns false if an
+// error or a panic prevents the check, because a failed node must still report its status.
+func (s *Service) isUserCall(ctx context.Context, method string) (isUser bool) {
+	err := s.runWithRecover(method, func() error {
+		_, byHost, err := s.identifyByHost(ctx)
+		if isUser = byHost; byHost || err != nil {
+			return err
+		}
+		hash, err := bearerTokenHash(ctx)
+		if err == nil {
+			_, isUser, err = s.readSession(hash)
+		}
+		return err
+	})
+	return isUser && err == nil
+}
+
+// authenticateCall authenticates the caller of a method, and waits until this node has the state that the call
+// asks for. It returns a context for callerFromContext or callerIsUser.
+func (s *Service) authenticateCall(ctx context.Context, method string) (context.Context, error) {
+	access := methodAccess[method]
+	switch access {
+	case accessStatus:
+		return context.WithValue(ctx, isUserKey{}, s.isUserCall(ctx, method)), nil
+	case accessPublic: // these methods wait for the newest state themselves if they need it
+		if s.isIdentifiedByHost(ctx) {
+			return nil, chaterr.ErrHostAccounts
+		}
+		return ctx, nil
+	}
+	caller, err := s.authenticateCaller(ctx, access)
+	if err != nil {
+		return nil, err
+	}
+	return context.WithValue(ctx, callerKey{}, caller), nil
+}
+
+// bearerTokenHash returns the hash of the session token in the metadata of a call.
+func bearerTokenHash(ctx context.Context) (hash []byte, err error) {
+	md, _ := metadata.FromIncomingContext(ctx)
+	values := md.Get(authorizationKey)
+	if len(values) == 0 {
+		return nil, chaterr.ErrUnauthenticated
+	}
+	scheme, token, _ := strings.Cut(values[0], " ")
+	hash, ok := auth.HashToken(token)
+	if len(values) > 1 || !ok || !strings.EqualFold(scheme, "Bearer") {
+		return nil, fmt.Errorf("%w: malformed token", chaterr.ErrUnauthenticated)
+	}
+	return hash, nil
+}
+
+// authenticateCaller returns the session of the caller, in the state that the call asks for. A caller can
+// ask for any log index, even one that does not exist yet. Therefore the call waits only after the caller is
+// authenticated.
+func (s *Service) authenticateCaller(ctx context.Context, access access) (state.Actor, error) {
+	wait, err := s.requiredState(ctx)
+	if err != nil {
+		return state.Actor{}, err
+	}
+	if user, byHost, err := s.identifyByHost(ctx); err != nil {
+		return state.Actor{}, err
+	} else if byHost {
+		if err := checkExpectedUser(ctx, user); err != nil {
+			return state.Actor{}, err
+		}
+		if wait != nil {
+			if err := wait(ctx); err != nil {
+				return state.Actor{}, err
+			}
+		}
+		return s.ensureHostSession(ctx, user, access)
+	}
+	hash, err := bearerTokenHash(ctx)
+	if err != nil {
+		return state.Actor{}, err
+	}
+	caller, err := s.findSession(ctx, hash)
+	if err != nil || wait == nil {
+		return caller, err
+	}
+	if err := wait(ctx); err != nil {
+		return state.Actor{}, err
+	}
+	return s.findSession(ctx, hash) // the session may have ended in the newer state
+}
+
+// findSession returns the session of a token. A session that is missing on this node may be newer than the
+// node's state. Therefore findSession checks the newest state before it refuses a token.
+func (s *Service) findSession(ctx context.Context, tokenHash []byte) (state.Actor, error) {
+	if err := s.checkNotCutOff(); err != nil {
+		return state.Actor{}, err
+	}
+	session, ok, err := s.readSession(tokenHash)
+	if err == nil && !ok {
+		if err = s.waitLinearizableAnonymous(ctx); err == nil {
+			session, ok, err = s.readSession(tokenHash)
+		}
+	}
+	if err == nil && !ok {
+		err = chaterr.ErrUnauthenticated
+	}
+	return session, err
+}
+
+// checkNotCutOff returns an error if this node may not know which sessions have ended.
+func (s *Service) checkNotCutOff() error {
+	if s.options.Replica.LeaderlessFor() < maxLeaderless {
+		return nil
+	}
+	return fmt.Errorf("%w: this node has been cut off from the others for an hour, and does not know which sessions have ended", chaterr.ErrNoLeader)
+}
+
+// checkSession returns an error if the session of a stream has ended, or if this node may not know that. ctx is the context of the
+// stream.
+func (s *Service) checkSession(ctx context.Context, caller state.Actor) error {
+	err := s.checkNotCutOff()
+	if s.isIdentifiedByHost(ctx) {
+		err = s.checkHostUser(ctx, caller.Account)
+	}
+	if err != nil {
+		return err
+	}
+	return s.withView(func(v *state.View) error {
+		s.renewGuest(v, caller)
+		return requireSession(v, caller)
+	})
+}
+
+// readSession looks up the session of a token in the state of this node.
+func (s *Service) readSession(tokenHash []byte) (session state.Actor, ok bool, err error) {
+	err = s.withView(func(v *state.View) error {
+		if session, ok, err = v.Session(tokenHash); ok {
+			s.renewGuest(v, session)
+		}
+		return err
+	})
+	return session, ok, err
+}
