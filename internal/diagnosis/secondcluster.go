@@ -78,16 +78,21 @@ func selectReaction(own OwnCluster, other OtherCluster, refusing bool) (r reacti
 	isServer := slices.ContainsFunc(own.Servers, func(s node.Server) bool { return s.ID == other.NodeID })
 	replacesServer := other.Answered &&
 		slices.ContainsFunc(own.Servers, func(s node.Server) bool { return s.ID == other.NodeID && s.Address == other.Address })
+	// A node that returns to a working successor must not serve clients as soon as its only contact there fails.
+	replaced, undo := refuseDuringContact, "stop the cluster of "+other.NodeID+" instead"
+	if replacesServer && other.Servers > 1 && own.Uptime < returnTime {
+		replaced, undo = refuseUntilRestart, undo+", and restart "+own.NodeID
+	}
 	switch {
 	case node.IsRecoveredFrom(own.ID, other.ID):
 		return reportOnly, "a recovery has replaced the cluster of " + other.NodeID,
 			"check whether the old cluster has newer messages; stop the nodes of one cluster, " + rejoin
 	case node.IsRecoveredFrom(other.ID, own.ID) && (other.CallsAsServer || other.Answered && isServer):
-		return refuseDuringContact, "a recovery has replaced the cluster of " + own.NodeID,
-			fmt.Sprintf("stop the old nodes, %s; if the recovery was a mistake, stop the cluster of %s instead", rejoin, other.NodeID)
+		return replaced, "a recovery has replaced the cluster of " + own.NodeID,
+			fmt.Sprintf("stop the old nodes, %s; if the recovery was a mistake, %s", rejoin, undo)
 	case node.IsRestoredFrom(other.ID, own.ID) && replacesServer && other.Servers > 1 && (own.Uptime < returnTime || refusing):
-		return refuseDuringContact, "a restore has replaced the cluster of " + own.NodeID,
-			fmt.Sprintf(keepData+"stop the old nodes, %s; if the restore was a mistake, stop the cluster of %s instead", rejoin, other.NodeID)
+		return replaced, "a restore has replaced the cluster of " + own.NodeID,
+			fmt.Sprintf(keepData+"stop the old nodes, %s; if the restore was a mistake, %s", rejoin, undo)
 	case restored && alone && (other.CallsAsServer || other.Answered):
 		return refuseDuringContact, own.NodeID + " was restored or recovered, but the other cluster runs",
 			fmt.Sprintf(keepData+"to keep the other cluster, stop %s, move its data directory away, and let it join; "+

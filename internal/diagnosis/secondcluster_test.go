@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"testing"
+	"time"
 
 	"example.com/chat/internal/node"
 )
@@ -23,6 +24,29 @@ func TestSecondCluster_TestOfBackup(t *testing.T) {
 		s.Record(own, other)
 		if err := s.Refusal(); (err != nil) != (name == "replaced") {
 			t.Errorf("%s: the refusal is %v", name, err)
+		}
+	}
+}
+
+// A node that returns to a working successor continues to refuse clients without contact. A recovery by mistake has no such effect.
+func TestSecondCluster_ContactEnds(t *testing.T) {
+	for _, tt := range []struct {
+		id      string
+		servers int
+		uptime  time.Duration
+		refuses bool
+	}{
+		{node.NewRecoveredID("old"), 3, 0, true},
+		{node.NewRestoredID("old"), 3, 0, true},
+		{node.NewRecoveredID("old"), 1, 0, false},
+		{node.NewRecoveredID("old"), 3, returnTime, false},
+	} {
+		var s SecondCluster
+		s.Record(OwnCluster{ID: "old", NodeID: "n2", Servers: []node.Server{{ID: "n1", Address: "n1:1"}, {ID: "n2"}}, Uptime: tt.uptime},
+			OtherCluster{ID: tt.id, NodeID: "n1", Answered: true, Address: "n1:1", Servers: tt.servers})
+		s.time = s.time.Add(-secondClusterTime)
+		if err := s.Refusal(); (err != nil) != tt.refuses {
+			t.Errorf("%+v: the refusal is %v", tt, err)
 		}
 	}
 }
