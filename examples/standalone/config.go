@@ -88,7 +88,9 @@ func (f flags) nodeOptions() (chat.Options, error) {
 			if host, port, err = net.SplitHostPort(addr); err != nil {
 				return o, usageError{fmt.Errorf("%s: server %q: %w", f.configFile, f.id, err)}
 			}
-			o.BootstrapExpect = len(f.servers)
+			if f.join == "" { // otherwise the servers would form a second cluster while the first one does not answer
+				o.BootstrapExpect = len(f.servers)
+			}
 		}
 		o.Seeds = slices.AppendSeq(o.Seeds, maps.Values(f.servers))
 		slices.Sort(o.Seeds)
