@@ -535,6 +535,9 @@ type Recovery struct {
 	LastTerm    uint64    // raft term of that entry
 	LastTime    time.Time // time of the last change that the node has received
 	OldDataDir  string    // path to which Recover moves the old data directory
+	// Damage describes the damaged or missing parts of the directory. If there are any, acknowledged changes may be lost, and
+	// Removed may be incomplete.
+	Damage []string
 }
 
 // Replayed is the result of Replay. If two nodes of a cluster have applied the same log entries, they have the same Hash

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/raft"
@@ -60,9 +61,15 @@ func EntryTimeMS(data []byte) int64 {
 var diskFS = files.FS{FS: files.Disk}
 
 // CopyDir copies the directory of an FSM that is not open. It links tables instead of copying them where
-// possible.
-func CopyDir(from, to string) error {
+// possible. It omits the directories in skip.
+func CopyDir(from, to string, skip ...string) error {
 	return filepath.WalkDir(from, func(path string, e os.DirEntry, err error) error {
+		if slices.Contains(skip, path) {
+			if e != nil && e.IsDir() {
+				return filepath.SkipDir
+			}
+			return nil
+		}
 		if err != nil {
 			return err
 		}
@@ -79,11 +86,13 @@ func CopyDir(from, to string) error {
 
 // CheckResult is the result of Check.
 type CheckResult struct {
-	Clusters  []string // IDs in the state and in the snapshots
-	Applied   uint64   // last entry that the state contains; 0 if there is no state
-	TimeMS    int64    // time of the state, in milliseconds since 1970
-	Records   int      // number of records in the state
-	Snapshots int
+	Clusters   []string // IDs in the state and in the snapshots
+	Applied    uint64   // last entry that the state contains; 0 if there is no state
+	Term       uint64   // of that entry
+	Unreadable []string // directories with problems
+	TimeMS     int64    // latest time of the state and the snapshots, in milliseconds since 1970
+	Records    int      // number of records in the state
+	Snapshots  int
 	// Snapshot is the index of the newest snapshot, and Configuration is the raft configuration in it.
 	// Snapshot is 0 if there is none.
 	Snapshot      uint64
@@ -95,18 +104,22 @@ type CheckResult struct {
 // for each problem.
 func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult) {
 	names, err := os.ReadDir(dir)
+	reportDir := func(path string, err error) {
+		result.Unreadable = append(result.Unreadable, path)
+		report(fmt.Errorf("%s: %w", path, err))
+	}
 	if err != nil {
-		report(err)
+		reportDir(dir, err)
 	}
 	for _, entry := range names {
 		if path := filepath.Join(dir, entry.Name()); strings.HasPrefix(entry.Name(), stateDirPrefix) && !strings.HasSuffix(path, tempSuffix) {
 			st, records, err := checkRecords(path, nil, log)
 			if err != nil {
-				report(fmt.Errorf("%s: %w", path, err))
+				reportDir(path, err)
 				continue
 			}
 			result.Clusters, result.Applied, result.Records = append(result.Clusters, st.ClusterID()), st.Applied(), records
-			result.TimeMS = st.TimeMS()
+			result.TimeMS, result.Term = st.TimeMS(), st.Term()
 		}
 	}
 	snapshots, err := os.ReadDir(filepath.Join(dir, "snapshots")) // sorted by name
@@ -120,13 +133,15 @@ func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult)
 		}
 		snap, err := openStoredSnapshot(diskFS, path)
 		if err != nil {
-			report(err)
+			reportDir(path, err)
 			continue
 		}
-		if _, _, err := checkRecords(snap.stateDir(), snap.manifest, log); err != nil {
-			report(fmt.Errorf("%s: %w", path, err))
+		st, _, err := checkRecords(snap.stateDir(), snap.manifest, log)
+		if err != nil {
+			reportDir(path, err)
 			continue
 		}
+		result.TimeMS = max(result.TimeMS, st.TimeMS())
 		result.Snapshots++
 		result.SnapshotTerm = snap.manifest.Term
 		result.Clusters, result.Snapshot = append(result.Clusters, snap.manifest.ClusterId), snap.manifest.Index

@@ -25,7 +25,8 @@ var advice = []struct {
 	{chat.ErrDataDirInUse, "stop the process that uses it, or choose another directory"},
 	{client.ErrOperationTooOld, clockAdvice},
 	{client.ErrOperationFromFuture, clockAdvice},
-	{chat.ErrCorrupt, "use another backup; to repair a node, move its data directory away and start it with --join"},
+	{chat.ErrCorrupt, "for a backup, use another one; for a node, delete nothing: if the other nodes have a leader, " +
+		"move its data directory away and start it with --join; otherwise the command recover shows what it can save"},
 }
 
 // flagNames replaces the options of package chat in its advice by the flags of this program.

@@ -35,8 +35,10 @@ func recoverNode(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 func printRecoveryPlan(t *toolFlags, r chat.Recovery, out io.Writer) error {
 	text := fmt.Sprintf("node %s at %s would become the only node of a new cluster\n", r.NodeID, r.Address)
 	if r.Address == "" {
-		text = fmt.Sprintf("node %s would become the only node of a new cluster\n", r.NodeID) +
-			"  warning: it was removed, or has not joined completely; prefer the directory of one of these servers, or a newer backup\n"
+		text = fmt.Sprintf("node %s would become the only node of a new cluster\n", r.NodeID)
+	}
+	if r.Address == "" && len(r.Damage) == 0 {
+		text += "  warning: it was removed, or has not joined completely; prefer the directory of one of these servers, or a newer backup\n"
 	}
 	var ids []string
 	for _, s := range r.Removed {
@@ -47,16 +49,23 @@ func printRecoveryPlan(t *toolFlags, r chat.Recovery, out io.Writer) error {
 		}
 		text += fmt.Sprintf("  %s %s at %s %s\n", s.Role, s.ID, s.Address, reason)
 	}
-	text += fmt.Sprintf("  the new cluster has all log entries of this node, %d, including unacknowledged ones\n", r.LastEntry)
+	lost := slices.Clone(ids)
+	if len(r.Damage) > 0 {
+		lost = append(lost, r.NodeID)
+		text += "  warning: the directory is damaged, so acknowledged changes may be lost, and the list of servers may be incomplete;\n" +
+			"  compare it with the other nodes and your newest backup; the old directory is kept\n    " + strings.Join(r.Damage, "\n    ") + "\n"
+	}
+	text += fmt.Sprintf("  the new cluster has all usable log entries of this node, %d, including unacknowledged ones\n", r.LastEntry)
 	text += fmt.Sprintf("  its last change is from %s; later messages, deletions, bans, logouts and passwords are lost\n",
 		r.LastTime.UTC().Format(time.RFC3339))
 	text += "  it does not know servers that were added later; if the cluster runs on such servers, do not recover\n"
 	text += fmt.Sprintf("  its last log entry has term %d\n", r.LastTerm)
 	text += "  if several nodes have data, recover only one: highest term first, then most log entries\n"
-	text += fmt.Sprintf("nothing was done; if %s can never run again, execute this command:\n%s recover --data-dir %s --lost %s",
-		strings.Join(ids, " and "), shellCommand(os.Args[0]), shellCommand(t.dataDir), strings.Join(ids, ","))
+	text += fmt.Sprintf("nothing was done; if %s can never run again as before, execute this command:\n%s recover --data-dir %s --lost %s",
+		strings.Join(lost, " and "), shellCommand(os.Args[0]), shellCommand(t.dataDir), strings.Join(lost, ","))
 	return t.print(out, map[string]any{"done": false, "node": r.NodeID, "last_entry": r.LastEntry, "last_time": r.LastTime,
-		"last_term": r.LastTerm, "removed": ids, "unreachable": append([]string{}, r.Unreachable...)}, "%s", text)
+		"last_term": r.LastTerm, "removed": ids, "unreachable": append([]string{}, r.Unreachable...),
+		"damage": append([]string{}, r.Damage...)}, "%s", text)
 }
 
 func replayLog(_ context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {

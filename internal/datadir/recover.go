@@ -36,6 +36,9 @@ type Recovery struct {
 	LastTerm        uint64        // raft term of that entry
 	LastTime        time.Time     // of the last entry with commands
 	Aside           string        // new path of the old data directory
+	Damage          []string      // damaged or missing parts of the directory, which the new cluster does not get
+
+	unreadable []string // directories of states and snapshots
 }
 
 // asideSuffix and a number end the name of the old data directory after a recovery.
@@ -51,16 +54,19 @@ const serverDialTimeout = 2 * time.Second
 // It changes nothing and returns its plan with chaterr.ErrQuorumAlive if another server accepts a connection, and with
 // chaterr.ErrServersNotNamed unless lost contains the node IDs of all other servers. A server that does not answer may be
 // healthy and only unreachable from this machine, so a person has to confirm that it is lost.
+//
+// From a damaged directory, Recover takes the newest readable state and the log entries that follow it. lost must then contain the
+// ID of the node itself, too.
 func Recover(ctx context.Context, dir string, log *zap.Logger, lost []string) (r Recovery, err error) {
 	if dir, err = resolvePath(dir); err != nil {
 		return r, err
 	}
-	d, err := openExistingDir(dir)
+	d, err := r.openDir(dir)
 	if err != nil {
 		return r, err
 	}
 	newDir := ""
-	if r, err = d.planRecovery(log); err == nil {
+	if err = d.planRecovery(&r, log); err == nil {
 		err = r.checkServers(ctx, lost)
 	}
 	if err == nil {
@@ -90,28 +96,30 @@ func (d *Dir) createRecovered(r Recovery, log *zap.Logger) (newDir string, err e
 	c := newCluster{
 		id: r.NewClusterID, nodeID: r.NodeID,
 		addr:      node.Server{ID: r.NodeID, Address: r.Address}.RaftAddress(), // the node corrects an unknown address when it starts
-		copyState: func(stateDir string) error { return fsm.CopyDir(d.StateDir(), stateDir) },
+		copyState: func(stateDir string) error { return fsm.CopyDir(d.StateDir(), stateDir, r.unreadable...) },
 		fillState: func(f *fsm.FSM) (term uint64, err error) {
 			if err := d.replayLog(f); err != nil {
 				return 0, err
 			}
-			return raftlog.Term(d.log)
+			term, err = raftlog.Term(d.log)
+			return term, r.addDamage(err) // the term of the state is sufficient for a new cluster
 		},
 	}
 	return c.createDir(d.path, log)
 }
 
 // planRecovery checks the state and describes the recovery.
-func (d *Dir) planRecovery(log *zap.Logger) (r Recovery, err error) {
+func (d *Dir) planRecovery(r *Recovery, log *zap.Logger) (err error) {
 	id := d.identity()
-	r = Recovery{NodeID: id.NodeID, ClusterID: id.ClusterID}
-	checked := fsm.Check(d.StateDir(), log, func(problem error) { err = errors.Join(err, problem) })
+	r.NodeID, r.ClusterID = id.NodeID, id.ClusterID
+	checked := fsm.Check(d.StateDir(), log, func(problem error) { err = errors.Join(err, r.addDamage(problem)) })
 	if err != nil {
-		return r, err
+		return err
 	}
-	c, err := d.newestConfiguration(checked)
-	if err != nil {
-		return r, err
+	r.unreadable = checked.Unreadable
+	c, err := d.newestConfiguration(r, checked)
+	if err := errors.Join(err, r.limitLog(d, checked)); err != nil {
+		return err
 	}
 	for _, s := range c.Servers {
 		if string(s.ID) == id.ServerID {
@@ -125,49 +133,47 @@ func (d *Dir) planRecovery(log *zap.Logger) (r Recovery, err error) {
 	}
 	others := strings.Join(r.lostIDs(), ", ")
 	voters := slices.ContainsFunc(r.Lost, func(s node.Server) bool { return s.Voter })
+	empty := checked.Applied == 0 && checked.Snapshot == 0 && d.LastEntryTimeMS() == 0
 	switch {
 	case r.ClusterID == "":
-		return r, fmt.Errorf("node %q does not belong to a cluster yet: start it", r.NodeID)
-	case r.Address == "" && checked.Applied == 0 && d.LastEntryTimeMS() == 0:
-		return r, fmt.Errorf("node %q has no data of cluster %q: use the data directory of one of its servers, %s, or restore a backup",
+		return fmt.Errorf("node %q does not belong to a cluster yet: start it", r.NodeID)
+	case empty && len(r.Damage) > 0:
+		return fmt.Errorf("node %q has no readable data (%s): keep its directory, and use that of another node, or restore a backup",
+			r.NodeID, strings.Join(r.Damage, "; "))
+	case empty && r.Address == "":
+		return fmt.Errorf("node %q has no data of cluster %q: use the data directory of one of its servers, %s, or restore a backup",
 			r.NodeID, r.ClusterID, others)
-	case !voters:
-		return r, fmt.Errorf("node %q needs no other node for a majority: start it as before", r.NodeID)
+	case !voters && len(r.Damage) == 0:
+		return fmt.Errorf("node %q needs no other node for a majority: start it as before", r.NodeID)
 	}
 	lastEntry, err := d.log.LastIndex()
 	if err != nil {
-		return r, err
+		return err
 	}
 	r.Applied, r.Last = checked.Applied, max(lastEntry, checked.Snapshot, checked.Applied)
 	var last raft.Log
 	if lastEntry > 0 {
 		if err := d.log.GetLog(lastEntry, &last); err != nil {
-			return r, err
+			return err
 		}
 	}
-	r.LastTerm = max(last.Term, checked.SnapshotTerm)
+	r.LastTerm = max(last.Term, checked.SnapshotTerm, checked.Term)
 	r.LastTime = time.UnixMilli(max(d.LastEntryTimeMS(), checked.TimeMS))
 	r.Aside = unusedName(d.path + asideSuffix)
-	return r, nil
+	return nil
 }
 
-// newestConfiguration returns the newest raft configuration in the log, in the snapshots, or else in node.json.
-func (d *Dir) newestConfiguration(checked fsm.CheckResult) (c raft.Configuration, err error) {
-	log := d.log
-	first, err := log.FirstIndex()
-	if err != nil {
-		return c, err
-	}
-	last, err := log.LastIndex()
-	if err != nil {
-		return c, err
-	}
+// newestConfiguration returns the newest readable raft configuration in the log, in the snapshots, or else in node.json.
+func (d *Dir) newestConfiguration(r *Recovery, checked fsm.CheckResult) (c raft.Configuration, err error) {
+	first, _ := d.log.FirstIndex() // limitLog handles the errors
+	last, _ := d.log.LastIndex()
+	var unreadable error
+	defer func() { err = errors.Join(err, r.addDamage(unreadable)) }()
 	for i := last; i >= first && i > 0; i-- {
 		var entry raft.Log
-		if err := log.GetLog(i, &entry); err != nil {
-			return c, err
-		}
-		if entry.Type == raft.LogConfiguration {
+		if err := d.log.GetLog(i, &entry); err != nil {
+			unreadable = fmt.Errorf("log entry %d: %w", i, err)
+		} else if entry.Type == raft.LogConfiguration {
 			return fsm.DecodeConfiguration(entry.Data)
 		}
 	}
@@ -207,6 +213,9 @@ func (r *Recovery) checkServers(ctx context.Context, named []string) error {
 		}
 	}
 	servers := r.lostIDs()
+	if len(r.Damage) > 0 { // the only server of a cluster needs a confirmation, too
+		servers = append(servers, r.NodeID)
+	}
 	for _, id := range named {
 		if !slices.Contains(servers, id) {
 			return fmt.Errorf("%w: %q; the other servers are %s", chaterr.ErrNoSuchServer, id, strings.Join(servers, ", "))

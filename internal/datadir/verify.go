@@ -67,7 +67,7 @@ func verifyDir(dir string, log *zap.Logger) (v Verified, err error) {
 			report(fmt.Errorf("%s: %w: the state or a snapshot belongs to cluster %q, but the directory to cluster %q", dir, chaterr.ErrOtherCluster, clusterID, v.ClusterID))
 		}
 	}
-	if e := checkLogStart(v.FirstEntry, max(state.Applied, state.Snapshot)); e != nil {
+	if e := checkSnapshotPresent(v.FirstEntry, state.Snapshot); e != nil {
 		report(fmt.Errorf("%s: %w", dir, e))
 	}
 	return v, err

@@ -10,6 +10,8 @@ import (
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
+
+	"example.com/chat/internal/chaterr"
 )
 
 // lockTimeout is how long opening a log waits for another process that has it open, and may be about to end.
@@ -21,6 +23,8 @@ func prepareBolt(path string, create bool) error {
 		if err := createBolt(path); err != nil {
 			return fmt.Errorf("make raft's log: %w", err)
 		}
+	} else if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("raft's log: %w: %w", err, chaterr.ErrCorrupt)
 	} else if err != nil {
 		return fmt.Errorf("raft's log: %w", err)
 	}

@@ -22,6 +22,8 @@ import (
 type entryStore struct {
 	db    *pebble.DB
 	fault atomic.Pointer[error] // the first failed write; nothing is written after it
+
+	segment atomic.Pointer[string] // path of the file that receives new entries
 }
 
 var _ raft.LogStore = (*entryStore)(nil)
@@ -35,6 +37,7 @@ func openEntryStore(fs files.FS, dir string, create, readOnly bool) (*entryStore
 	s := &entryStore{}
 	db, err := files.OpenPebble(fs, dir, &pebble.Options{
 		ReadOnly: readOnly, ErrorIfNotExists: !create, MemTableSize: randomSegmentSize(), CacheSize: 1 << 20,
+		EventListener: &pebble.EventListener{WALCreated: func(i pebble.WALCreateInfo) { s.segment.Store(&i.Path) }},
 	}, zap.NewNop(), func(err error) {
 		s.fault.CompareAndSwap(nil, &err)
 		if w, ok := fs.FS.(*files.Watched); ok { // the node fails now, and not at the next entry

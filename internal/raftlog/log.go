@@ -59,7 +59,7 @@ type Log struct {
 	files *summarizedStore // nil after New
 }
 
-// New returns a log that uses a store without files, such as raft.InmemStore. It is for tests.
+// New returns a log that uses a store without files, such as raft.InmemStore.
 func New(s Store) *Log { return newLog(s, nil) }
 
 func newLog(s Store, f *summarizedStore) *Log {
@@ -101,7 +101,7 @@ func (l Location) openFiles(create bool) (*Log, error) {
 }
 
 // Flush writes the entries of the current Pebble segment to a table, as Pebble does when the segment is full. It does not
-// wait. It is for tests.
+// wait.
 func (l *Log) Flush() error {
 	_, err := l.files.entries.db.AsyncFlush()
 	return err

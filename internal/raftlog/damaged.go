@@ -1,0 +1,29 @@
+package raftlog
+
+import (
+	"errors"
+	"io"
+
+	"github.com/hashicorp/raft"
+
+	"example.com/chat/internal/chaterr"
+)
+
+// OpenDamaged opens the remains of a log that Open has refused, for reading. The result has no term and no vote, and any or all of
+// its entries may be missing. Raft must never use it.
+func (l Location) OpenDamaged() (*Log, error) {
+	empty := raft.NewInmemStore()
+	entries, err := openEntryStore(l.FS, l.entriesPath(), false, true)
+	if errors.Is(err, chaterr.ErrCorrupt) || isMissing(l.entriesPath()) {
+		return New(empty), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	stores := struct {
+		raft.LogStore
+		raft.StableStore
+		io.Closer
+	}{entries, empty, io.NopCloser(nil)}
+	return newLog(stores, &summarizedStore{entries: entries, values: stores}), nil
+}
