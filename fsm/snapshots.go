@@ -195,7 +195,9 @@ func (s *Snapshots) prune(n int) error {
 // remove renames the snapshot before it deletes files, so that a crash leaves an unfinished snapshot and
 // not one without a manifest.
 func (s *storedSnapshot) remove() error {
-	if err := s.fs.Rename(s.dir, s.dir+tempSuffix); err != nil {
+	if err := s.fs.Rename(s.dir, s.dir+tempSuffix); errors.Is(err, fs.ErrNotExist) {
+		return nil // another program has deleted it
+	} else if err != nil {
 		return err
 	}
 	if err := s.fs.SyncDir(filepath.Dir(s.dir)); err != nil { // otherwise a crash could undo the rename

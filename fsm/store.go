@@ -47,7 +47,7 @@ type store struct {
 func openStore(fs files.FS, dir string, readOnly bool, log *zap.Logger, onFault func(error)) (*store, error) {
 	opts := storeOptions()
 	opts.ReadOnly = readOnly
-	db, err := files.OpenPebble(fs, dir, opts, log, onFault)
+	db, err := files.OpenPebble(files.FS{FS: optionalWAL{fs.FS}}, dir, opts, log, onFault)
 	if err != nil {
 		return nil, fmt.Errorf("open the state in %s: %w", dir, err)
 	}

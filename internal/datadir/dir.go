@@ -42,6 +42,9 @@ type Dir struct {
 
 	onDisk bool // path is on the disk of the machine
 
+	closing sync.Mutex // held while the log is saved; guards closed
+	closed  bool
+
 	writing sync.Mutex // held while node.json is replaced
 	mu      sync.Mutex // guards id
 	id      identity
@@ -163,7 +166,13 @@ func (d *Dir) ensureFreeSpace() error {
 // and the directory stays locked until the call returns.
 func (d *Dir) Close() error {
 	done := make(chan error, 1)
-	go func() { done <- d.log.Close() }()
+	go func() {
+		_, err := d.SaveDeletedSegment()
+		d.closing.Lock()
+		d.closed = true
+		d.closing.Unlock()
+		done <- errors.Join(err, d.log.Close())
+	}()
 	select {
 	case err := <-done:
 		return err
@@ -185,8 +194,8 @@ func (d *Dir) Space() (free, total uint64) {
 	return usage.AvailBytes, usage.TotalBytes
 }
 
-// CheckPresent returns an error if the directory was deleted, moved or replaced. Writes to its open files still succeed then, but
-// the next start would not find them. CheckPresent ignores read errors, and may hang with the disk.
+// CheckPresent returns an error if the directory or its log was deleted, moved or replaced. Writes to open files still succeed then,
+// but the next start would not find them. CheckPresent ignores read errors, and may hang with the disk.
 func (d *Dir) CheckPresent() error {
 	if !d.onDisk || !d.writing.TryLock() {
 		return nil
@@ -194,10 +203,30 @@ func (d *Dir) CheckPresent() error {
 	defer d.writing.Unlock()
 	id, exists, err := readIdentity(files.FS{FS: files.Disk}, d.path)
 	if err != nil || exists && id.Instance == d.Instance() {
+		if path := diskLocation(d.path).MissingFile(); path != "" {
+			return fmt.Errorf("%s was deleted while its node ran: %w", path, chaterr.ErrCorrupt)
+		}
 		return nil
 	}
 	return fmt.Errorf("the data directory %s was deleted, moved or replaced while its node ran; "+
 		"stop the node, and start it with that directory, or let it join with an empty one", d.path)
+}
+
+// OnDisk reports whether the directory is on the disk of the machine, where other programs can delete its files.
+func (d *Dir) OnDisk() bool { return d.onDisk }
+
+// SaveDeletedSegment writes the newest log entries again if their file was deleted, and returns its path. It may hang with the disk.
+func (d *Dir) SaveDeletedSegment() (path string, err error) {
+	d.closing.Lock()
+	defer d.closing.Unlock()
+	if !d.onDisk || d.closed {
+		return "", nil
+	}
+	// The path must not lead to the files of another node.
+	if id, _, _ := readIdentity(files.FS{FS: files.Disk}, d.path); id.Instance != d.Instance() || diskLocation(d.path).MissingFile() != "" {
+		return "", nil
+	}
+	return d.log.SaveDeletedSegment()
 }
 
 // Log returns the raft log.
@@ -236,6 +265,9 @@ func (d *Dir) SetLeaderSeenMS(ms int64) error {
 
 // StateDir returns the directory of the state machine.
 func (d *Dir) StateDir() string { return filepath.Join(d.path, stateDir) }
+
+// SyncStateDir makes the names in StateDir durable.
+func (d *Dir) SyncStateDir() error { return files.FS{FS: d.fs}.SyncDir(d.StateDir()) }
 
 // Instance returns the random ID of the directory. If a node loses its disk, its next directory has another ID.
 func (d *Dir) Instance() string { return d.identity().Instance }

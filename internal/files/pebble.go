@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -31,6 +32,7 @@ func OpenPebble(on FS, dir string, o *pebble.Options, log *zap.Logger, onFault f
 	o.Experimental.CompactionScheduler = scheduler
 	o.Logger = zaplog.Pebble{L: log.Named("pebble"), Fatal: faults.add}
 	o.EventListener = &pebble.EventListener{
+		WALCreated: cmp.Or(o.EventListener, &pebble.EventListener{}).WALCreated,
 		// Pebble must not continue when it cannot flush: without a log of its own, it would accept writes until the memory is
 		// full.
 		BackgroundError: func(err error) { faults.add(fmt.Errorf("pebble in %s: %w", dir, err)) },

@@ -111,7 +111,13 @@ func (fs pebbleFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error
 }
 
 func (fs pebbleFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	return fs.openForWrite("create", to, func() (vfs.File, error) { return fs.FS.ReuseForWrite(from, to, c) }), nil
+	return fs.openForWrite("create", to, func() (vfs.File, error) {
+		f, err := fs.FS.ReuseForWrite(from, to, c)
+		if errors.Is(err, os.ErrNotExist) { // another program has deleted the obsolete file
+			return fs.FS.Create(to, c)
+		}
+		return f, err
+	}), nil
 }
 
 // openForWrite opens a file for writing. If that fails, it returns a file whose content is discarded.

@@ -34,10 +34,11 @@ func (r *Replica) SetNoSpace(noSpace bool) {
 	}
 }
 
-// diskSpaceLoop updates lowDisk.
+// diskSpaceLoop updates lowDisk, and reacts to deleted files.
 func (r *Replica) diskSpaceLoop() {
 	ticker := time.NewTicker(diskSpaceInterval)
 	defer ticker.Stop()
+	reported := ""
 	for {
 		read := make(chan struct{})
 		go func() { // ends when the disk answers
@@ -47,6 +48,9 @@ func (r *Replica) diskSpaceLoop() {
 			}
 			free, total := r.options.Dir.Space()
 			r.lowDisk.Store(isLow(free, total, r.options.MinFreeDisk, r.lowDisk.Load()))
+			if r.options.Dir.OnDisk() && r.ctx.Err() == nil && !r.hasFailed() {
+				reported = r.replaceDeletedFiles(reported)
+			}
 		}()
 		select {
 		case <-read:
