@@ -3,6 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -210,4 +213,44 @@ func (c *changingCluster) checkMessages() {
 		c.t.Errorf("the longest send took %v; the first error is: %v", c.messages.longestSend, c.messages.failure)
 	}
 	c.t.Logf("%d messages; the longest send took %v", c.messages.sent, c.messages.longestSend)
+}
+
+// TestTools_SecondCluster: commands that cannot be undone fail while two clusters run.
+func TestTools_SecondCluster(t *testing.T) {
+	heavy.Only(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	ports, err := freePorts(randomPort(), 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	start := func(id string, port int, args ...string) *exec.Cmd {
+		return startNodeProcess(t, io.Discard, append(args, "--id", id, "--port", fmt.Sprint(port), "--data-dir", filepath.Join(dir, id))...)
+	}
+	call := func(port int, line string) string {
+		var out strings.Builder
+		args := append(strings.Fields(line), "--servers", fmt.Sprint("localhost:", port), "--secret-file", filepath.Join(dir, secretName))
+		err := run(ctx, args, strings.NewReader(""), &out, io.Discard)
+		return fmt.Sprint(&out, err)
+	}
+	waitFor := func(port int, text string) {
+		for !strings.Contains(call(port, "status"), text) {
+			if sleep(ctx, stepInterval) != nil {
+				t.Fatalf("the status does not contain %q", text)
+			}
+		}
+	}
+	start("a", ports[0])
+	b := start("b", ports[1])
+	waitFor(ports[0], "leader a")
+	waitFor(ports[1], "leader b")
+	_, _ = b.Process.Kill(), b.Wait() // it was killed
+	start("b", ports[1], "--join", fmt.Sprint("localhost:", ports[0]))
+	waitFor(ports[1], "SECOND_CLUSTER")
+	for _, line := range []string{"change b", "change b --yes", "remove a --yes", "admin delete-account alice --yes"} {
+		if got := call(ports[1], line); !strings.Contains(got, "has met a second cluster") {
+			t.Errorf("%s: got %s", line, got)
+		}
+	}
 }

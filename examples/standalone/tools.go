@@ -123,12 +123,27 @@ func (selected tool) execute(ctx context.Context, args []string, in io.Reader, o
 		}
 		defer func() { _ = t.cluster.Close() }() // the tool has the result
 	}
-	err = t.run(ctx, t, in, out)
+	if err = t.checkOneCluster(ctx); err == nil {
+		err = t.run(ctx, t, in, out)
+	}
 	switch {
 	case errors.Is(err, errNotConfirmed):
 		err = t.print(out, map[string]any{"done": false}, "nothing was done; add --yes to execute the steps")
 	case errors.Is(err, client.ErrNoLeader):
 		err = fmt.Errorf("%w; the command status shows which nodes to start", client.ErrNoLeader) // without the answer of each node
+	}
+	return err
+}
+
+// checkOneCluster fails if a command that cannot be undone may have reached the wrong one of two clusters. The command change can
+// report success without --yes.
+func (t *toolFlags) checkOneCluster(ctx context.Context) error {
+	if !t.yes && t.name != "change" {
+		return nil
+	}
+	s, err := t.cluster.Status(ctx)
+	if err == nil && hasFinding(s.Findings, "SECOND_CLUSTER") {
+		return fmt.Errorf("nothing was done, because cluster %s has met a second cluster; the command status shows the next step", s.ClusterID)
 	}
 	return err
 }
@@ -163,7 +178,8 @@ func newToolFlags(selected tool) *toolFlags {
 	all.StringVar(&t.host, "host", "localhost", "the `host` name or IP address of the node")
 	all.IntVar(&t.port, "port", 0, "the `port` of the node")
 	all.StringVar(&t.dataDir, "data-dir", "", "the data `directory` of the node")
-	all.StringVar(&t.lost, "lost", "", "the `names` of all other servers, separated by commas; name them only\nif they can never run again with their data")
+	all.StringVar(&t.lost, "lost", "", "the `names` of all other servers, separated by commas; name them only\n"+
+		"if they can never run again with their data; if the directory is\ndamaged, also name its node")
 	all.BoolVar(&t.ready, "ready", false, "print nothing; the exit code is 0 if all nodes of --servers serve\nclients, and otherwise 1")
 	all.BoolVar(&t.resetTime, "reset-time", false, "set the time of the log back to the clock of this machine; if the\nclock is behind, messages expire too early")
 	all.BoolVar(&t.yes, "yes", false, "execute the steps; without this flag, they are only shown")
