@@ -141,7 +141,11 @@ func printStatus(out io.Writer, s chat.Status) error {
 		fmt.Fprintln(&b, describeFinding(f))
 	}
 	if !hasLeader && !hasFinding(s.Findings, "NO_QUORUM") && !hasFinding(s.Findings, "SECOND_CLUSTER") {
-		fmt.Fprintln(&b, "next step: start the nodes that do not answer, and repeat the command after some seconds")
+		step := "repeat the command after some seconds, also with each other node in --servers: it may know the reason"
+		if len(s.Servers) == 0 || slices.ContainsFunc(s.Servers, func(v chat.Server) bool { return !v.Alive }) {
+			step = "start the nodes that do not answer, and " + step
+		}
+		fmt.Fprintln(&b, "next step:", step)
 	}
 	_, err := io.WriteString(out, b.String())
 	return err

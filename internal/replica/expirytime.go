@@ -97,7 +97,7 @@ func (r *Replica) ClockFindings() (findings []node.Finding) {
 		return nil
 	}
 	id, logTime := r.options.NodeID, time.UnixMilli(r.options.FSM.TimeMS())
-	_, now := r.clock.now()
+	wall, now := r.clock.now()
 	format := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	if logTime.Sub(now) > 2*maxClockError { // two leaders may err in opposite directions
 		findings = append(findings, node.Critical("LOG_TIME_AHEAD", "",
@@ -109,7 +109,7 @@ func (r *Replica) ClockFindings() (findings []node.Finding) {
 	if others, _ := r.otherVoters(r.raft.Load()); len(others) == 0 && r.startLogTime.Load() != nil && r.delaysExpiry() {
 		findings = append(findings, node.Warning("CLOCK_UNCONFIRMED", id,
 			fmt.Sprintf("the clock of %s has %s, and its log ended at %s: expired data is deleted only an hour after its start",
-				id, format(now), format(r.logTimeAtStart())),
+				id, format(wall), format(r.logTimeAtStart())),
 			"if the clock is wrong, stop the node and correct it; otherwise do nothing"))
 	}
 	return findings
