@@ -90,8 +90,8 @@ tools on other machines need a copy of this file. Instead of the file, the
 variable CHAT_CLUSTER_SECRET can contain the secret, at least 32 bytes.
 
 Examples:
-  standalone --id server1 --port 8001
-  standalone --id server2 --port 8002 --join localhost:8001
+  standalone --id single --port 8001
+  standalone --id a --host a --port 8001 --expect 3 --join a:8001,b:8001,c:8001
   standalone client --servers localhost:8001 register alice
   standalone status --servers localhost:8001
 
@@ -124,7 +124,8 @@ func parseFlags(args []string, output io.Writer) (flags, error) {
 	s.IntVar(&f.port, "port", 0, "the `port` for clients and other nodes")
 	s.StringVar(&f.host, "host", "", "the `host` name or IP address that clients and other nodes connect to\n(default localhost); with a name, the node listens on all addresses\nof this machine")
 	s.StringVar(&f.dataDir, "data-dir", "", "the data `directory` of the node (default ./data/ID);\nwithout --id, a directory that keeps the data of the demo cluster")
-	s.StringVar(&f.join, "join", "", "join the cluster of the node with this `address`, host:port;\nseparate several addresses with commas")
+	s.StringVar(&f.join, "join", "", "join the cluster of the node with this `address`, host:port;\n"+
+		"separate several addresses with commas; without --expect, the node\nnever forms a cluster")
 	s.IntVar(&f.expect, "expect", 0, "the `number` of nodes that form a new cluster with those of --join,\nif there is no cluster; the same on all nodes")
 	s.StringVar(&f.configFile, "config-file", "", "a JSON `file` with the nodes that form the cluster, and with values for\nother flags: {\"servers\":{\"ID\":\"host:port\"},\"data-dir\":\"data\"}")
 	s.StringVar(&f.secretFile, "secret-file", "", "the `file` with the cluster secret (default cluster.secret in the parent\nof --data-dir; created if it does not exist)")

@@ -53,6 +53,7 @@ func TestCommands(t *testing.T) {
 		if b.language != "sh" {
 			continue
 		}
+		var starting []func()
 		for line := range strings.Lines(b.text) {
 			line, _, _ = strings.Cut(line, "#")
 			line = strings.TrimSpace(line)
@@ -61,12 +62,15 @@ func TestCommands(t *testing.T) {
 			case strings.HasPrefix(line, "export "):
 				s.env = append(s.env, s.replacePorts(strings.TrimPrefix(line, "export ")))
 			case strings.Contains(line, "standalone --id"):
-				s.node(line)
+				starting = append(starting, s.startNode(line))
 			case strings.Contains(line, "standalone client --servers") && servers == "":
 				servers = line // for the block of text that comes next
 			default:
 				s.run(line)
 			}
+		}
+		for _, waitReady := range starting {
+			waitReady()
 		}
 	}
 	rows := regexp.MustCompile("(?m)^\\| [^|]+ \\| `([^`]+)` \\|").FindAllStringSubmatch(readDocument(t, standalone), -1)
@@ -94,7 +98,7 @@ func (s *shell) operate(line string) {
 				break
 			}
 		}
-		s.node(line)
+		s.startNode(line)()
 	case strings.Contains(line, "replay"):
 		s.kill(len(s.nodes))
 		if out, err := exec.Command("cp", "-a", filepath.Join(s.dir, "data", "server2"), filepath.Join(s.dir, "copy-of-data")).CombinedOutput(); err != nil {
@@ -150,8 +154,8 @@ func (s *shell) port(named string) string {
 	return s.ports[named]
 }
 
-// node starts a node, and waits until it says that it is ready.
-func (s *shell) node(line string) {
+// startNode starts a node. waitReady waits until it says that it is ready.
+func (s *shell) startNode(line string) (waitReady func()) {
 	s.t.Helper()
 	c := s.command(line)
 	out, err := c.StdoutPipe()
@@ -167,10 +171,12 @@ func (s *shell) node(line string) {
 	s.work.Go(func() {
 		_, _ = io.Copy(&waiter{word: "is ready; the leader is", found: ready}, out) // until the node ends
 	})
-	select {
-	case <-ready:
-	case <-time.After(time.Minute):
-		s.t.Fatalf("not ready: %s", line)
+	return func() {
+		select {
+		case <-ready:
+		case <-time.After(time.Minute):
+			s.t.Fatalf("not ready: %s", line)
+		}
 	}
 }
 
