@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -78,8 +77,9 @@ type callLimits struct {
 // limitCall tracks a call, and sets the deadline of a unary one. A handler could not do that, because it cannot end the wait for
 // a request.
 func (l callLimits) limitCall(ctx context.Context, info *tap.Info) (context.Context, error) {
+	from, _ := peer.FromContext(ctx) // each call has one
 	if rand.N(callsPerYield) == 0 {
-		runtime.Gosched()
+		limit.YieldConn(from.Addr)
 	}
 	transport := ctx // gRPC cancels it at the end of the call
 	var cancel context.CancelFunc
@@ -91,7 +91,6 @@ func (l callLimits) limitCall(ctx context.Context, info *tap.Info) (context.Cont
 	default:
 		return ctx, nil
 	}
-	from, _ := peer.FromContext(ctx) // each call has one
 	return l.slowCalls.Track(ctx, transport, from.Addr, cancel), nil
 }
 

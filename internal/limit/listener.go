@@ -3,8 +3,10 @@ package limit
 import (
 	"cmp"
 	"math"
+	"math/rand/v2"
 	"net"
 	"net/netip"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,12 +26,13 @@ var Connections = sync.OnceValue(func() *Shares[netip.Prefix] {
 
 // NewListener returns a listener that counts its connections in conns, and closes those that are evicted.
 func NewListener(l net.Listener, conns *Shares[netip.Prefix]) net.Listener {
-	return listener{l, conns}
+	return listener{l, conns, newReadTurns()}
 }
 
 type listener struct {
 	net.Listener
 	conns *Shares[netip.Prefix]
+	turns *readTurns
 }
 
 func (l listener) Accept() (net.Conn, error) {
@@ -45,7 +48,7 @@ func (l listener) Accept() (net.Conn, error) {
 			continue
 		}
 		SetUserTimeout(c, UserTimeout) // gRPC does not recognize the connection that it gets
-		return newCountedConn(c, NetworkOf(addr), remove), nil
+		return newCountedConn(c, NetworkOf(addr), l.turns, remove), nil
 	}
 }
 
@@ -61,16 +64,27 @@ func ExemptConn(from net.Addr) {
 	}
 }
 
+// YieldConn yields the processor in the goroutine of a connection, and then waits like a read. One read can contain hundreds of calls.
+func YieldConn(from net.Addr) {
+	runtime.Gosched()
+	key, _ := from.(*net.TCPAddr)
+	if c, ok := countedConns.Load(key); ok {
+		c.(*countedConn).waitTurn()
+		c.(*countedConn).waitForMemory()
+	}
+}
+
 type countedConn struct {
 	net.Conn
 	network      netip.Prefix
+	turns        *readTurns
 	received     atomic.Int64 // bytes
 	stopCounting func()
 	uncounted    chan struct{} // closed by stopCounting
 }
 
-func newCountedConn(conn net.Conn, network netip.Prefix, removeShare func()) *countedConn {
-	c := &countedConn{Conn: conn, network: network, uncounted: make(chan struct{})}
+func newCountedConn(conn net.Conn, network netip.Prefix, turns *readTurns, removeShare func()) *countedConn {
+	c := &countedConn{Conn: conn, network: network, turns: turns, uncounted: make(chan struct{})}
 	key, isTCP := conn.RemoteAddr().(*net.TCPAddr)
 	c.stopCounting = sync.OnceFunc(func() {
 		countedConns.Delete(key)
@@ -84,15 +98,40 @@ func newCountedConn(conn net.Conn, network netip.Prefix, removeShare func()) *co
 }
 
 func (c *countedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 {
+		c.received.Add(int64(n))
+		c.waitTurn()
+		c.waitForMemory()
+	}
+	return n, err
+}
+
+// writesPerTurn is the average number of writes in a turn. One read can contain hundreds of HTTP requests.
+const writesPerTurn = 8
+
+func (c *countedConn) Write(p []byte) (int, error) {
+	if rand.N(writesPerTurn) == 0 {
+		c.waitTurn()
+	}
+	return c.Conn.Write(p)
+}
+
+func (c *countedConn) waitTurn() {
+	select {
+	case <-c.uncounted:
+	default:
+		c.turns.wait(c.network)
+	}
+}
+
+func (c *countedConn) waitForMemory() {
 	if resumed := readPause.Load(); resumed != nil {
 		select {
 		case <-*resumed:
 		case <-c.uncounted:
 		}
 	}
-	n, err := c.Conn.Read(p)
-	c.received.Add(int64(n))
-	return n, err
 }
 
 func (c *countedConn) Close() error {

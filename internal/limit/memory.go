@@ -24,7 +24,7 @@ const (
 	maxMemoryUse = 0.75
 	// idleConnBytes is about the memory of a connection that has received nothing.
 	idleConnBytes = 32 << 10
-	// closeTime is the time that a server gets to release a closed connection.
+	// closeTime is the time that a server gets to release a closed connection. It doubles with each step.
 	closeTime = 50 * time.Millisecond
 )
 
@@ -46,8 +46,9 @@ func LastShortage() *Shortage { return lastShortage.Load() }
 
 // memoryGuard closes counted connections before the process runs out of memory.
 type memoryGuard struct {
-	measure func() float64 // returns the part of the available memory that was needed at the last garbage collection
-	hostUse float64        // the part that has remained without any connection; it falls with the use
+	measure  func() float64 // returns the part of the available memory that was needed at the last garbage collection
+	hostUse  float64        // the part that has remained without any connection
+	lastHigh time.Time      // of the last use above maxMemoryUse
 }
 
 func watchMemory() {
@@ -67,9 +68,14 @@ func afterEachCollection(f func()) {
 }
 
 // check closes connections until there is enough memory. If the host program itself needs the memory, all connections are closed
-// once, and again only after it has grown by an eighth.
+// once, and again only after it has grown by an eighth, or has needed little for an hour.
 func (g *memoryGuard) check() {
-	g.hostUse = min(g.hostUse, g.measure())
+	if time.Since(g.lastHigh) > time.Hour {
+		g.hostUse = 0
+	}
+	if g.measure() > maxMemoryUse {
+		g.lastHigh = time.Now()
+	}
 	isShort := func() bool { return g.measure() > max(maxMemoryUse, g.hostUse*9/8) }
 	if !isShort() {
 		return
@@ -82,13 +88,13 @@ func (g *memoryGuard) check() {
 	conns, total := rankConns()
 	closed, rest := 0, total
 	// The first step closes nothing, because a collection does not free what was allocated during it.
-	for _, keep := range []int64{total, total / 2, total / 16, total / 256, 0} {
+	for step, keep := range []int64{total, total / 2, total / 16, total / 256, 0} {
 		for ; rest > keep; closed++ {
 			rest -= conns[closed].weight
 			lastShortage.Store(&Shortage{time.Now(), closed + 1, conns[0].network})
 			_ = conns[closed].Close() // its server may have closed it
 		}
-		time.Sleep(closeTime)
+		time.Sleep(closeTime << step)
 		runtime.GC()
 		runtime.GC() // the content of a sync.Pool survives one collection
 		if !isShort() {
@@ -121,7 +127,7 @@ func rankConns() (conns []rankedConn, total int64) {
 }
 
 // measureMemory returns the part of GOMEMLIMIT that is in use. Without this limit, the garbage collector lets the heap grow to its
-// goal, and the result is the part of the machine's memory that the process needs then.
+// goal, which is compared with two thirds of the machine's memory. A flood allocates the rest before its connections are closed.
 func measureMemory(machine uint64) float64 {
 	read := func(name string) uint64 {
 		sample := []metrics.Sample{{Name: name}}
@@ -129,10 +135,10 @@ func measureMemory(machine uint64) float64 {
 		return sample[0].Value.Uint64()
 	}
 	stacks := read("/memory/classes/heap/stacks:bytes")
-	if limit := read("/gc/gomemlimit:bytes"); limit <= machine {
-		return float64(read("/gc/heap/live:bytes")+stacks) / float64(max(limit, 1))
+	if limit := read("/gc/gomemlimit:bytes"); limit <= machine || int64(read("/gc/gogc:percent")) < 0 {
+		return float64(read("/gc/heap/live:bytes")+stacks) / float64(max(min(limit, machine), 1))
 	}
-	return float64(read("/gc/heap/goal:bytes")+stacks) / float64(machine)
+	return float64(read("/gc/heap/goal:bytes")+stacks) / float64(machine/3*2)
 }
 
 // readMachineMemory returns the bytes that Linux and the control groups of the process allow, or math.MaxInt64 on other systems.

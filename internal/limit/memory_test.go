@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/fstest"
 	"testing/synctest"
+	"time"
 )
 
 // fakeConn is a TCP connection that needs a part of the memory until it is closed.
@@ -29,7 +30,7 @@ func TestMemoryGuard(t *testing.T) {
 		var conns []*fakeConn
 		connect := func(network byte, kib int, memory float64) *fakeConn {
 			conn := &fakeConn{memory: memory}
-			counted := newCountedConn(conn, NetworkOf(netip.AddrFrom4([4]byte{10, 0, 0, network})), func() {})
+			counted := newCountedConn(conn, NetworkOf(netip.AddrFrom4([4]byte{10, 0, 0, network})), newReadTurns(), func() {})
 			t.Cleanup(counted.stopCounting)
 			_, _ = counted.Read(make([]byte, kib<<10)) // cannot fail
 			conns = append(conns, conn)
@@ -68,6 +69,10 @@ func TestMemoryGuard(t *testing.T) {
 		check("the same memory of the host program", host, false)
 		host = 0.1
 		check("the host program has freed it", host, false)
+		host = 0.8
+		check("the host program needs it again", host, false)
+		host = 0.1
+		time.Sleep(2 * time.Hour)
 		connect(4, 2000, 0.7)
 		check("a large connection afterwards", host, false)
 	})
