@@ -55,6 +55,8 @@ func Handler(nodes ...string) http.Handler {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Referrer-Policy", "no-referrer")
 		w.Header().Set("Cache-Control", "no-cache")
+		r = r.Clone(r.Context())
+		r.Header.Del("Range") // thousands of ranges in one request would occupy a processor
 		content.ServeHTTP(w, r)
 	})
 }
