@@ -19,6 +19,7 @@ import (
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/client"
 )
 
@@ -78,6 +79,7 @@ func startDemoPage(t *testing.T) (url string, stop func() error) {
 // TestDemo_Host checks that only the page of the demo can kill the leader: not a page of another origin, not a page whose name
 // leads to this machine, and no link.
 func TestDemo_Host(t *testing.T) {
+	heavy.OrRace(t)
 	t.Parallel()
 	url, stop := startDemoPage(t)
 	status := func() (s pageStatus) {
@@ -216,6 +218,14 @@ func TestRunNode_Web(t *testing.T) {
 	checkReflection(t, "localhost:"+port)
 	if _, text, _ := request(t, "GET", "http://"+metrics+"/metrics", ""); !strings.Contains(text, `chat_ready{node_id="a"} 1`) {
 		t.Errorf("the metrics:\n%.1000s", text)
+	}
+	if res, err := http.Get("http://" + metrics + "/metrics?" + strings.Repeat("x", 2*maxHeaderSize)); err == nil { // or a reset
+		if _ = res.Body.Close(); res.StatusCode == http.StatusOK {
+			t.Error("the port for metrics accepts a large header")
+		}
+	}
+	if code, _, _ := request(t, "GET", url+"/", "", "Range: bytes=0-0,2-2"); code != http.StatusOK {
+		t.Errorf("the page with ranges: got status %d, want the whole page", code)
 	}
 	if _, text, _ := request(t, "GET", url+"/metrics", ""); strings.Contains(text, "chat_ready") {
 		t.Error("strangers can read the metrics")

@@ -2,6 +2,7 @@ package limit
 
 import (
 	"cmp"
+	"errors"
 	"math"
 	"math/rand/v2"
 	"net"
@@ -132,6 +133,14 @@ func (c *countedConn) waitForMemory() {
 		case <-c.uncounted:
 		}
 	}
+}
+
+// CloseWrite lets net/http deliver an error response before it closes a connection with unread data.
+func (c *countedConn) CloseWrite() error {
+	if conn, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return conn.CloseWrite()
+	}
+	return errors.ErrUnsupported
 }
 
 func (c *countedConn) Close() error {
