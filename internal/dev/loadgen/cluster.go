@@ -123,7 +123,7 @@ func startNode(ctx context.Context, l net.Listener, o chat.Options, applies *app
 		applies.attach(n.Node)
 	}
 	n.Register(n.server)
-	go func() { _ = n.server.Serve(l) }() // returns after server.Stop
+	go func() { _ = n.server.Serve(chat.LimitListener(l)) }() // returns after server.Stop
 	if err := n.Start(ctx); err != nil {
 		return nil, errors.Join(err, n.stop())
 	}

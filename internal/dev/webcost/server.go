@@ -51,9 +51,9 @@ func runServer(seed string) error {
 	if err != nil {
 		return err
 	}
-	grpcServer := grpc.NewServer()
+	grpcServer := grpc.NewServer(chat.ServerOptions()...)
 	node.Register(grpcServer)
-	go grpcServer.Serve(forGRPC)
+	go grpcServer.Serve(chat.LimitListener(forGRPC))
 	if err := errors.Join(node.Start(context.Background()), node.Ready(context.Background())); err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func runServer(seed string) error {
 	mux.HandleFunc("/publish", func(w http.ResponseWriter, r *http.Request) { servePublish(w, r, broker) })
 	mux.HandleFunc("/status", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(node.Status()) })
 	mux.HandleFunc("/usage", func(w http.ResponseWriter, r *http.Request) { serveUsage(w, r, node) })
-	go http.Serve(forHTTP, mux)
+	go http.Serve(chat.LimitListener(forHTTP), mux)
 	fmt.Println(forGRPC.Addr(), forHTTP.Addr())
 	_, err = io.Copy(io.Discard, os.Stdin)
 	return errors.Join(err, node.Close())
