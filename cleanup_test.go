@@ -155,6 +155,7 @@ func TestDeleteRoom(t *testing.T) {
 // TestEraseAccount: erasing an account deletes its messages and reactions in all rooms, also in those that it has left, although
 // the leader fails meanwhile.
 func TestEraseAccount(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.Start(t, 3)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)

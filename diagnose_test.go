@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 )
@@ -18,6 +19,7 @@ import (
 // TestDiagnose creates one problem after the other, and expects that Diagnose finds exactly this one. Package diagnosis tests the
 // problems of the disk and the process.
 func TestDiagnose(t *testing.T) {
+	heavy.OrRace(t)
 	type setup func(t *testing.T, c *chattest.Cluster) (asked *chattest.Node)
 	noChange := func(*chat.Options) {}
 	killOthers := func(n int) setup {

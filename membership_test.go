@@ -217,6 +217,7 @@ func TestMembership_AllAtOnce(t *testing.T) {
 // and do not answer. They elect a leader, although raft's configuration has the old addresses, and the leader
 // updates the configuration. A cluster of one node updates it, too.
 func TestMembership_Moves(t *testing.T) {
+	heavy.OrRace(t)
 	type sizes struct{ nodes, moved int }
 	for _, tt := range heavy.Choose([]sizes{{3, 1}, {3, 3}}, []sizes{{1, 1}, {3, 1}, {3, 2}, {3, 3}}) {
 		t.Run(fmt.Sprintf("%d of %d", tt.moved, tt.nodes), func(t *testing.T) {

@@ -55,6 +55,7 @@ func TestOperator_AddressesSwapped(t *testing.T) {
 
 // TestOperator_NewNodeAtOldAddress starts a new node on the machine of a failed one, with another node ID.
 func TestOperator_NewNodeAtOldAddress(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, chattest.OnDisk())
 		c.Client("bob")
@@ -126,6 +127,7 @@ func TestOperator_CopiedDirectory(t *testing.T) {
 // TestOperator_MajorityWiped empties the directories of two of the three nodes that formed the cluster, and starts them with
 // the same options. They must not form a new cluster while the third one has the messages.
 func TestOperator_MajorityWiped(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, chattest.OnDisk())
 		for _, n := range c.Nodes[:2] {

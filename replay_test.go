@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -17,6 +18,7 @@ import (
 // TestReplay: Replay of any data directory results in the state that the running nodes had, whether the node was
 // stopped or has crashed.
 func TestReplay(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, chattest.OnDisk())
 		alice := c.Client("alice")

@@ -385,6 +385,7 @@ func TestRemove_Close(t *testing.T) {
 // TestRemove_EveryStep changes a cluster from three to five servers, back to three, and to three others. After each change of the
 // servers, the leader is killed. The next leader continues.
 func TestRemove_EveryStep(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		messages := startTraffic(t, c)

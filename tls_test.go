@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -107,6 +108,7 @@ func startTLS(t *testing.T, lis net.Listener, host *tls.Config, o chat.Options) 
 // TestTLS: three nodes form a cluster over TLS, with a secret or only with certificates, and serve clients. A
 // client without TLS, or without the right authority, gets an error that says so.
 func TestTLS(t *testing.T) {
+	heavy.OrRace(t)
 	for name, secret := range map[string][]byte{"a secret": []byte(strings.Repeat("s", 32)), "certificates": nil} {
 		t.Run(name, func(t *testing.T) {
 			ca := newAuthority(t)

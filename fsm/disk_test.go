@@ -221,6 +221,7 @@ func TestSend_Concurrent(t *testing.T) {
 
 // Check finds a flipped bit anywhere in a table, also outside of all records.
 func TestCheck_EveryBlock(t *testing.T) {
+	heavy.OrRace(t)
 	fsm := newTestFSM(t)
 	fsm.applyAll(makeLog(t, 40), 10)
 	if err := fsm.Close(); err != nil {

@@ -9,11 +9,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/zap"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/files"
 )
 
 // Stores with the same writes do not all flush and compact at the same time.
 func TestStore_DifferentFlushTimes(t *testing.T) {
+	heavy.OrRace(t)
 	flushes, compactions := map[string]int{}, map[int]int{}
 	for range 40 {
 		compactions[storeOptions().L0CompactionThreshold]++

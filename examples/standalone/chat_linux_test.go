@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"example.com/chat/internal/dev/heavy"
 )
 
 // waitForOutput waits for a text in the output after a position, and returns the position after the text.
@@ -23,6 +25,7 @@ func (c *console) waitForOutput(after int, text string) int {
 // TestDemo_Chat chats in the terminal of the demo and returns to the screen, twice. No typed character may be lost, and the keys of
 // the screen must work again, with Ctrl-C at the end.
 func TestDemo_Chat(t *testing.T) {
+	heavy.OrRace(t)
 	c := openConsole(t, 80, 24)
 	c.waitForFrame(`Lost 0`)
 	at := len(c.output())

@@ -260,6 +260,7 @@ func TestDemo_Interrupted(t *testing.T) {
 // TestRunDemo_ClosedInput checks that the demo without a terminal continues after the end of its input, and that its
 // output is text without escape codes, or JSON.
 func TestRunDemo_ClosedInput(t *testing.T) {
+	heavy.OrRace(t)
 	for _, asJSON := range []bool{false, true} {
 		text := runWithoutInput(t, asJSON)
 		if !strings.Contains(text, "0 lost, 0 duplicated") || strings.Contains(text, "\x1b") {

@@ -98,6 +98,7 @@ func fillDisk(t *testing.T, name string, free int64) {
 // TestRun_Full checks that a node refuses messages before its disk is full. If another program fills the disk, the node ends
 // with advice, at its start and later. It has all acknowledged messages after space has been freed.
 func TestRun_Full(t *testing.T) {
+	heavy.OrRace(t)
 	const advice = "free some space there and start the node again"
 	dir := mountSmallDisk(t, "160m") // the node refuses messages below 64 MiB
 	ports, err := freePorts(randomPort(), 1)

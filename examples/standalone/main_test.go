@@ -42,6 +42,7 @@ func randomPort() int { return 10_000 + 10*rand.IntN(2000) }
 // TestKill9 kills the leader with SIGKILL and restarts it, while four clients send messages. Every node must have every
 // acknowledged message once, and in the same order.
 func TestKill9(t *testing.T) {
+	heavy.OrRace(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	r, err := killLeaders(ctx, t.Output(), randomPort(), heavy.Choose(1, 3))
@@ -56,6 +57,7 @@ func TestKill9(t *testing.T) {
 
 // TestRunDemo_ParentKilled checks that the nodes exit after the process that started them was killed.
 func TestRunDemo_ParentKilled(t *testing.T) {
+	heavy.OrRace(t)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

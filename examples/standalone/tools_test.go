@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/client"
 )
 
@@ -75,6 +76,7 @@ func dial(t *testing.T, addr string) *client.Client {
 // TestTools backs up a running node and kills it. It then verifies its data, replays a copy, recovers the node, and
 // restores the backup with the subcommands of the program. The recovered and the restored node must have the message.
 func TestTools(t *testing.T) {
+	heavy.OrRace(t)
 	t.Parallel()
 	ports, err := freePorts(randomPort(), 1)
 	if err != nil {

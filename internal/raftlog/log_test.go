@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/files"
 )
 
@@ -123,6 +124,7 @@ func flipBit(dir string, offset int) error {
 
 // Only one process can open a log.
 func TestLocation_OpenLocked(t *testing.T) {
+	heavy.OrRace(t)
 	dir := t.TempDir()
 	openTestLog(t, dir)
 	if _, err := diskLocation(dir).Open(false); !errors.Is(err, chaterr.ErrDataDirInUse) {

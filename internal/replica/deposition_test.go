@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/node"
 	"example.com/chat/internal/peer"
 )
@@ -153,6 +154,7 @@ func (l *clientLoad) sendToLeader(n *runningNode, text string) {
 // TestSim_Reads checks that no read is stale while leaders are deposed without learning of it, and while connections break
 // and deliver late.
 func TestSim_Reads(t *testing.T) {
+	heavy.OrRace(t)
 	reads := 0
 	for seed := range uint64(max(*seeds/6, 1)) {
 		faults, n := simulateAndCount(t, 3+2*int(seed%2), seed, bugs{}, runDepositions)

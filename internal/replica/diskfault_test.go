@@ -21,6 +21,7 @@ import (
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/raftlog"
 )
 
@@ -283,6 +284,7 @@ func (d *faultyDisk) checkReported(t *testing.T, kind string) bool {
 // TestDiskFault makes a call of each kind fail, one at a time, while a node is created, works, stops and starts. The node
 // or its start must name the file, and the node must start again with everything that it has acknowledged.
 func TestDiskFault(t *testing.T) {
+	heavy.OrRace(t)
 	var first, later map[string]int // number of calls of each kind
 	synctest.Test(t, func(t *testing.T) {
 		d := newFaultyDisk()

@@ -253,6 +253,7 @@ func TestSim_FindsBugs(t *testing.T) {
 
 // TestSim_Scripts runs the schedules that find bugs without a bug.
 func TestSim_Scripts(t *testing.T) {
+	heavy.OrRace(t)
 	for seed := range heavy.Choose[uint64](1, 2) {
 		for _, f := range append(simulate(t, 3, seed, bugs{}, runConflicts), simulate(t, 3, seed, bugs{}, runLateTimeouts)...) {
 			t.Errorf("seed %d: %s", seed, f)

@@ -18,6 +18,7 @@ import (
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/dev/heavy"
 )
 
 // newProposal returns a proposal of an account, whose command has the given number of bytes. It appends the error of its outcome
@@ -322,6 +323,7 @@ func TestReplica_Submit(t *testing.T) {
 // TestPropose_Fair: one account sends on 24 streams without a pause. The messages of another account do not fail, and take at most
 // five times as long as before.
 func TestPropose_Fair(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
 		s.auditEvery = 24 * time.Hour

@@ -15,6 +15,7 @@ import (
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/node"
 )
 
@@ -70,6 +71,7 @@ func (s *simulation) followers() (f []*machine) {
 // TestReplica_Disk checks that a node whose disk fails or hangs stops serving and reports why, whether it is the leader or
 // a follower. The others continue, and so does the process. The node can be started again.
 func TestReplica_Disk(t *testing.T) {
+	heavy.OrRace(t)
 	for name, tt := range map[string]struct {
 		breakDisk func(*simDisk)
 		leader    bool

@@ -18,6 +18,7 @@ import (
 // Followers apply an entry immediately after its commit, also if they received it long before. An idle leader sends few
 // messages.
 func TestReplica_CommitNotifications(t *testing.T) {
+	heavy.OrRace(t)
 	t.Run("three nodes", func(t *testing.T) { testCommitNotifications(t, 3, 2, 0) })
 	t.Run("five nodes, three of them slow", func(t *testing.T) { testCommitNotifications(t, 5, 1, 15*time.Millisecond) })
 }

@@ -29,6 +29,7 @@ var flips = flag.Int("flips", defaultFlips, "number of bits that TestRot flips")
 // of the cases. The node must detect the damage when it starts or when it reads the damaged place, or all that it returns
 // must be correct. It must not panic.
 func TestRot(t *testing.T) {
+	heavy.OrRace(t)
 	h, r := recordHistory(t, heavy.Choose(80, 200), 1), rand.New(rand.NewPCG(*cutSeed, 9))
 	found := map[string]int{}
 	for range *flips {

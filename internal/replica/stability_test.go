@@ -30,6 +30,7 @@ func (l diskLatency) String() string {
 // TestStability checks that disks that are slow, or stall for longer than the leader's lease, cause no new term and no
 // failed proposal. The disks are those of one follower, of both, or of all three nodes.
 func TestStability(t *testing.T) {
+	heavy.OrRace(t)
 	const ms = time.Millisecond
 	for _, d := range []diskLatency{{usual: 5 * ms}, {usual: 50 * ms}, {usual: 200 * ms}, {5 * ms, 400 * ms, 50}} {
 		for slow := 1; slow <= 3; slow++ {
@@ -94,6 +95,7 @@ func (l *clientLoad) sendSteadily(d time.Duration, perSecond int) (took []time.D
 // TestFailover measures how long it takes, after the leader was killed or isolated, until another node acknowledges a
 // message that was sent afterwards.
 func TestFailover(t *testing.T) {
+	heavy.OrRace(t)
 	sizes, failovers := []int{3, 5}, min(*seeds, 16)
 	if !heavy.Enabled && failovers < 8 {
 		sizes, failovers = sizes[:1], 8 // fewer have no useful median

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/raftlog"
 )
 
@@ -282,6 +283,7 @@ func TestUpstream_HalfWrittenVote(t *testing.T) {
 // TestUpstream_InstallLivelock covers hashicorp/raft#697. A follower whose entries conflict with a snapshot installs it
 // again and again, and never gets the entries after it.
 func TestUpstream_InstallLivelock(t *testing.T) {
+	heavy.OrRace(t)
 	for _, layers := range []bool{false, true} {
 		t.Run(fmt.Sprint("layers ", layers), func(t *testing.T) { // in real time, because the library alone never stops
 			c := voters("L", "F", "G")

@@ -80,6 +80,7 @@ func TestLimitListener(t *testing.T) {
 
 // TestLimitListener_ManyAddresses: a new address can connect although as many others as the node allows have one connection each.
 func TestLimitListener_ManyAddresses(t *testing.T) {
+	heavy.OrRace(t)
 	addr := startLimitedNode(t)
 	for i := range 900 {
 		if _, err := dialHTTP2(t, net.IPv4(127, 1, byte(i>>8), byte(i)), addr).ReadFrame(); err != nil {

@@ -24,3 +24,11 @@ func Only(t testing.TB) {
 		t.Skip("this test needs -tags heavy")
 	}
 }
+
+// OrRace is Only for tests of some seconds that also run with the race detector.
+func OrRace(t testing.TB) {
+	t.Helper()
+	if !hasRaceDetector {
+		Only(t)
+	}
+}
