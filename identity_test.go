@@ -200,7 +200,7 @@ func TestSecondCluster_RefusesClients(t *testing.T) {
 			t.Fatal(err)
 		}
 		first.Restart()
-		c.Until("the node has found the other cluster", func() bool { return findingText(first, "SECOND_CLUSTER") != "" })
+		c.Until("the other cluster has called the node as its server", func() bool { return first.Err() != nil }) // gossip can be earlier
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if err := first.Ready(ctx); !errors.Is(err, chat.ErrOtherCluster) || !strings.Contains(err.Error(), "without BootstrapExpect") {
