@@ -40,6 +40,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"example.com/chat"
+	"example.com/chat/rpc/web"
 )
 
 func main() {
@@ -107,10 +108,7 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	// Step 3: add chat to the web site of the shop, see site.go. Like most programs, the shop has different ports for
 	// gRPC and HTTP. If yours has only one port, use web.Split.
 	site := &site{node: node, sessions: sessions, orders: orders}
-	siteServer := &http.Server{
-		Handler: site.newHandler(), MaxHeaderBytes: 16 << 10,
-		ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute, WriteTimeout: 2 * time.Minute,
-	}
+	siteServer := web.NewServer(site.newHandler())
 	go func() { _ = siteServer.Serve(chat.LimitListener(siteListener)) }() // returns after shutdown
 	defer func() { err = errors.Join(err, shutdown(node, orders, siteServer, server)) }()
 

@@ -51,7 +51,7 @@ func listenDemoPage(d *demo, port int) (*demoPage, error) {
 		return nil, err
 	}
 	p := &demoPage{demo: d, listener: l, keys: make(chan string)}
-	p.server = &http.Server{Handler: p.checkHost(p.newHandler()), ReadHeaderTimeout: headerTimeout}
+	p.server = web.NewServer(p.checkHost(p.newHandler()))
 	return p, nil
 }
 

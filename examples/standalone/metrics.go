@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"example.com/chat"
+	"example.com/chat/rpc/web"
 )
 
 // serveMetrics serves the metrics of a node and its process at /metrics. It has a port of its own, because the port for clients
@@ -24,9 +25,8 @@ func serveMetrics(address string, node *chat.Node) (*http.Server, error) {
 	registry.MustRegister(node.Collector(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
-	server := &http.Server{
-		Handler: mux, ReadTimeout: headerTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderSize,
-	}
+	server := web.NewServer(mux)
+	server.ReadTimeout = server.ReadHeaderTimeout                  // no request has a body
 	go func() { _ = server.Serve(chat.LimitListener(listener)) }() // returns after Close
 	return server, nil
 }

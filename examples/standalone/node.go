@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"slices"
 	"syscall"
 	"time"
@@ -95,11 +94,8 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	if o.PeerTLS != nil {
 		scheme = "https"
 	}
-	webServer := &http.Server{
-		Handler: newWebHandler(node, scheme, o.Advertise, pushKey, origins), ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderSize,
-		WriteTimeout: writeTimeout, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
-		TLSConfig: o.PeerTLS, ErrorLog: zap.NewStdLog(o.Logger.Named("http")),
-	}
+	webServer := web.NewServer(newWebHandler(node, scheme, o.Advertise, pushKey, origins))
+	webServer.TLSConfig, webServer.ErrorLog = o.PeerTLS, zap.NewStdLog(o.Logger.Named("http"))
 	forGRPC, forHTTP := web.Split(chat.LimitListener(listener))
 	served := make(chan error, 2)
 	go func() { served <- server.Serve(forGRPC) }()

@@ -8,20 +8,10 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"example.com/chat"
 	"example.com/chat/examples/page"
 	"example.com/chat/rpc/web"
-)
-
-// These limits keep strangers from occupying the memory of a node. Package web has limits of its own for requests.
-const (
-	headerTimeout = 5 * time.Second // until the header of an HTTP request has arrived
-	idleTimeout   = 2 * time.Minute // between two requests of a connection
-	writeTimeout  = 2 * time.Minute // until the client has read a response, except for event streams
-	maxStreams    = 100             // concurrent requests of a connection
-	maxHeaderSize = 16 << 10        // bytes
 )
 
 // newWebHandler serves the chat of a node to browsers: the API under /chat/, and the web page. Service managers and load

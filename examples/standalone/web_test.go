@@ -219,7 +219,7 @@ func TestRunNode_Web(t *testing.T) {
 	if _, text, _ := request(t, "GET", "http://"+metrics+"/metrics", ""); !strings.Contains(text, `chat_ready{node_id="a"} 1`) {
 		t.Errorf("the metrics:\n%.1000s", text)
 	}
-	if res, err := http.Get("http://" + metrics + "/metrics?" + strings.Repeat("x", 2*maxHeaderSize)); err == nil { // or a reset
+	if res, err := http.Get("http://" + metrics + "/metrics?" + strings.Repeat("x", 32<<10)); err == nil { // or a reset
 		if _ = res.Body.Close(); res.StatusCode == http.StatusOK {
 			t.Error("the port for metrics accepts a large header")
 		}

@@ -38,7 +38,7 @@ func ExampleSplit() {
 	node.Register(grpcServer)
 	mux := http.NewServeMux()
 	mux.Handle("/chat/", http.StripPrefix("/chat", web.NewHandler(node, web.Options{})))
-	httpServer := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute}
+	httpServer := web.NewServer(mux)
 
 	forGRPC, forHTTP := web.Split(chat.LimitListener(listener))
 	go grpcServer.Serve(forGRPC)

@@ -80,9 +80,9 @@
 //
 // # Running and stopping
 //
-// The host program keeps its own http.Server, middleware and TLS. Against strangers who occupy its memory, an http.Server should
-// have a ReadHeaderTimeout, an IdleTimeout and a small MaxHeaderBytes, and a listener of chat.LimitListener. Its WriteTimeout
-// does not end event streams. Do not put http.TimeoutHandler around this handler, because it does end them.
+// The host program keeps its own http.Server, middleware and TLS. Against strangers who occupy its memory, create the server with
+// NewServer, and its listener with chat.LimitListener. The WriteTimeout of a server does not end event streams. Do not put
+// http.TimeoutHandler around this handler, because it does end them.
 // Middleware that wraps the http.ResponseWriter needs a method Unwrap, see http.ResponseController.
 //
 // Calls with a password fail if they come from another machine without TLS. Behind a proxy that ends TLS, set
@@ -100,14 +100,12 @@ package web
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
-	"time"
 
 	"connectrpc.com/connect"
 	"google.golang.org/grpc"
@@ -116,19 +114,9 @@ import (
 	"example.com/chat/internal/limit"
 )
 
-const (
-	// maxRequestSize is the maximum size of a request in bytes. No valid request is larger, even if its JSON contains only
-	// escaped characters. A client without a session can fill this memory for each of its concurrent requests.
-	maxRequestSize = 256 << 10
-	// readTimeout limits the time in which a request must arrive, if the http.Server has no ReadTimeout.
-	readTimeout = 30 * time.Second
-	// writeTimeout limits each write of a response. The stream of a client that does not read ends after it, and the
-	// client resumes later.
-	writeTimeout = 30 * time.Second
-	// responseTimeout limits the time from a request to the end of its response, if the http.Server has no WriteTimeout. Methods
-	// replace it with writeTimeout.
-	responseTimeout = 2 * time.Minute
-)
+// maxRequestSize is the maximum size of a request in bytes. No valid request is larger, even if its JSON contains only
+// escaped characters. A client without a session can fill this memory for each of its concurrent requests.
+const maxRequestSize = 256 << 10
 
 // Registrar registers the services for clients. *chat.Node implements it.
 type Registrar interface {
@@ -165,33 +153,7 @@ func NewHandler(n Registrar, o Options) http.Handler {
 	s.mux.HandleFunc("GET /admin.js", serveScript)
 	s.mux.HandleFunc("GET /openapi.yaml", serveDescription)
 	s.mux.HandleFunc("/", refuseUnknownPath)
-	checked := checkOrigin(o.AllowOrigin, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c := &connection{http.NewResponseController(w), r.TLS}
-		s.mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), connectionKey{}, c)))
-	}))
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if server, ok := r.Context().Value(http.ServerContextKey).(*http.Server); !ok || server.WriteTimeout == 0 {
-			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(responseTimeout)) // without support, writes have no deadline
-		}
-		checked.ServeHTTP(w, r)
-	})
-}
-
-// connection gives calls access to their HTTP connection, because connect does not pass it on.
-type connection struct {
-	*http.ResponseController
-	tls *tls.ConnectionState // nil without TLS
-}
-
-type connectionKey struct{} // context key of the *connection of a request
-
-func connectionFromContext(ctx context.Context) *connection {
-	return ctx.Value(connectionKey{}).(*connection)
-}
-
-// extendWriteDeadline replaces the WriteTimeout of the http.Server, which is for the whole response.
-func (c *connection) extendWriteDeadline() {
-	_ = c.SetWriteDeadline(time.Now().Add(writeTimeout)) // without support, writes have no deadline
+	return withConnection(checkOrigin(o.AllowOrigin, &s.mux))
 }
 
 // serviceMux creates an HTTP handler for each gRPC method that is registered.
@@ -265,7 +227,7 @@ func (s *serviceMux) serveTracked(w http.ResponseWriter, r *http.Request, method
 	transport, end := context.WithCancel(context.WithoutCancel(ctx)) // a client can end ctx, and still keep the response unread
 	defer end()
 	ctx = s.slowCalls.Track(ctx, transport, address(r.RemoteAddr), func() {
-		_ = c.SetReadDeadline(time.Now().Add(-time.Second)) // without support, reads have no deadline
+		c.read.expire()
 		cancel()
 	})
 	defer limit.UntrackCall(ctx)
@@ -294,8 +256,8 @@ func limitRequest(w http.ResponseWriter, r *http.Request) {
 	if r.Body == http.NoBody {
 		return // net/http waits for the next request already, and a deadline would cancel this one
 	}
-	if server, ok := r.Context().Value(http.ServerContextKey).(*http.Server); !ok || server.ReadTimeout == 0 {
-		_ = connectionFromContext(r.Context()).SetReadDeadline(time.Now().Add(readTimeout)) // without support, reads have no deadline
+	if c := connectionFromContext(r.Context()); !c.hasReadTimeout {
+		c.read.reset(readTimeout)
 	}
 	r.Body = requestBody{http.MaxBytesReader(w, r.Body, maxRequestSize)}
 }

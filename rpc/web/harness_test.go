@@ -36,6 +36,7 @@ type testOptions struct {
 	web        web.Options
 	middleware func(http.Handler) http.Handler // around all routes; may be nil
 	timeout    time.Duration                   // ReadTimeout and WriteTimeout of the http.Server
+	newServer  func(http.Handler) *http.Server // nil means a server that has only these timeouts
 	tls        *tls.Config                     // of both servers, and of their clients; nil disables TLS
 }
 
@@ -107,7 +108,11 @@ func (h *testHost) startNode(addr string, o chat.Options) {
 	handler := web.NewHandler(node, h.options.web)
 	mux.Handle("/chat/", http.StripPrefix("/chat", handler))
 	mux.Handle("/", handler) // the paths of gRPC clients have no prefix
-	n.httpServer = &http.Server{Handler: mux, ReadTimeout: h.options.timeout, WriteTimeout: h.options.timeout, Protocols: &http.Protocols{}, ErrorLog: log.New(t.Output(), "", 0)}
+	n.httpServer = &http.Server{Handler: mux, ReadTimeout: h.options.timeout, WriteTimeout: h.options.timeout}
+	if h.options.newServer != nil {
+		n.httpServer = h.options.newServer(mux)
+	}
+	n.httpServer.Protocols, n.httpServer.ErrorLog = &http.Protocols{}, log.New(t.Output(), "", 0)
 	n.httpServer.Protocols.SetHTTP1(true)
 	n.httpServer.Protocols.SetHTTP2(true)
 	n.httpServer.Protocols.SetUnencryptedHTTP2(true)

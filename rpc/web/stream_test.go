@@ -192,12 +192,14 @@ func TestHandler_Limits(t *testing.T) {
 			t.Errorf("the largest message, with %d bytes: %d %s", len(largest), status, body)
 		}
 
-		start := time.Now()
-		slow, end := io.Pipe() // sends nothing
-		defer func() { _ = end.Close() }()
-		res := h.do(h.newHTTPClient(1), "POST", h.url("chat.v1.MessageService/Send"), slow, append([]string{"Content-Type", "application/json"}, alice...)...)
-		if d := time.Since(start); res.StatusCode == http.StatusOK || d != 30*time.Second {
-			t.Errorf("a request that does not arrive: %s after %v", res.Status, d)
+		for version := 1; version <= 2; version++ {
+			start := time.Now()
+			slow, end := io.Pipe() // sends nothing
+			defer func() { _ = end.Close() }()
+			res := h.do(h.newHTTPClient(version), "POST", h.url("chat.v1.MessageService/Send"), slow, append([]string{"Content-Type", "application/json"}, alice...)...)
+			if d := time.Since(start); res.StatusCode == http.StatusOK || d != 30*time.Second {
+				t.Errorf("HTTP/%d, a request that does not arrive: %s after %v", version, res.Status, d)
+			}
 		}
 
 		var streams []testStream

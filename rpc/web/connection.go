@@ -1,0 +1,103 @@
+package web
+
+import (
+	"context"
+	"crypto/tls"
+	"net/http"
+	"sync"
+	"time"
+)
+
+const (
+	// readTimeout limits the time in which a request must arrive, if the http.Server has no ReadTimeout.
+	readTimeout = 30 * time.Second
+	// writeTimeout limits each write of a response. The stream of a client that does not read ends after it, and the
+	// client resumes later.
+	writeTimeout = 30 * time.Second
+	// responseTimeout limits the time from a request to the end of its response, if the http.Server has no WriteTimeout. Methods
+	// replace it with writeTimeout.
+	responseTimeout = 2 * time.Minute
+)
+
+// connection gives calls access to their HTTP connection, because connect does not pass it on.
+type connection struct {
+	*http.ResponseController
+	tls            *tls.ConnectionState // nil without TLS
+	hasReadTimeout bool                 // of the http.Server
+	read, write    deadline
+}
+
+type connectionKey struct{} // context key of the *connection of a request
+
+func connectionFromContext(ctx context.Context) *connection {
+	return ctx.Value(connectionKey{}).(*connection)
+}
+
+// withConnection adds a connection to the context of each request, and limits the time of the response.
+func withConnection(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		server, ok := r.Context().Value(http.ServerContextKey).(*http.Server)
+		hasWriteTimeout := ok && server.WriteTimeout > 0
+		c := &connection{ResponseController: http.NewResponseController(w), tls: r.TLS, hasReadTimeout: ok && server.ReadTimeout > 0}
+		c.read = deadline{set: c.SetReadDeadline, usesTimer: r.ProtoMajor == 2}
+		c.write = deadline{set: c.SetWriteDeadline, usesTimer: r.ProtoMajor == 2 && !hasWriteTimeout}
+		defer c.read.stop()
+		defer c.write.stop()
+		if !hasWriteTimeout {
+			c.write.reset(responseTimeout)
+		}
+		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), connectionKey{}, c)))
+		if c.write.usesTimer { // net/http would write the rest without a deadline
+			_ = c.Flush() // fails if the caller has disconnected
+		}
+	})
+}
+
+// extendWriteDeadline replaces the WriteTimeout of the http.Server, which is for the whole response.
+func (c *connection) extendWriteDeadline() { c.write.reset(writeTimeout) }
+
+// deadline ends the reads or the writes of a request. It has no effect if the http.ResponseWriter does not support deadlines.
+//
+// For the first deadline of an HTTP/2 stream, net/http starts a timer even if the client has reset the stream. Nothing stops this timer,
+// and it keeps the memory of the closed connection. Such a deadline therefore has a timer of its own.
+type deadline struct {
+	set       func(time.Time) error // SetReadDeadline or SetWriteDeadline
+	usesTimer bool
+
+	mu      sync.Mutex // guards the fields below, and is held while expire calls set
+	timer   *time.Timer
+	stopped bool
+}
+
+// reset moves the deadline to d from now.
+func (l *deadline) reset(d time.Duration) {
+	if !l.usesTimer {
+		_ = l.set(time.Now().Add(d))
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.timer == nil {
+		l.timer = time.AfterFunc(d, l.expire)
+	} else {
+		l.timer.Reset(d)
+	}
+}
+
+// expire ends the reads or writes now. net/http starts no timer for a time in the past.
+func (l *deadline) expire() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.stopped {
+		_ = l.set(time.Now().Add(-time.Second))
+	}
+}
+
+// stop must be called before the handler returns, because set panics afterwards.
+func (l *deadline) stop() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.stopped = true; l.timer != nil {
+		l.timer.Stop()
+	}
+}
