@@ -187,10 +187,10 @@ func (s adminService) UpdateSettings(ctx context.Context, r *adminpb.UpdateSetti
 		return nil, err
 	}
 	resp := &adminpb.UpdateSettingsResponse{}
-	return resp, s.readAfterChange(ctx, func(v *state.View) (err error) {
+	return resp, errorAfterChange(s.withView(func(v *state.View) (err error) {
 		resp.Settings, err = s.readSettings(v)
 		return err
-	})
+	}))
 }
 
 // parseTimeLimit returns a duration of the settings in milliseconds, or nil if it is not set.

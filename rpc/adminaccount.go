@@ -98,12 +98,12 @@ func (s adminService) changeAccount(ctx context.Context, r changeRequest, passwo
 	if s.logChange(ctx, r, err); err != nil {
 		return nil, explainInvalid(err, "only persons have passwords, and guests cannot be operators; set the kind PERSON and a password")
 	}
-	err = s.readAfterChange(ctx, func(v *state.View) error {
+	err = s.withView(func(v *state.View) error { // without requireAccess, because an operator may have ended its own access
 		a, _, err := v.Account(result.Account)
 		account = toManagedAccount(a)
 		return err
 	})
-	return account, err
+	return account, errorAfterChange(err)
 }
 
 // checkNewCredentials returns an error if a call must not give a password or a token to an account.

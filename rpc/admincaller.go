@@ -46,6 +46,8 @@ func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(co
 	adminpb.RegisterAdminServiceServer(wrappingRegistrar{r, s, authorize}, adminService{Service: s})
 }
 
+var errNoOperator = fmt.Errorf("%w: only operators may do this; ask an operator for the rights", chaterr.ErrNotAllowed)
+
 // authorizeOperator is authenticateCall for operators. The state checks the caller of a change again when it applies the command.
 func (s *Service) authorizeOperator(ctx context.Context, method string) (context.Context, error) {
 	ctx, err := s.authenticateCall(ctx, method)
@@ -63,7 +65,7 @@ func (s *Service) authorizeOperator(ctx context.Context, method string) (context
 	}
 	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.Account(caller.Account) })
 	if err == nil && !a.Operator {
-		err = fmt.Errorf("%w: only operators may do this; ask an operator for the rights", chaterr.ErrNotAllowed)
+		err = errNoOperator
 	}
 	c := adminCaller{name: a.Name}
 	if addr := s.clientAddressOf(ctx).addr; addr.IsValid() {

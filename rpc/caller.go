@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -162,6 +163,30 @@ func (s *Service) checkSession(ctx context.Context, caller state.Actor) error {
 		s.renewGuest(v, caller)
 		return requireSession(v, caller)
 	})
+}
+
+// requireAccess repeats the authentication of a call in the view that the call reads. A caller can make a call wait, and would
+// otherwise receive messages that were sent after its logout.
+func (s *Service) requireAccess(ctx context.Context, v *state.View) error {
+	caller := callerFromContext(ctx)
+	if _, local := localUser(ctx); local || caller.Account == 0 {
+		return nil
+	}
+	if s.options.Authenticator != nil { // a host user needs no session to read
+		if a, exists, err := v.Account(caller.Account); !exists || a.Disabled {
+			return cmp.Or(err, chaterr.ErrUnauthenticated)
+		}
+	} else if caller.Session != 0 {
+		if err := requireSession(v, caller); err != nil {
+			return err
+		}
+	}
+	if _, isAdminCall := ctx.Value(adminCallerKey{}).(adminCaller); isAdminCall {
+		if a, _, err := v.Account(caller.Account); !a.Operator {
+			return cmp.Or(err, errNoOperator)
+		}
+	}
+	return nil
 }
 
 // readSession looks up the session of a token in the state of this node.

@@ -308,12 +308,17 @@ func (s *Service) readChangedRoom(ctx context.Context, id uint64) (room *chatpb.
 	return room, err
 }
 
-// readAfterChange is withViewInTurn after a change was committed. A node that has been closed, has failed or is overloaded must
-// not answer that the change was not done.
+// readAfterChange is withViewInTurn after a change was committed.
 func (s *Service) readAfterChange(ctx context.Context, f func(*state.View) error) error {
-	err := s.withViewInTurn(ctx, f)
-	if errors.Is(err, chaterr.ErrClosed) || errors.Is(err, chaterr.ErrFault) || errors.Is(err, chaterr.ErrOverloaded) {
-		err = fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, err)
+	return errorAfterChange(s.withViewInTurn(ctx, f))
+}
+
+// errorAfterChange converts the error of a read after a committed change, which must not say that the change was not done.
+func errorAfterChange(err error) error {
+	for _, notDone := range []error{chaterr.ErrClosed, chaterr.ErrFault, chaterr.ErrOverloaded, chaterr.ErrUnauthenticated} {
+		if errors.Is(err, notDone) {
+			return fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, err)
+		}
 	}
 	return err
 }

@@ -492,11 +492,14 @@ func (s *Service) withView(read func(*state.View) error) error {
 	return errors.Join(read(v), v.Close())
 }
 
-// withCancelableView is withView for calls that read many records. The reads fail when ctx ends. After every
-// hundred reads, the goroutine yields the processor. Otherwise long reads on all processors could delay the
-// heartbeats of a leader until it loses its leadership.
+// withCancelableView is withView for calls that read the data of users. It fails if the caller has lost access while the call
+// waited, and the reads fail when ctx ends. After every hundred reads, the goroutine yields the processor. Otherwise long reads
+// on all processors could delay the heartbeats of a leader until it loses its leadership.
 func (s *Service) withCancelableView(ctx context.Context, read func(*state.View) error) error {
 	return s.withView(func(v *state.View) error {
+		if err := s.requireAccess(ctx, v); err != nil {
+			return err
+		}
 		reads := 0
 		v.StopWhen(func() error {
 			if reads++; reads%100 == 0 {

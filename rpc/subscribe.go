@@ -280,7 +280,7 @@ func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) 
 		}
 		var events []state.Event
 		if err := s.withReplayView(ctx, func(v *state.View) (err error) {
-			if err := requireSession(v, s.caller); err != nil {
+			if err := requireSession(v, s.caller); err != nil { // also for host users
 				return err
 			}
 			if s.blocks, err = v.Blocks(s.caller.Account); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,7 +17,6 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"example.com/chat/fsm/state"
@@ -30,15 +30,19 @@ func hideLobbyAndBob(_ context.Context, a Action) error {
 	return nil
 }
 
-// TestVisibility_AllMethods: no method of the schema returns the content of a hidden room or account. Each call is made twice,
-// so that the second one is also the retry of a change that the Authorizer has allowed before.
-func TestVisibility_AllMethods(t *testing.T) {
-	revealing := map[protoreflect.Name]bool{}
-	for _, service := range clientServices {
-		for _, m := range service.Methods {
-			d, _ := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(service.ServiceName + "." + m.MethodName))
-			method, path := d.(protoreflect.MethodDescriptor), "/"+service.ServiceName+"/"+m.MethodName
-			if method.Output().Fields().Len() == 0 || methodAccess[path] == accessPublic {
+// secretCall is a call that may return a secret of addSecrets.
+type secretCall struct {
+	*testHost
+	method protoreflect.MethodDescriptor
+	req    proto.Message
+	alice  testUser
+}
+
+// secretCalls returns several calls of each method that has a result and needs a session.
+func secretCalls(t *testing.T) iter.Seq[secretCall] {
+	return func(yield func(secretCall) bool) {
+		for path, method := range schemaMethods(t) {
+			if method.Output().Fields().Len() == 0 || method.IsStreamingServer() || methodAccess[path] == accessPublic {
 				continue
 			}
 			h := newTestHost(t, zap.NewNop())
@@ -53,16 +57,31 @@ func TestVisibility_AllMethods(t *testing.T) {
 				if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, req); err != nil {
 					t.Fatal(err)
 				}
-				for _, h.options.Authorizer = range []func(context.Context, Action) error{nil, hideLobbyAndBob} {
-					resp := dynamicpb.NewMessage(method.Output())
-					if err := h.conn.Invoke(alice.withToken(t.Context()), path, req, resp); err != nil || !hasSecret(resp) {
-						continue
-					}
-					revealing[method.Name()] = true
-					if h.options.Authorizer != nil {
-						t.Errorf("%s with %s returns %v", method.Name(), fields, resp)
-					}
+				if !yield(secretCall{h, method, req, alice}) {
+					return
 				}
+			}
+		}
+	}
+}
+
+// revealsSecret makes the call with the session of a user.
+func (c secretCall) revealsSecret(u testUser) (bool, error) {
+	resp := dynamicpb.NewMessage(c.method.Output())
+	err := c.conn.Invoke(u.withToken(c.t.Context()), fmt.Sprintf("/%s/%s", c.method.Parent().FullName(), c.method.Name()), c.req, resp)
+	return err == nil && hasSecret(resp), err
+}
+
+// TestVisibility_AllMethods: no method of the schema returns the content of a hidden room or account. Each call is made twice,
+// so that the second one is also the retry of a change that the Authorizer has allowed before.
+func TestVisibility_AllMethods(t *testing.T) {
+	revealing := map[protoreflect.Name]bool{}
+	for c := range secretCalls(t) {
+		for _, c.options.Authorizer = range []func(context.Context, Action) error{nil, hideLobbyAndBob} {
+			if revealed, _ := c.revealsSecret(c.alice); revealed && c.options.Authorizer != nil {
+				t.Errorf("%s with %v returns a secret", c.method.Name(), c.req)
+			} else if revealed {
+				revealing[c.method.Name()] = true
 			}
 		}
 	}
