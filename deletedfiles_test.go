@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -48,21 +49,57 @@ func restartWithCarol(t *testing.T, c *chattest.Cluster, n *chattest.Node) {
 	mustGet(c.Dial(n).Login(t.Context(), "carol", chattest.Password))
 }
 
+// copyRunningDir returns a copy of a data directory, as kill -9 would leave it.
+func copyRunningDir(t *testing.T, dir string) string {
+	t.Helper()
+	crashed := filepath.Join(t.TempDir(), "crashed")
+	synctest.Wait()
+	must(os.CopyFS(crashed, os.DirFS(dir)))
+	must(os.Chmod(crashed, 0o700))
+	return crashed
+}
+
+// TestDeletedFiles_Truncated: a node writes its newest entries again after logrotate has truncated their file.
+func TestDeletedFiles_Truncated(t *testing.T) {
+	heavy.Only(t)
+	for _, writesAfterwards := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := filepath.Join(t.TempDir(), "node")
+			c, n := startWithCarol(t, dir)
+			segments := filepath.Join(dir, "log", "*.log")
+			for _, path := range mustGet(filepath.Glob(segments)) {
+				must(os.Truncate(path, 0))
+			}
+			if writesAfterwards {
+				c.Client("dave", n)
+			}
+			time.Sleep(2 * time.Second)
+			replaced := mustGet(filepath.Glob(segments))
+			time.Sleep(5 * time.Second)
+			if later := mustGet(filepath.Glob(segments)); !slices.Equal(later, replaced) {
+				t.Errorf("the empty segment %v was replaced by %v", replaced, later)
+			}
+			crashed := copyRunningDir(t, dir)
+			n.Stop()
+			n.Options.DataDir = crashed
+			restartWithCarol(t, c, n)
+		})
+	}
+}
+
 // TestDeletedFiles_Replaced: a running node replaces deleted files, so that backups work, and a crash loses nothing.
 func TestDeletedFiles_Replaced(t *testing.T) {
 	heavy.Only(t)
 	for _, patterns := range []string{"log/*.log", "log/*.log fsm/*/*.log fsm/*/*/*/*.log", "fsm/snapshots"} {
 		t.Run(patterns, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				dir, crashed := filepath.Join(t.TempDir(), "node"), filepath.Join(t.TempDir(), "crashed")
+				dir := filepath.Join(t.TempDir(), "node")
 				c, n := startWithCarol(t, dir)
 				for range 3 {
 					deleteFiles(t, dir, patterns)
 					time.Sleep(2 * time.Second)
 				}
-				synctest.Wait()
-				must(os.CopyFS(crashed, os.DirFS(dir)))
-				must(os.Chmod(crashed, 0o700))
+				crashed := copyRunningDir(t, dir)
 				if _, err := chat.Verify(crashed); err != nil {
 					t.Fatal(err)
 				}

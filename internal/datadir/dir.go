@@ -215,7 +215,8 @@ func (d *Dir) CheckPresent() error {
 // OnDisk reports whether the directory is on the disk of the machine, where other programs can delete its files.
 func (d *Dir) OnDisk() bool { return d.onDisk }
 
-// SaveDeletedSegment writes the newest log entries again if their file was deleted, and returns its path. It may hang with the disk.
+// SaveDeletedSegment writes the newest log entries again if their file was deleted or truncated, and returns its path.
+// It may hang with the disk.
 func (d *Dir) SaveDeletedSegment() (path string, err error) {
 	d.closing.Lock()
 	defer d.closing.Unlock()

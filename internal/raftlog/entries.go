@@ -23,7 +23,13 @@ type entryStore struct {
 	db    *pebble.DB
 	fault atomic.Pointer[error] // the first failed write; nothing is written after it
 
-	segment atomic.Pointer[string] // path of the file that receives new entries
+	segment atomic.Pointer[segment] // receives new entries
+}
+
+// segment is a file with the newest entries, which Pebble names *.log.
+type segment struct {
+	path    string
+	written atomic.Bool // the file is not empty
 }
 
 var _ raft.LogStore = (*entryStore)(nil)
@@ -37,7 +43,7 @@ func openEntryStore(fs files.FS, dir string, create, readOnly bool) (*entryStore
 	s := &entryStore{}
 	db, err := files.OpenPebble(fs, dir, &pebble.Options{
 		ReadOnly: readOnly, ErrorIfNotExists: !create, MemTableSize: randomSegmentSize(), CacheSize: 1 << 20,
-		EventListener: &pebble.EventListener{WALCreated: func(i pebble.WALCreateInfo) { s.segment.Store(&i.Path) }},
+		EventListener: &pebble.EventListener{WALCreated: func(i pebble.WALCreateInfo) { s.segment.Store(&segment{path: i.Path}) }},
 	}, zap.NewNop(), func(err error) {
 		s.fault.CompareAndSwap(nil, &err)
 		if w, ok := fs.FS.(*files.Watched); ok { // the node fails now, and not at the next entry
@@ -133,8 +139,12 @@ func (s *entryStore) commit(fill func(*pebble.Batch) error) error {
 	if err := fill(b); err != nil {
 		return errors.Join(err, b.Close())
 	}
+	current := s.segment.Load()
 	if err := b.Commit(pebble.Sync); err != nil {
 		return err
+	}
+	if current != nil && current == s.segment.Load() { // otherwise the batch may be in either segment
+		current.written.Store(true)
 	}
 	// Commit also succeeds if the write was discarded (see files.OpenPebble).
 	return errors.Join(s.writeFault(), b.Close())

@@ -20,7 +20,7 @@ func (r *Replica) replaceDeletedFiles(previous string) string {
 	switch {
 	case path == "" || r.ctx.Err() != nil:
 	case err == nil:
-		r.log.Warn("replaced deleted files; delete nothing in the data directory, not even *.log", zap.String("path", path))
+		r.log.Warn("replaced deleted or truncated files; change nothing in the data directory, not even *.log", zap.String("path", path))
 	case path != previous:
 		r.log.Error("cannot replace deleted files yet; write a backup before you stop the node", zap.String("path", path), zap.Error(err))
 	}
