@@ -93,7 +93,7 @@ func TestOperator_AddressOfAnother(t *testing.T) {
 }
 
 // TestOperator_CopiedDirectory starts a node with a copy of the data directory of a server that runs. It has to end, because
-// the two would vote twice.
+// the two would vote twice. It must not start again, because it lacks the later votes and entries of the other one.
 func TestOperator_CopiedDirectory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, chattest.OnDisk())
@@ -121,6 +121,9 @@ func TestOperator_CopiedDirectory(t *testing.T) {
 		second.Kill()
 		c.WaitStable()
 		checkMessages(t, c, alice, c.Nodes[:3]...)
+		_, err := chat.New(second.Options)
+		expectError(t, err, chat.ErrCorrupt)
+		mustGet(chat.Verify(dir))
 	})
 }
 

@@ -64,6 +64,8 @@ func (s *memoryStore) Cluster() node.Cluster {
 	return s.current
 }
 
+func (s *memoryStore) MarkOutdated() error { return nil }
+
 func (s *memoryStore) Adopt(c node.Cluster) error {
 	s.mu.Lock()
 	s.current = c

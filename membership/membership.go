@@ -83,6 +83,8 @@ type Store interface {
 	// Cluster returns the node's cluster. Its ID is empty if the node does not belong to one.
 	Cluster() node.Cluster
 	Adopt(c node.Cluster) error
+	// MarkOutdated prevents all further starts of the node with this store.
+	MarkOutdated() error
 }
 
 // Options configure a Membership. All fields are required, except Seeds, SetRemoved and OtherCluster.
@@ -311,7 +313,7 @@ func (m *Membership) updateMembership() (pause time.Duration) {
 		m.setProblem("%v", err)
 		return updateInterval
 	case errors.Is(err, chaterr.ErrDataDirInUse):
-		m.options.Raft.Fail(err) // two nodes with one server ID could vote twice
+		m.options.Raft.Fail(errors.Join(err, m.options.Store.MarkOutdated())) // two nodes with one server ID could vote twice
 		m.cancel()
 		return updateInterval
 	case err == nil && !isServer:

@@ -20,9 +20,9 @@ var advice = []struct {
 }{
 	{syscall.ENOSPC, "free some space there and start the node again: no acknowledged message is lost"},
 	{syscall.EROFS, "choose a directory on a writable file system"},
-	{fs.ErrPermission, "run the program as a user with read and write permission, or choose another directory"},
+	{fs.ErrPermission, "run the program as a user with read and write permission; after restore or recover as root, use chown -R"},
 	{chat.ErrOtherNode, "use the --id of that node, or choose another --data-dir"},
-	{chat.ErrDataDirInUse, "stop the process that uses it, or choose another directory"},
+	{chat.ErrDataDirInUse, "each node needs a data directory of its own, and tools need that of a stopped node"},
 	{client.ErrOperationTooOld, clockAdvice},
 	{client.ErrOperationFromFuture, clockAdvice},
 	{chat.ErrCorrupt, "for a backup, use another one; for a node, delete nothing: if the other nodes have a leader, " +

@@ -215,7 +215,7 @@ func TestRun_Refuses(t *testing.T) {
 		"a port in use":          {[]string{"--id", "a", "--port", busyPort, "--data-dir", newDir}, "in use", false},
 		"another node's data":    {[]string{"--id", "a", "--port", port, "--data-dir", otherDir}, `of node "other"`, false},
 		"advice for that":        {[]string{"--id", "a", "--port", port, "--data-dir", otherDir}, "use the --id of that node", false},
-		"data that is in use":    {[]string{"--id", "a", "--port", port, "--data-dir", dirInUse}, "stop the process that uses it", false},
+		"data that is in use":    {[]string{"--id", "a", "--port", port, "--data-dir", dirInUse}, "needs a data directory of its own", false},
 		"an id with a slash":     {[]string{"--id", "a/b", "--port", port, "--data-dir", newDir}, "NodeID", false},
 		"no such secret":         {[]string{"--id", "a", "--port", port, "--secret-file", filepath.Join(t.TempDir(), "none"), "--data-dir", newDir}, "no such file", false},
 	} {

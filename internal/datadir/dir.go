@@ -101,6 +101,10 @@ func OpenAt(at raftlog.Location, nodeID string) (*Dir, error) {
 	if exists && nodeID != "" && id.NodeID != nodeID {
 		return nil, fmt.Errorf("%s is the data directory of node %q, not of %q: %w", at.Path, id.NodeID, nodeID, chaterr.ErrOtherNode)
 	}
+	if id.Outdated && nodeID != "" {
+		return nil, fmt.Errorf("%s is an old copy, because node %q has run with another copy of it; as a voter, it could lose messages: %w",
+			at.Path, nodeID, chaterr.ErrCorrupt)
+	}
 	if !exists {
 		if err := at.FS.CheckFreeSpace(at.Path, minFreeSpace); err != nil {
 			return nil, err
@@ -290,6 +294,12 @@ func (d *Dir) Cluster() node.Cluster { return d.identity().cluster() }
 // Adopt makes the node a member of a cluster, durably and forever.
 func (d *Dir) Adopt(c node.Cluster) error {
 	return d.updateIdentity(func(id *identity) { id.setCluster(c) })
+}
+
+// MarkOutdated records durably that the node runs with another copy of the directory, which has newer votes and entries. Open then
+// refuses this copy for a node. Verify and Recover still read it.
+func (d *Dir) MarkOutdated() error {
+	return d.updateIdentity(func(id *identity) { id.Outdated = true })
 }
 
 // FormedAlone reports whether the node formed its cluster without other nodes. Clusters that Restore or Recover have created

@@ -34,6 +34,7 @@ type identity struct {
 
 	ExpiryLimitMS int64 `json:"expiry_limit_ms,omitempty"` // see Dir.ExpiryLimitMS
 	LeaderSeenMS  int64 `json:"leader_seen_ms,omitempty"`  // see Dir.LeaderSeenMS
+	Outdated      bool  `json:"outdated,omitempty"`        // see Dir.MarkOutdated
 }
 
 // pebbleStore means that the log entries are in log/. Earlier versions could also store them in raft.db, with another value.
