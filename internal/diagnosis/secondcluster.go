@@ -66,47 +66,48 @@ func (s *SecondCluster) Record(own OwnCluster, other OtherCluster) {
 	r, reason, fix := selectReaction(own, other, s.reactionLocked() > reportOnly)
 	text := fmt.Sprintf("node %q of cluster %q and node %q of cluster %q have the same cluster name and secret; %s",
 		own.NodeID, own.ID, other.NodeID, other.ID, reason)
+	fix = "delete nothing before you know which cluster has your data; " + fix
 	if r >= s.reactionLocked() {
 		s.finding, s.reaction, s.time = node.Critical("SECOND_CLUSTER", own.NodeID, text, fix), r, time.Now()
 	}
 }
 
 func selectReaction(own OwnCluster, other OtherCluster, refusing bool) (r reaction, reason, fix string) {
-	const keepData = "delete nothing before you know which cluster has your data; "
 	const rejoin = "move their data directories away, and let them join the cluster that remains"
 	alone, restored := len(own.Servers) == 1, node.IsRestored(own.ID)
 	isServer := slices.ContainsFunc(own.Servers, func(s node.Server) bool { return s.ID == other.NodeID })
 	replacesServer := other.Answered &&
 		slices.ContainsFunc(own.Servers, func(s node.Server) bool { return s.ID == other.NodeID && s.Address == other.Address })
 	// A node that returns to a working successor must not serve clients as soon as its only contact there fails.
-	replaced, undo := refuseDuringContact, "stop the cluster of "+other.NodeID+" instead"
+	replaced, undo := refuseDuringContact, "give up the newer messages of "+other.NodeID+", stop its cluster instead"
 	if replacesServer && other.Servers > 1 && own.Uptime < returnTime {
 		replaced, undo = refuseUntilRestart, undo+", and restart "+own.NodeID
 	}
 	switch {
 	case node.IsRecoveredFrom(own.ID, other.ID):
 		return reportOnly, "a recovery has replaced the cluster of " + other.NodeID,
-			"check whether the old cluster has newer messages; stop the nodes of one cluster, " + rejoin
+			"the old cluster may have newer messages; stop the nodes of one cluster, " + rejoin
 	case node.IsRecoveredFrom(other.ID, own.ID) && (other.CallsAsServer || other.Answered && isServer):
 		return replaced, "a recovery has replaced the cluster of " + own.NodeID,
 			fmt.Sprintf("stop the old nodes, %s; if the recovery was a mistake, %s", rejoin, undo)
 	case node.IsRestoredFrom(other.ID, own.ID) && replacesServer && other.Servers > 1 && (own.Uptime < returnTime || refusing):
 		return replaced, "a restore has replaced the cluster of " + own.NodeID,
-			fmt.Sprintf(keepData+"stop the old nodes, %s; if the restore was a mistake, %s", rejoin, undo)
+			fmt.Sprintf("stop the old nodes, %s; if the restore was a mistake, %s", rejoin, undo)
 	case restored && alone && (other.CallsAsServer || other.Answered):
 		return refuseDuringContact, own.NodeID + " was restored or recovered, but the other cluster runs",
-			fmt.Sprintf(keepData+"to keep the other cluster, stop %s, move its data directory away, and let it join; "+
+			fmt.Sprintf("to keep the other cluster, stop %s, move its data directory away, and let it join; "+
 				"otherwise stop all other nodes, %s", own.NodeID, rejoin)
-	case own.FormedAlone && alone && other.CallsAsServer:
+	case own.FormedAlone && alone && own.Applied <= maxNewEntries && other.CallsAsServer:
 		return refuseUntilRestart, fmt.Sprintf("%s has formed cluster %q on its own, but is a server of the other one", own.NodeID, own.ID),
-			"stop this node, move its data directory away, and start it with the addresses of the other nodes in Seeds and without BootstrapExpect"
+			"if it is this one, stop the nodes of the other one, and restart this node; otherwise stop this node, " +
+				"move its data directory away, and start it with the addresses of the other nodes in Seeds and without BootstrapExpect"
 	case !restored && own.Applied <= maxNewEntries && other.CallsAsServer:
 		return refuseDuringContact, fmt.Sprintf("the cluster of %s has few log entries, and the other one has a server with that ID", own.NodeID),
-			fmt.Sprintf("keep the directory of %[1]s; if it has your data, stop the cluster of %[2]s, and follow the status of %[1]s; "+
+			fmt.Sprintf("if %[1]s has it, stop the cluster of %[2]s, and follow the status of %[1]s; "+
 				"otherwise stop %[1]s", other.NodeID, own.NodeID)
 	}
 	return reportOnly, "clients may reach either cluster",
-		keepData + "stop the nodes of the other one, " + rejoin
+		"stop the nodes of the other one, " + rejoin
 }
 
 // reactionLocked returns 0 if there was no recent contact.

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -47,6 +48,21 @@ func TestSecondCluster_ContactEnds(t *testing.T) {
 		s.time = s.time.Add(-secondClusterTime)
 		if err := s.Refusal(); (err != nil) != tt.refuses {
 			t.Errorf("%+v: the refusal is %v", tt, err)
+		}
+	}
+}
+
+// A forgotten node of an earlier cluster stops a single node only while that one is new. The advice covers both cases.
+func TestSecondCluster_FormedAlone(t *testing.T) {
+	for applied, refuses := range map[uint64]bool{maxNewEntries: true, maxNewEntries + 1: false} {
+		var s SecondCluster
+		s.Record(OwnCluster{ID: "new", NodeID: "n1", Servers: []node.Server{{ID: "n1"}}, FormedAlone: true, Applied: applied},
+			OtherCluster{ID: "old", NodeID: "n2", CallsAsServer: true})
+		if err := s.Refusal(); (err != nil) != refuses {
+			t.Errorf("with %d entries, the refusal is %v", applied, err)
+		}
+		if fix := s.Findings()[0].Fix; !strings.HasPrefix(fix, "delete nothing") || !strings.Contains(fix, "stop the nodes of the other one") {
+			t.Errorf("with %d entries, the advice is %q", applied, fix)
 		}
 	}
 }
