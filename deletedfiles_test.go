@@ -116,12 +116,22 @@ func TestDeletedFiles_Replaced(t *testing.T) {
 	}
 }
 
+// TestVerify_Killed: the state of a young node is empty after kill -9, and only its log has the cluster. That is no damage.
+func TestVerify_Killed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.OnDisk())
+		if v, err := chat.Verify(copyRunningDir(t, c.Nodes[0].Options.DataDir)); err != nil {
+			t.Errorf("got %+v, %v", v, err)
+		}
+	})
+}
+
 // TestRecover_Damaged: Recover saves the data of a directory with which a node cannot start, after a confirmation.
 func TestRecover_Damaged(t *testing.T) {
 	heavy.Only(t)
 	for patterns, running := range map[string]bool{
 		"log": true, "raft.db": true, "log/*.log": false, "fsm/snapshots": false, "fsm/snapshots/*/manifest": false,
-		"raft.db fsm/state-*/MANIFEST-*": false, "log raft.* fsm/snapshots": false,
+		"raft.db fsm/state-*/MANIFEST-*": false, "log raft.* fsm/snapshots": false, "raft.head": false,
 	} {
 		t.Run(patterns, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

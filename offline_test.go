@@ -344,3 +344,16 @@ func TestDataDir_Moved(t *testing.T) {
 		must(n.Ready(within(t, time.Minute)))
 	})
 }
+
+// TestRestore_InvalidOptions: Restore creates no directory that New would refuse.
+func TestRestore_InvalidOptions(t *testing.T) {
+	for field, o := range map[string]chat.RestoreOptions{
+		"NodeID":    {NodeID: "a/b", DataDir: t.TempDir(), Advertise: "a:1"},
+		"DataDir":   {NodeID: "a", Advertise: "a:1"},
+		"Advertise": {NodeID: "a", DataDir: t.TempDir(), Advertise: "a"},
+	} {
+		if err := chat.Restore(strings.NewReader(""), o); err == nil || !strings.Contains(err.Error(), field) {
+			t.Errorf("%s: got %v", field, err)
+		}
+	}
+}

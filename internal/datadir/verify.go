@@ -63,7 +63,7 @@ func verifyDir(dir string, log *zap.Logger) (v Verified, err error) {
 	state := fsm.Check(filepath.Join(dir, stateDir), log, report)
 	v.Applied, v.Snapshots, v.Records = state.Applied, state.Snapshots, state.Records
 	for _, clusterID := range state.Clusters {
-		if clusterID != v.ClusterID {
+		if clusterID != v.ClusterID && clusterID != "" { // a state that was never flushed is empty after a crash
 			report(fmt.Errorf("%s: %w: the state or a snapshot belongs to cluster %q, but the directory to cluster %q", dir, chaterr.ErrOtherCluster, clusterID, v.ClusterID))
 		}
 	}

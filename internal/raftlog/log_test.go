@@ -49,17 +49,17 @@ func TestLocation_OpenDamaged(t *testing.T) {
 			return errors.Join(remove(dir, boltFile, summaryFile, entriesDir), os.Mkdir(filepath.Join(dir, entriesDir), 0o700),
 				os.WriteFile(filepath.Join(dir, boltFile+".123.new"), make([]byte, 5000), 0o600))
 		}, create, nil},
-		"only the summary":           {func(dir string) error { return remove(dir, boltFile, entriesDir) }, create, chaterr.ErrCorrupt},
-		"no entries":                 {func(dir string) error { return remove(dir, entriesDir) }, false, chaterr.ErrCorrupt},
-		"half of a segment":          {func(dir string) error { return changeEntryFiles(dir, "*.log", truncateHalf) }, false, chaterr.ErrCorrupt},
-		"no segment":                 {func(dir string) error { return changeEntryFiles(dir, "*.log", os.Remove) }, false, chaterr.ErrCorrupt},
-		"no manifest":                {func(dir string) error { return changeEntryFiles(dir, "MANIFEST-*", os.Remove) }, false, chaterr.ErrCorrupt},
-		"no raft.db":                 {func(dir string) error { return remove(dir, boltFile) }, false, os.ErrNotExist},
-		"empty raft.db":              {func(dir string) error { return os.Truncate(filepath.Join(dir, boltFile), 0) }, false, chaterr.ErrCorrupt},
-		"half of raft.db":            {func(dir string) error { return os.Truncate(filepath.Join(dir, boltFile), 3*pageSize) }, false, chaterr.ErrCorrupt},
-		"damaged second meta page":   {func(dir string) error { return flipBit(dir, pageSize+pageHeaderSize+20) }, false, chaterr.ErrCorrupt},
-		"damaged first meta page":    {func(dir string) error { return flipBit(dir, pageHeaderSize+20) }, false, chaterr.ErrCorrupt},
-		"missing summary, no damage": {func(dir string) error { return remove(dir, summaryFile) }, false, nil},
+		"only the summary":         {func(dir string) error { return remove(dir, boltFile, entriesDir) }, create, chaterr.ErrCorrupt},
+		"no entries":               {func(dir string) error { return remove(dir, entriesDir) }, false, chaterr.ErrCorrupt},
+		"half of a segment":        {func(dir string) error { return changeEntryFiles(dir, "*.log", truncateHalf) }, false, chaterr.ErrCorrupt},
+		"no segment":               {func(dir string) error { return changeEntryFiles(dir, "*.log", os.Remove) }, false, chaterr.ErrCorrupt},
+		"no manifest":              {func(dir string) error { return changeEntryFiles(dir, "MANIFEST-*", os.Remove) }, false, chaterr.ErrCorrupt},
+		"no raft.db":               {func(dir string) error { return remove(dir, boltFile) }, false, os.ErrNotExist},
+		"empty raft.db":            {func(dir string) error { return os.Truncate(filepath.Join(dir, boltFile), 0) }, false, chaterr.ErrCorrupt},
+		"half of raft.db":          {func(dir string) error { return os.Truncate(filepath.Join(dir, boltFile), 3*pageSize) }, false, chaterr.ErrCorrupt},
+		"damaged second meta page": {func(dir string) error { return flipBit(dir, pageSize+pageHeaderSize+20) }, false, chaterr.ErrCorrupt},
+		"damaged first meta page":  {func(dir string) error { return flipBit(dir, pageHeaderSize+20) }, false, chaterr.ErrCorrupt},
+		"no summary":               {func(dir string) error { return remove(dir, summaryFile) }, false, chaterr.ErrCorrupt},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -218,10 +218,14 @@ func (s *summarizedStore) readContents() (c contents, err error) {
 	return c, nil
 }
 
-// checkSummary compares the contents with the summary. A missing or damaged summary promises nothing.
+// checkSummary compares the contents with the summary. A damaged summary promises nothing. The summary is created before the first
+// term, so a missing one was deleted, possibly to hide that entries are lost.
 func (s *summarizedStore) checkSummary(fsys files.FS, name string) error {
 	b, err := fsys.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
+		if _, hasTerm := s.contents.Values[termKey]; hasTerm {
+			return fmt.Errorf("%s is missing, so the log may lack entries: %w", name, chaterr.ErrCorrupt)
+		}
 		return nil
 	}
 	if promised, ok := decodeContents(b); ok {
