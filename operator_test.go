@@ -182,7 +182,7 @@ func TestOperator_TwoClusters(t *testing.T) {
 }
 
 // TestOperator_OldCopy starts a voter with an old copy of its directory, so that a majority lacks a message. The third node
-// replaces its state at the next audit, and reports where the message is.
+// replaces its state at the next comparison, and reports where the message is.
 func TestOperator_OldCopy(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {

@@ -189,13 +189,13 @@ func TestApply_Quarantine(t *testing.T) {
 	}
 	for i, fsm := range ms {
 		rs, err := Results(fsm.Apply(newEntry(t, 22, logStart, send)))
-		if bad := i < 2; err != nil || errors.Is(state.Err(rs[0]), chaterr.ErrQuarantined) != bad || fsm.Audit().HasUncheckedPanic() != bad {
-			t.Errorf("node %d: got %v, %v, %+v", i, rs, err, fsm.Audit())
+		if bad := i < 2; err != nil || errors.Is(state.Err(rs[0]), chaterr.ErrQuarantined) != bad || fsm.Comparison().HasUncheckedPanic() != bad {
+			t.Errorf("node %d: got %v, %v, %+v", i, rs, err, fsm.Comparison())
 		}
 		fsm.applyAll([]*raft.Log{newEntry(t, 23, logStart, newCommand(t, state.Actor{}, nil, &state.MarkState{}))}, 1)
 	}
 	compareStates(t, ms[0], ms[1])
-	a := ms[0].Audit()
+	a := ms[0].Comparison()
 	verify := newEntry(t, 24, logStart, newCommand(t, state.Actor{}, nil, &state.VerifyState{Index: a.Mark, Hash: a.MarkHash}))
 	for i, fsm := range ms {
 		_, err := Results(fsm.Apply(verify))

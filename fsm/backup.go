@@ -46,7 +46,7 @@ func (f *FSM) WriteBackup(w io.Writer) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, stream.Close()) }()
-	if f.Audit().Level < backupLevel {
+	if f.Comparison().Level < backupLevel {
 		_, err = io.Copy(w, stream)
 		return err
 	}

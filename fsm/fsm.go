@@ -66,7 +66,7 @@ type FSM struct {
 	applied        progress
 	timeMS         atomic.Int64
 	clusterID      atomic.Pointer[string]
-	audit          atomic.Pointer[state.Audit]
+	comparison     atomic.Pointer[state.Comparison]
 	fault          atomic.Pointer[firstFault]
 
 	mu     sync.Mutex // guards the fields below
@@ -136,21 +136,21 @@ func (f *FSM) openState(dir string) error {
 	return nil
 }
 
-// publishStatus updates the values that ClusterID, Audit, TimeMS and Applied return, and wakes callers of
+// publishStatus updates the values that ClusterID, Comparison, TimeMS and Applied return, and wakes callers of
 // WaitApplied.
 func (f *FSM) publishStatus() {
 	f.timeMS.Store(f.state.TimeMS())
 	if id := f.state.ClusterID(); id != f.ClusterID() {
 		f.clusterID.Store(&id)
 	}
-	a := f.state.Audit()
-	f.audit.Store(&a)
+	a := f.state.Comparison()
+	f.comparison.Store(&a)
 	f.applied.advance(f.state.Applied())
 }
 
-// Audit returns the data for comparing this state with those of other nodes, as of the last applied
+// Comparison returns the data for comparing this state with those of other nodes, as of the last applied
 // entry.
-func (f *FSM) Audit() state.Audit { return *f.audit.Load() }
+func (f *FSM) Comparison() state.Comparison { return *f.comparison.Load() }
 
 // ClusterID returns the ID of the cluster. It is empty until the first command of the cluster is applied.
 func (f *FSM) ClusterID() string {

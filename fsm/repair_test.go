@@ -32,7 +32,7 @@ func newDivergedFSM(t *testing.T) (bad, good *testFSM, logs []*raft.Log) {
 		fsm.applyAll(logs[21:], 10)
 		fsm.takeSnapshot(logs[22])
 	}
-	a := good.Audit()
+	a := good.Comparison()
 	logs = append(logs, newEntry(t, 24, logStart, newCommand(t, state.Actor{}, nil, &state.VerifyState{Index: a.Mark, Hash: a.MarkHash})))
 	good.applyAll(logs[23:], 1)
 	if _, err := Results(bad.Apply(logs[23])); !errors.Is(err, chaterr.ErrDiverged) {

@@ -46,9 +46,9 @@ func hostCallFromContext(ctx context.Context) *hostCall {
 	return call
 }
 
-// askHost asks the host program whether the caller may make a call, and creates the account of the user whom the call
+// authorizeByHost asks the host program whether the caller may make a call, and creates the account of the user whom the call
 // names. It returns a context for propose. The host program is not asked about its own calls.
-func (s *Service) askHost(ctx context.Context, method string, req any) (context.Context, error) {
+func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (context.Context, error) {
 	if callerFromContext(ctx) == (state.Actor{}) { // the method needs no authentication
 		return ctx, nil
 	}

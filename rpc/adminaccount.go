@@ -145,7 +145,7 @@ func (s adminService) DeleteAccount(ctx context.Context, r *adminpb.DeleteAccoun
 // resolveUser returns the canonical name of the user whom a change names. The account of a host user exists afterwards.
 func (s adminService) resolveUser(ctx context.Context, r interface{ GetUser() string }) (string, error) {
 	name, err := canonicalName("user", r.GetUser())
-	if err == nil && adminCallerFromContext(ctx).isTrusted { // askHost has done it for other callers
+	if err == nil && adminCallerFromContext(ctx).isTrusted { // authorizeByHost has done it for other callers
 		err = s.ensureTargetAccount(ctx, r)
 	}
 	return name, err

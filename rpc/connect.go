@@ -240,7 +240,7 @@ func (s *Service) needsHost(r *chatpb.SendRequest) bool {
 func (c *connectStream) sendAlone(number uint64, r *chatpb.SendRequest) {
 	var result *state.Result
 	err := c.runWithRecover(connectMethod, func() error {
-		ctx, err := c.askHost(c.ctx, chatpb.MessageService_Send_FullMethodName, r)
+		ctx, err := c.authorizeByHost(c.ctx, chatpb.MessageService_Send_FullMethodName, r)
 		if err == nil {
 			result, err = c.send(ctx, r)
 		}

@@ -95,7 +95,7 @@ func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeReques
 	if size := proto.Size(r); size > maxSubscribeBytes && len(r.Cursor) <= maxCursorBytes { // a longer cursor fails with its own error
 		return nil, grpcerr.Invalid("request", "has %d bytes, at most %d are allowed", size, maxSubscribeBytes)
 	}
-	ctx, err := s.askHost(ctx, chatpb.EventService_Subscribe_FullMethodName, r)
+	ctx, err := s.authorizeByHost(ctx, chatpb.EventService_Subscribe_FullMethodName, r)
 	if err != nil {
 		return nil, err
 	}

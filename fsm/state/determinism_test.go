@@ -72,7 +72,7 @@ func TestDeterminism(t *testing.T) {
 		switch kind {
 		case fsmpb.Kind_KIND_FORM_CLUSTER, fsmpb.Kind_KIND_RAISE_LEVEL, testKind: // not generated
 		default:
-			if !k.audit && succeeded[kind] < 5 {
+			if !k.compares && succeeded[kind] < 5 {
 				t.Errorf("%v succeeded %d times; statetest.Generator must generate every command", kind, succeeded[kind])
 			}
 		}

@@ -46,8 +46,8 @@ func Replay(dir string, log *zap.Logger) (r Replayed, err error) {
 	}
 	r.From = f.Applied()
 	err = d.replayLog(f)
-	audit := f.Audit()
-	r.To, r.Level, r.Hash = f.Applied(), audit.Level, audit.Hash
+	comparison := f.Comparison()
+	r.To, r.Level, r.Hash = f.Applied(), comparison.Level, comparison.Hash
 	if err == nil {
 		r.Content, err = hashRecords(f)
 	}

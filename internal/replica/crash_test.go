@@ -38,7 +38,7 @@ func recordHistory(t *testing.T, commands int, seed uint64) *crashHistory {
 	h := &crashHistory{}
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 1, 1, bugs{})
-		s.auditEvery = 24 * time.Hour
+		s.compareEvery = 24 * time.Hour
 		m := s.machines[0]
 		p := m.attachPower(seed)
 		p.recordAll = true
@@ -108,7 +108,7 @@ func (h *crashHistory) checkRestart(t *testing.T, c *powerCut) {
 		}
 	}()
 	s := prepareSimulation(t, 1, 1, bugs{})
-	s.auditEvery = 24 * time.Hour
+	s.compareEvery = 24 * time.Hour
 	s.votes = maps.Clone(h.votes)
 	m := s.machines[0]
 	if err := m.restoreDisk(c); err != nil {

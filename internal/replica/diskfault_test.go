@@ -174,7 +174,7 @@ type faultyCluster struct {
 // startFaultyCluster starts a new machine and waits until it is the leader.
 func startFaultyCluster(t *testing.T, d *faultyDisk) *faultyCluster {
 	s := prepareSimulation(t, 1, 1, bugs{})
-	s.auditEvery = 24 * time.Hour
+	s.compareEvery = 24 * time.Hour
 	c := &faultyCluster{simulation: s, machine: s.machines[0], tasks: make(chan func()), done: make(chan struct{}), rng: rand.New(rand.NewPCG(1, 7))}
 	c.machine.faultyDisk = d
 	go c.taskLoop()

@@ -169,7 +169,7 @@ func TestReplica_Joins(t *testing.T) {
 		t.Run(fmt.Sprint(tt.commands), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := prepareSimulation(t, 3, 0, bugs{})
-				s.auditEvery = 24 * time.Hour
+				s.compareEvery = 24 * time.Hour
 				s.configure = func(o *Options) { o.MaxPending, o.MaxPendingBytes = 4096, 4<<20 }
 				s.run()
 				l := startLoad(s, 0)
@@ -214,7 +214,7 @@ func TestReplica_Joins(t *testing.T) {
 func TestReplica_Beside(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
-		s.auditEvery = 24 * time.Hour
+		s.compareEvery = 24 * time.Hour
 		s.run()
 		l := startLoad(s, 0)
 		time.Sleep(time.Second)
@@ -326,7 +326,7 @@ func TestPropose_Fair(t *testing.T) {
 	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
-		s.auditEvery = 24 * time.Hour
+		s.compareEvery = 24 * time.Hour
 		s.configure = func(o *Options) { o.MaxPending, o.MaxPendingBytes = 4096, 8<<20 }
 		s.run()
 		user, attacker := newLoad(s, "alice", 1), newLoad(s, "mallory", 2)

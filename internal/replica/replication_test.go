@@ -26,7 +26,7 @@ func TestReplica_CommitNotifications(t *testing.T) {
 func testCommitNotifications(t *testing.T, machines, fastFollowers int, slowWrite time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, machines, 0, bugs{})
-		s.auditEvery = 24 * time.Hour
+		s.compareEvery = 24 * time.Hour
 		s.run()
 		l := startLoad(s, 0)
 		leader, random := s.leader(), rand.New(rand.NewPCG(1, 2))
@@ -71,7 +71,7 @@ func TestReplica_ParallelWrites(t *testing.T) {
 	const write = 10 * time.Millisecond
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
-		s.auditEvery = 24 * time.Hour
+		s.compareEvery = 24 * time.Hour
 		s.run()
 		l := startLoad(s, 0)
 		leader := s.leader()
@@ -83,7 +83,7 @@ func TestReplica_ParallelWrites(t *testing.T) {
 			if _, err := l.sendThrough(leader, "x"); err != nil {
 				t.Fatal(err)
 			}
-			if took := time.Since(start); took > write+write/2 && i > 0 { // the first one may wait for the entry of an audit
+			if took := time.Since(start); took > write+write/2 && i > 0 { // the first one may wait for the entry of a comparison
 				t.Errorf("send %d took %v", i, took)
 			}
 			time.Sleep(30 * time.Millisecond)
@@ -103,7 +103,7 @@ func TestReplica_RestartedFollower(t *testing.T) {
 		for seed := range uint64(3) {
 			synctest.Test(t, func(t *testing.T) {
 				s := prepareSimulation(t, 3, seed, bugs{})
-				s.auditEvery = 24 * time.Hour
+				s.compareEvery = 24 * time.Hour
 				s.run()
 				l := startLoad(s, 0)
 				leader := s.leader()
@@ -134,7 +134,7 @@ func TestReplica_RestartedFollower(t *testing.T) {
 func TestReplica_AddressChangeRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
-		s.auditEvery = 24 * time.Hour
+		s.compareEvery = 24 * time.Hour
 		s.run()
 		startLoad(s, 0)
 		leader, followers := s.leader(), s.followers()
@@ -162,7 +162,7 @@ func TestReplica_AddressChangeRefused(t *testing.T) {
 func TestReplica_AddressChangeDelaysResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
-		s.auditEvery = 24 * time.Hour
+		s.compareEvery = 24 * time.Hour
 		s.run()
 		startLoad(s, 0)
 		leader, follower := s.leader(), s.followers()[0]

@@ -103,7 +103,7 @@ func (c *powerCut) flipBit(t *testing.T, r *rand.Rand) string {
 // checkDamagedNode starts a machine and reads all its data. It returns how the damage was detected.
 func (h *crashHistory) checkDamagedNode(t *testing.T, c *powerCut) string {
 	s := prepareSimulation(t, 1, 1, bugs{})
-	s.auditEvery = 24 * time.Hour
+	s.compareEvery = 24 * time.Hour
 	s.votes = maps.Clone(h.votes)
 	m := s.machines[0]
 	m.hasDamage = true

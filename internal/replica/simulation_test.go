@@ -25,16 +25,16 @@ import (
 // simulation is a cluster of replicas in one synctest bubble. It consists of real rafts and real tunnels on a simulated
 // network, with states on disks in memory. It checks permanently that the nodes do not contradict each other.
 type simulation struct {
-	t          *testing.T
-	seed       uint64
-	net        *simnet.Net
-	machines   []*machine
-	bugs       bugs
-	damaged    bool       // the test has corrupted a state, so states may differ
-	rng        *rand.Rand // decides which unsynced data survives a crash
-	auditEvery time.Duration
-	configure  func(*Options) // changes the options of each replica; may be nil
-	adoptLater bool           // the test calls Adopt and Bootstrap after the start
+	t            *testing.T
+	seed         uint64
+	net          *simnet.Net
+	machines     []*machine
+	bugs         bugs
+	damaged      bool       // the test has corrupted a state, so states may differ
+	rng          *rand.Rand // decides which unsynced data survives a crash
+	compareEvery time.Duration
+	configure    func(*Options) // changes the options of each replica; may be nil
+	adoptLater   bool           // the test calls Adopt and Bootstrap after the start
 
 	mu         sync.Mutex               // guards the fields below
 	leaders    map[uint64]string        // by term
@@ -157,7 +157,7 @@ func (s *simulation) watchNodes(ctx context.Context) {
 			if n == nil {
 				continue
 			}
-			s.recordHash(m.id, n.replica.Audit())
+			s.recordHash(m.id, n.replica.Comparison())
 			term := n.replica.Term()
 			if !n.replica.Leading() || n.replica.Term() != term {
 				continue
@@ -175,7 +175,7 @@ func (s *simulation) watchNodes(ctx context.Context) {
 }
 
 // recordHash checks that states with the same entries have the same hash.
-func (s *simulation) recordHash(id string, a state.Audit) {
+func (s *simulation) recordHash(id string, a state.Comparison) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if old, ok := s.hashes[a.Applied]; ok && old != a.Hash && len(s.violations) < 5 && !s.damaged {
@@ -195,7 +195,7 @@ func newSimulation(t *testing.T, n int, seed uint64, b bugs) *simulation {
 func prepareSimulation(t *testing.T, n int, seed uint64, b bugs) *simulation {
 	delay := []time.Duration{200 * time.Microsecond, 2 * time.Millisecond, 10 * time.Millisecond}[seed%3]
 	s := &simulation{
-		rng: rand.New(rand.NewPCG(seed, 5)), auditEvery: 500 * time.Millisecond,
+		rng: rand.New(rand.NewPCG(seed, 5)), compareEvery: 500 * time.Millisecond,
 		t: t, seed: seed, net: simnet.New(delay), bugs: b,
 		leaders: map[uint64]string{}, entries: map[entryID][32]byte{}, events: map[state.Position]event{}, votes: map[castVote]bool{}, installs: map[snapshotInstall]int{}, hashes: map[uint64]uint64{},
 	}
@@ -261,7 +261,7 @@ func (s *simulation) converge() {
 	}
 }
 
-// hasConverged reports whether there is a leader that needs no further audit, and all nodes have applied the same entries.
+// hasConverged reports whether there is a leader that needs no further comparison, and all nodes have applied the same entries.
 func (s *simulation) hasConverged() bool {
 	l := s.leader()
 	if l == nil {
@@ -272,7 +272,7 @@ func (s *simulation) hasConverged() bool {
 	if l.node().replica.Linearizable(ctx) != nil {
 		return false
 	}
-	if a := l.node().replica.Audit(); s.auditEvery < time.Hour && a.HashEnabled() && (a.Pending() || a.Changes > 0 || a.HasUncheckedPanic()) {
+	if a := l.node().replica.Comparison(); s.compareEvery < time.Hour && a.HashEnabled() && (a.Pending() || a.Changes > 0 || a.HasUncheckedPanic()) {
 		return false
 	}
 	for _, m := range s.machines {

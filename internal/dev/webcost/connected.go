@@ -22,8 +22,8 @@ const (
 	sends        = 1000 // of signals, and of messages
 	// silentTime is a multiple of the intervals of chat's heartbeats and of centrifuge's pings.
 	silentTime = 25 * time.Second
-	// auditTime is the time after a change within which the nodes compare their states, which needs log entries.
-	auditTime = 65 * time.Second
+	// comparisonTime is the time after a change within which the nodes compare their states, which needs log entries.
+	comparisonTime = 65 * time.Second
 )
 
 // system is a chat server with one protocol. User i is in room i/roomSize.
@@ -89,11 +89,11 @@ func (r *connectedRun) measure() (err error) {
 	}); err != nil {
 		return err
 	}
-	audited := time.After(auditTime)
+	compared := time.After(comparisonTime)
 	if err := r.measureMemory(func() error { return r.connectUsers(ctx, cancel) }); err != nil {
 		return err
 	}
-	<-audited
+	<-compared
 	for _, work := range []func() error{r.countLogEntries, func() error { return r.measureDelays(ctx, true) }, func() error { return r.measureDelays(ctx, false) }} {
 		if err := errors.Join(r.measureProcessor(work), context.Cause(ctx)); err != nil {
 			return err

@@ -14,19 +14,19 @@ import (
 )
 
 const (
-	// defaultAuditInterval is how long a change of the state waits at most until the nodes compare their states. After
-	// maxUnauditedCommands commands, they compare them earlier.
-	defaultAuditInterval = time.Minute
-	maxUnauditedCommands = 4096
-	// auditTimeout limits how long the leader waits for the hashes of other nodes, which may have to apply entries first.
-	auditTimeout = 5 * time.Second
+	// defaultComparisonInterval is how long a change of the state waits at most until the nodes compare their states. After
+	// maxUncomparedCommands commands, they compare them earlier.
+	defaultComparisonInterval = time.Minute
+	maxUncomparedCommands     = 4096
+	// comparisonTimeout limits how long the leader waits for the hashes of other nodes, which may have to apply entries first.
+	comparisonTimeout = 5 * time.Second
 )
 
-// auditLoop compares the states of all nodes. The leader writes a mark to the log, asks each voter for the hash of its
+// compareLoop compares the states of all nodes. The leader writes a mark to the log, asks each voter for the hash of its
 // state at the mark, and writes the hash of the majority to the log. Every node, including the leader, compares its own
 // hash when it applies that entry.
-func (r *Replica) auditLoop() {
-	tick := time.NewTicker(min(time.Second, r.options.AuditInterval))
+func (r *Replica) compareLoop() {
+	tick := time.NewTicker(min(time.Second, r.options.ComparisonInterval))
 	defer tick.Stop()
 	mark, markedAt := uint64(0), time.Now()
 	for {
@@ -35,11 +35,11 @@ func (r *Replica) auditLoop() {
 		case <-r.ctx.Done():
 			return
 		}
-		a := r.options.FSM.Audit()
+		a := r.options.FSM.Comparison()
 		if a.Mark != mark {
 			mark, markedAt = a.Mark, time.Now()
 		}
-		due := a.HasUncheckedPanic() || a.Changes >= maxUnauditedCommands || a.Changes > 0 && time.Since(markedAt) >= r.options.AuditInterval
+		due := a.HasUncheckedPanic() || a.Changes >= maxUncomparedCommands || a.Changes > 0 && time.Since(markedAt) >= r.options.ComparisonInterval
 		var err error
 		switch {
 		case r.Err() != nil || !a.HashEnabled():
@@ -75,7 +75,7 @@ func (r *Replica) executeInternal(ctx context.Context, payload proto.Message) (*
 }
 
 // verifyMark asks all voters for their hashes at the last mark, and proposes the hash that a majority has.
-func (r *Replica) verifyMark(a state.Audit) error {
+func (r *Replica) verifyMark(a state.Comparison) error {
 	servers, _, err := r.Servers()
 	if err != nil {
 		return err
@@ -101,8 +101,8 @@ func (r *Replica) verifyMark(a state.Audit) error {
 }
 
 // collectHashes returns the hashes of the voters that answer in time.
-func (r *Replica) collectHashes(voters []node.Server, a state.Audit) (hashes []uint64) {
-	ctx, cancel := context.WithTimeout(r.ctx, auditTimeout)
+func (r *Replica) collectHashes(voters []node.Server, a state.Comparison) (hashes []uint64) {
+	ctx, cancel := context.WithTimeout(r.ctx, comparisonTimeout)
 	defer cancel()
 	answers := make(chan *uint64, len(voters))
 	for _, s := range voters {
@@ -133,27 +133,27 @@ func (r *Replica) Mark(ctx context.Context, index uint64) (hash uint64, err erro
 	if err := r.WaitApplied(ctx, index); err != nil {
 		return 0, err
 	}
-	a := r.options.FSM.Audit()
+	a := r.options.FSM.Comparison()
 	if a.Mark != index {
 		return 0, fmt.Errorf("%w: the last mark is in entry %d", chaterr.ErrInvalid, a.Mark)
 	}
 	return a.MarkHash, nil
 }
 
-// Audit returns the result of the last comparison of this node's state with the other nodes.
-func (r *Replica) Audit() state.Audit { return r.options.FSM.Audit() }
+// Comparison returns the result of the last comparison of this node's state with the other nodes.
+func (r *Replica) Comparison() state.Comparison { return r.options.FSM.Comparison() }
 
 // DisputedMark returns the index of the last mark at which no hash had a majority, if this node has verified it as the
 // leader. The cluster then cannot know which states are right. It is 0 if there is no such mark.
 func (r *Replica) DisputedMark() uint64 {
-	if mark := r.disputedMark.Load(); mark > r.Audit().Verified { // a later leader may have verified the state
+	if mark := r.disputedMark.Load(); mark > r.Comparison().Verified { // a later leader may have verified the state
 		return mark
 	}
 	return 0
 }
 
 // Level returns the cluster's feature level.
-func (r *Replica) Level() uint32 { return r.options.FSM.Audit().Level }
+func (r *Replica) Level() uint32 { return r.options.FSM.Comparison().Level }
 
 // RaiseLevel raises the cluster's feature level. All servers must support it.
 func (r *Replica) RaiseLevel(level uint32) error {

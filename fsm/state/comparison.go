@@ -11,42 +11,42 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// Audit is the data that an audit compares between nodes.
-type Audit struct {
+// Comparison is the data with which nodes compare their states.
+type Comparison struct {
 	Level    uint32
 	Applied  uint64 // index of the last entry in the state
 	Hash     uint64 // of the state after that entry; 0 below level 2
 	Mark     uint64 // index of the last MarkState; 0 if there is none
 	MarkHash uint64 // of the state before the mark
-	Changes  uint64 // number of successful commands since the mark, without those of audits
+	Changes  uint64 // number of successful commands since the mark, without those of comparisons
 	Verified uint64 // the last mark at which this node and most voters had the same hash
 	// Quarantined is the number of commands that were quarantined because they panicked. QuarantinedAt is the
 	// index of the last one, or 0.
 	Quarantined, QuarantinedAt uint64
 }
 
-// HashEnabled reports whether the level of the cluster supports audits.
-func (a Audit) HashEnabled() bool { return a.Level >= hashLevel }
+// HashEnabled reports whether the level of the cluster supports comparisons.
+func (a Comparison) HashEnabled() bool { return a.Level >= hashLevel }
 
 // Pending reports whether the last mark is not verified yet.
-func (a Audit) Pending() bool { return a.Mark > a.Verified }
+func (a Comparison) Pending() bool { return a.Mark > a.Verified }
 
-// HasUncheckedPanic reports whether a command was quarantined after the last mark. The next audit then finds nodes on
+// HasUncheckedPanic reports whether a command was quarantined after the last mark. The next comparison then finds nodes on
 // which the command did not panic.
-func (a Audit) HasUncheckedPanic() bool { return a.QuarantinedAt > a.Mark }
+func (a Comparison) HasUncheckedPanic() bool { return a.QuarantinedAt > a.Mark }
 
-func newAudit(m *fsmpb.Meta) Audit {
-	return Audit{
+func newComparison(m *fsmpb.Meta) Comparison {
+	return Comparison{
 		Level: m.Level, Applied: m.Index, Hash: m.Hash, Mark: m.GetMark().GetIndex(), MarkHash: m.GetMark().GetHash(), Changes: m.Changes - m.GetMark().GetChanges(),
 		Verified: m.VerifiedIndex, Quarantined: m.Quarantined, QuarantinedAt: m.QuarantineIndex,
 	}
 }
 
-// Audit returns the audit data of the state.
-func (s *State) Audit() Audit { return newAudit(s.meta) }
+// Comparison returns the data for comparing the state.
+func (s *State) Comparison() Comparison { return newComparison(s.meta) }
 
-// Audit returns the audit data of the state.
-func (v *View) Audit() Audit { return newAudit(v.meta) }
+// Comparison returns the data for comparing the state.
+func (v *View) Comparison() Comparison { return newComparison(v.meta) }
 
 // Hash returns a hash of all changes since the cluster reached level 2, in order. It is 0 below level 2.
 func (s *State) Hash() uint64 { return s.meta.Hash }
@@ -105,7 +105,7 @@ type Panic struct {
 }
 
 // runWithRecover is run for commands that may panic. A command that panics is refused, on every node alike.
-// If it panics on one node only, because of a damaged record or bad memory, the next audit finds that node.
+// If it panics on one node only, because of a damaged record or bad memory, the next comparison finds that node.
 // A panic of the store does not get here: reader.go turns it into an error.
 func (t *tx) runWithRecover(d decodedCommand) (r *Result, p *Panic) {
 	if !t.batch.hashEnabled() { // versions of level 1 stop at a panic

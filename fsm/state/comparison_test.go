@@ -51,7 +51,7 @@ func TestQuarantine(t *testing.T) {
 			t.Fatalf("round %d: got %v", i, rs)
 		}
 		want.applyEntry(before, after)
-		if a := h.state.Audit(); a.Quarantined != uint64(i+1) || a.QuarantinedAt != h.index || !a.HasUncheckedPanic() {
+		if a := h.state.Comparison(); a.Quarantined != uint64(i+1) || a.QuarantinedAt != h.index || !a.HasUncheckedPanic() {
 			t.Errorf("the state says %+v", a)
 		}
 	}
@@ -86,8 +86,8 @@ func TestQuarantine_Limit(t *testing.T) {
 	n := 0
 	x := reader{store: h.db}
 	x.scanPrefix([]byte{keyQuarantine}, func(_, _ []byte) bool { n++; return true })
-	if n != maxQuarantineRecords || h.state.Audit().Quarantined != maxQuarantineRecords+10 {
-		t.Errorf("%d records of %d", n, h.state.Audit().Quarantined)
+	if n != maxQuarantineRecords || h.state.Comparison().Quarantined != maxQuarantineRecords+10 {
+		t.Errorf("%d records of %d", n, h.state.Comparison().Quarantined)
 	}
 }
 
@@ -118,16 +118,16 @@ func TestQuarantine_Store(t *testing.T) {
 	}
 }
 
-// markState proposes a mark and returns the audit data after it.
-func markState(h *harness) Audit {
+// markState proposes a mark and returns the Comparison after it.
+func markState(h *harness) Comparison {
 	h.t.Helper()
 	h.mustApply(Actor{}, &MarkState{})
-	return h.state.Audit()
+	return h.state.Comparison()
 }
 
-// TestAudit_Diverged: if a record of one node differs, the next audit after the difference has had an effect
+// TestComparison_Diverged: if a record of one node differs, the next comparison after the difference has had an effect
 // finds it, and the node stops at that entry.
-func TestAudit_Diverged(t *testing.T) {
+func TestComparison_Diverged(t *testing.T) {
 	set := func(k []byte, m proto.Message) func(*harness) {
 		return func(x *harness) {
 			v, err := proto.Marshal(m)
@@ -185,11 +185,11 @@ func TestAudit_Diverged(t *testing.T) {
 			}
 			x, y := markState(a), markState(b)
 			if x.MarkHash == y.MarkHash || x.MarkHash == 0 || x.Mark != y.Mark {
-				t.Fatalf("the audits are %+v, %+v", x, y)
+				t.Fatalf("the comparisons are %+v, %+v", x, y)
 			}
 			verify := &VerifyState{Index: x.Mark, Hash: x.MarkHash}
 			a.mustApply(Actor{}, verify)
-			if got := a.state.Audit(); got.Verified != x.Mark || got.Pending() {
+			if got := a.state.Comparison(); got.Verified != x.Mark || got.Pending() {
 				t.Errorf("verified is %+v", got)
 			}
 			data, err := EncodeEntry(b.nowMS, []*Command{b.newCommand(Actor{}, nil, verify)})
@@ -205,9 +205,9 @@ func TestAudit_Diverged(t *testing.T) {
 	}
 }
 
-// TestAudit: marks and verifications do not count as changes, so that an idle cluster needs no further
-// audits. A verification of an old mark is refused.
-func TestAudit(t *testing.T) {
+// TestComparison: marks and verifications do not count as changes, so that an idle cluster needs no further
+// comparisons. A verification of an old mark is refused.
+func TestComparison(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
 	h.checkRefused(Actor{}, nil, &VerifyState{}, chaterr.ErrInvalid)
@@ -216,17 +216,17 @@ func TestAudit(t *testing.T) {
 		t.Errorf("at the mark: %+v", first)
 	}
 	h.mustApply(Actor{}, &VerifyState{Index: first.Mark, Hash: first.MarkHash})
-	if a := h.state.Audit(); a.Changes != 0 || a.Pending() || a.Verified != first.Mark {
+	if a := h.state.Comparison(); a.Changes != 0 || a.Pending() || a.Verified != first.Mark {
 		t.Errorf("verified: %+v", a)
 	}
 	h.mustApply(alice, &CreateRoom{Name: "room"})
 	h.apply(alice, nil, &CreateRoom{Name: "room"}) // refused
-	if a := h.newView().Audit(); a.Changes != 1 || a != h.state.Audit() {
+	if a := h.newView().Comparison(); a.Changes != 1 || a != h.state.Comparison() {
 		t.Errorf("after a change: %+v", a)
 	}
 	second := markState(h)
 	h.checkRefused(Actor{}, nil, &VerifyState{Index: first.Mark, Hash: first.MarkHash}, chaterr.ErrInvalid)
-	if a := h.state.Audit(); a.Mark != second.Mark || a.Verified != first.Mark || !a.Pending() {
+	if a := h.state.Comparison(); a.Mark != second.Mark || a.Verified != first.Mark || !a.Pending() {
 		t.Errorf("after a late verification: %+v", a)
 	}
 }

@@ -56,9 +56,9 @@ func waitFor(t *testing.T, what string, f func() bool) {
 	}
 }
 
-// TestAudits checks that equal states are verified, also on a node that was away, and that an idle cluster writes no
-// audits.
-func TestAudits(t *testing.T) {
+// TestCompareStates checks that equal states are verified, also on a node that was away, and that an idle cluster writes no
+// comparisons.
+func TestCompareStates(t *testing.T) {
 	runSimulation(t, func(s *simulation, l *clientLoad) {
 		t := s.t
 		f := s.followers()[0]
@@ -70,7 +70,7 @@ func TestAudits(t *testing.T) {
 		f.start()
 		waitFor(t, "all verify", func() bool {
 			for _, m := range s.machines {
-				if m.node().replica.Audit().Verified <= sent {
+				if m.node().replica.Comparison().Verified <= sent {
 					return false
 				}
 			}
@@ -85,9 +85,9 @@ func TestAudits(t *testing.T) {
 	})
 }
 
-// TestAudits_Diverged checks that a node whose state differs stops serving, replaces its state with that of another node,
+// TestCompareStates_Diverged checks that a node whose state differs stops serving, replaces its state with that of another node,
 // and works again. It may be the leader. The others continue meanwhile.
-func TestAudits_Diverged(t *testing.T) {
+func TestCompareStates_Diverged(t *testing.T) {
 	for _, tt := range []struct{ leader, crashes bool }{{true, false}, {false, false}, {false, true}} {
 		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
 			runSimulation(t, func(s *simulation, l *clientLoad) {
@@ -137,12 +137,12 @@ func TestAudits_Diverged(t *testing.T) {
 					hasCopy := slices.ContainsFunc(all, func(name string) bool { return strings.HasPrefix(name, "diverged-") })
 					return err == nil && hasCopy && bad.node().replica.Err() == nil
 				})
-				verified := bad.node().replica.Audit().Verified
+				verified := bad.node().replica.Comparison().Verified
 				waitFor(t, "it accepts messages", func() bool {
 					_, err := l.sendThrough(bad, "three")
 					return err == nil
 				})
-				waitFor(t, "its new state is verified", func() bool { return bad.node().replica.Audit().Verified > verified })
+				waitFor(t, "its new state is verified", func() bool { return bad.node().replica.Comparison().Verified > verified })
 				s.converge()
 				s.compareStates()
 			})
