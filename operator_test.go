@@ -127,6 +127,30 @@ func TestOperator_CopiedDirectory(t *testing.T) {
 	})
 }
 
+// TestOperator_CopiedSingleNode: the copy of the only voter elects itself, and no other node can refuse it. It ends if it finds the
+// original at its former address. Otherwise the node has moved.
+func TestOperator_CopiedSingleNode(t *testing.T) {
+	for _, originalRuns := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := chattest.New(t, 1, chattest.OnDisk())
+			original := c.Nodes[0]
+			original.Stop()
+			dir := copyRunningDir(t, original.Options.DataDir)
+			if originalRuns {
+				original.Restart()
+			}
+			second := c.Add(func(o *chat.Options) { o.NodeID, o.DataDir = original.Name, dir })
+			time.Sleep(5 * time.Second)
+			if originalRuns {
+				expectError(t, second.Err(), chat.ErrDataDirInUse)
+				must(original.Ready(within(t, time.Second)))
+			} else if s := second.Status(); !s.Ready || s.Servers[0].Address != second.Addr {
+				t.Errorf("the node that has moved: %+v", s)
+			}
+		})
+	}
+}
+
 // TestOperator_MajorityWiped empties the directories of two of the three nodes that formed the cluster, and starts them with
 // the same options. They must not form a new cluster while the third one has the messages.
 func TestOperator_MajorityWiped(t *testing.T) {

@@ -46,7 +46,11 @@ func NewOperator(options Options, addresses []string) *Operator {
 
 // ProbeAnyCluster returns the description of the node at an address, also if it belongs to another cluster with the same name.
 func (t *Tunnels) ProbeAnyCluster(ctx context.Context, addr string) (node.Info, error) {
-	o := NewOperator(t.options, nil)
+	options := t.options
+	if len(options.Secret) > 0 { // a node refuses callers with its own ID; a certificate is valid only for this ID
+		options.ID += "-probe"
+	}
+	o := NewOperator(options, nil)
 	defer func() { _ = o.Close() }() // only read
 	return o.calls.Probe(ctx, "", addr)
 }
