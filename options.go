@@ -139,6 +139,7 @@ type Options struct {
 	// It runs on the node that receives the call, before a change is proposed or a room is read. It must be fast and safe for
 	// concurrent use. It does not run for the host program: Node.Client, Sinks and Node.Badge. Node.Recipients asks it about each
 	// recipient, with the method ListMessages. ctx is then not that of the user's call, so identify the user by Action.User.
+	// On each node, at most 8 calls of Authorizer, BeforeCommit and UserExists run for one user at a time, and further ones wait.
 	//
 	// For lists, searches and event streams, it also runs for each room and each account in the results, with the same Method.
 	// A refusal then omits this room or account. For a presence, the method is always BatchGetPresences. So a room or user is

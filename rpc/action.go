@@ -60,12 +60,33 @@ func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (
 		call := &hostCall{action: a}
 		ctx = context.WithValue(ctx, hostCallKey{}, call)
 		if s.options.Authorizer != nil {
-			if err := s.options.Authorizer(ctx, a); err != nil {
+			if err := s.callAuthorizer(ctx, a); err != nil {
 				return ctx, call.refuse(err, req)
 			}
 		}
 	}
 	return ctx, s.ensureTargetAccount(ctx, req)
+}
+
+func (s *Service) callAuthorizer(ctx context.Context, a Action) error {
+	return s.callHost(ctx, func() error { return s.options.Authorizer(ctx, a) })
+}
+
+// maxAccountHostCalls is the number of calls to functions of the host program that run for one account at a time. Further ones wait,
+// up to maxWaitingHostCalls of all accounts.
+const maxAccountHostCalls, maxWaitingHostCalls = 8, 4096
+
+// callHost calls a function of the host program in the turn of the caller, and returns its error. Otherwise one account could fill the
+// queue of the host's database with thousands of calls. If the call gets no turn, the error is a temporary one.
+func (s *Service) callHost(ctx context.Context, f func() error) (err error) {
+	account := callerFromContext(ctx).Account
+	if _, local := localUser(ctx); local || account == 0 {
+		return f()
+	}
+	if s.hostCalls.Do(ctx, account, func() error { err = f(); return nil }) != nil {
+		return cmp.Or(ctx.Err(), grpcerr.ToStatus(chaterr.ErrOverloaded))
+	}
+	return err
 }
 
 func (s *Service) newAction(ctx context.Context, method string, req any) (Action, error) {
@@ -218,7 +239,7 @@ func (s *Service) proposeDraft(ctx context.Context, draft *chatpb.SendRequest, n
 	if s.options.BeforeCommit == nil || call == nil || call.refusal != nil {
 		return s.propose(ctx, command)
 	}
-	err = s.options.BeforeCommit(ctx, call.action, draft)
+	err = s.callHost(ctx, func() error { return s.options.BeforeCommit(ctx, call.action, draft) })
 	var changed *state.Command
 	if err == nil {
 		changed, err = newCommand() // fails if the new content is invalid

@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
@@ -16,6 +20,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/limit"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -196,4 +202,42 @@ func TestConnect_HostProgram(t *testing.T) {
 			t.Errorf("the room has %q, want %q", got, want)
 		}
 	})
+}
+
+// TestCallHost_Turns: one account cannot occupy the database behind a function of the host program, and its calls that get no turn
+// fail with a temporary error.
+func TestCallHost_Turns(t *testing.T) {
+	for name, setHook := range map[string]func(*Options, func() error){
+		"Authorizer": func(o *Options, f func() error) { o.Authorizer = func(context.Context, Action) error { return f() } },
+		"BeforeCommit": func(o *Options, f func() error) {
+			o.BeforeCommit = func(context.Context, Action, *chatpb.SendRequest) error { return f() }
+		},
+		"UserExists": func(o *Options, f func() error) {
+			o.UserExists = func(context.Context, string) (bool, error) { return false, f() }
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h := newTestHost(t, zap.NewNop())
+			h.hostCalls = limit.NewTurns[uint64](math.MaxInt, maxAccountHostCalls, 10)
+			mallory, alice := h.newUser("mallory"), h.newUser("alice")
+			var running, overloaded atomic.Int32
+			answer := make(chan struct{})
+			setHook(&h.options, func() error { running.Add(1); <-answer; return nil })
+			var calls sync.WaitGroup
+			for _, u := range append(slices.Repeat([]testUser{mallory}, maxAccountHostCalls+12), alice) {
+				calls.Go(func() {
+					req := &chatpb.SendRequest{OperationId: newOperationID(), Target: &chatpb.Target{To: &chatpb.Target_User{User: "nobody"}}, Text: "x"}
+					if _, err := chatpb.NewMessageServiceClient(h.conn).Send(u.withToken(t.Context()), req); grpcerr.Reason(err) == "OVERLOADED" {
+						overloaded.Add(1)
+					}
+				})
+			}
+			time.Sleep(5 * time.Second)
+			if r, o := running.Load(), overloaded.Load(); r != maxAccountHostCalls+1 || o != 2 {
+				t.Errorf("%s: %d calls run and %d were refused, want %d and 2", name, r, o, maxAccountHostCalls+1)
+			}
+			close(answer)
+			calls.Wait()
+		})
+	}
 }

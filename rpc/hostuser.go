@@ -227,7 +227,10 @@ func (s *Service) hostUserExists(ctx context.Context, name string) (exists bool,
 	if s.options.UserExists == nil {
 		return false, nil
 	}
-	if exists, err = s.options.UserExists(ctx, name); err != nil {
+	if err = s.callHost(ctx, func() (err error) {
+		exists, err = s.options.UserExists(ctx, name)
+		return err
+	}); err != nil {
 		err = fmt.Errorf("UserExists for %q: %w", name, err)
 	}
 	return exists, err

@@ -139,6 +139,7 @@ type Service struct {
 
 	scans       *limit.Turns[uint64] // see withScanView
 	replays     *limit.Turns[uint64] // see withReplayView
+	hostCalls   *limit.Turns[uint64] // see callHost
 	searchCache *search.Cache
 
 	mu               sync.Mutex          // guards the fields below
@@ -174,6 +175,7 @@ func New(o Options) *Service {
 		responseBytes: limit.NewRates[uint64](responseBytesPerSecond, time.Second, responseBurst),
 		userWaits:     limit.NewShares[netip.Prefix](maxUserWaits),
 		replays:       limit.NewTurns[uint64](math.MaxInt, 1, math.MaxInt),
+		hostCalls:     limit.NewTurns[uint64](math.MaxInt, maxAccountHostCalls, maxWaitingHostCalls),
 		signalRates:   limit.NewRates[uint64](signalsPerSecond, time.Second, signalBurst),
 		newGuests:     limit.NewRates[netip.Prefix](guestsPerSecond, time.Second, 10*time.Second),
 		guestRenewals: limit.NewRates[uint64](1, time.Minute, time.Minute),

@@ -104,7 +104,7 @@ func (v *visibility) refuses(ctx context.Context, a Action) bool {
 	if v.err != nil {
 		return true
 	}
-	refusal := v.service.options.Authorizer(ctx, a)
+	refusal := v.service.callAuthorizer(ctx, a)
 	if refusal != nil && isTemporary(refusal) {
 		v.err = refusal
 	}
