@@ -9,16 +9,27 @@ import (
 	"syscall"
 )
 
-// checkOwner refuses a file of another user in a directory in which all users can create files.
+// checkOwner refuses a path that leads through a file of another user in a directory in which all users can create files.
 func checkOwner(name string) error {
-	name = filepath.Clean(name)
-	dir, dirErr := os.Stat(filepath.Join(name, ".."))
-	info, err := os.Lstat(name)
-	if dirErr != nil || err != nil || dir.Mode().Perm()&0o002 == 0 {
-		return nil // the caller gets the error when it opens the file
+	name, err := filepath.Abs(name)
+	if err != nil {
+		return err
 	}
-	if owner := int(info.Sys().(*syscall.Stat_t).Uid); owner != os.Geteuid() && owner != 0 {
-		return fmt.Errorf("%s belongs to user %d, who could read all data; use a directory in which other users cannot create files", name, owner)
+	for dir := filepath.Dir(name); dir != name; name, dir = dir, filepath.Dir(dir) {
+		parent, parentErr := os.Stat(dir)
+		info, err := os.Lstat(name)
+		if parentErr != nil || err != nil { // the caller creates the file, or gets the error when it opens the file
+			continue
+		}
+		owner := int(info.Sys().(*syscall.Stat_t).Uid)
+		if parent.Mode().Perm()&0o002 != 0 && owner != os.Geteuid() && owner != 0 {
+			return fmt.Errorf("%s belongs to user %d, who could read all data; use a directory in which other users cannot create files", name, owner)
+		}
+		if target, err := filepath.EvalSymlinks(name); err == nil && info.Mode().Type() == os.ModeSymlink {
+			if err := checkOwner(target); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

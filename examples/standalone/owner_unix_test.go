@@ -6,28 +6,35 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
 
-// TestNodeSecret_OtherOwner: a node uses no secret and no data directory that another user has put into a shared directory.
+// TestNodeSecret_OtherOwner: a node uses no secret and no data directory that another user has put into a shared directory, directly
+// or within a directory of that user.
 func TestNodeSecret_OtherOwner(t *testing.T) {
-	for _, name := range []string{secretName, "n1"} {
-		dir := t.TempDir()
-		dataDir := filepath.Join(dir, "n1")
-		_, err := flags{}.nodeSecret(dataDir, io.Discard)
-		if err := errors.Join(err, os.Mkdir(dataDir, 0o700), os.Chmod(dir, 0o777)); err != nil {
+	for _, tt := range []struct{ dataDir, secretFile, planted string }{
+		{"n1", "", secretName},
+		{"n1", "", "n1"},
+		{"a/n1", "", "a"},
+		{"a/b/n1", "", "a"},
+		{"link/n1", "", "a"},
+		{"n1", "a/b/" + secretName, "a"},
+	} {
+		t.Chdir(t.TempDir())
+		if err := errors.Join(os.MkdirAll("a/b", 0o700), os.Symlink("a/b", "link"), os.MkdirAll(tt.dataDir, 0o700),
+			createSecret("a/b/"+secretName), os.Chmod(".", 0o777)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := (flags{}).nodeSecret(dataDir, io.Discard); err != nil {
+		f := flags{secretFile: tt.secretFile}
+		if _, err := f.nodeSecret(tt.dataDir, io.Discard); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.Chown(filepath.Join(dir, name), os.Geteuid()+1, -1); err != nil {
+		if err := os.Chown(tt.planted, os.Geteuid()+1, -1); err != nil {
 			t.Skip("only root can give a file to another user:", err)
 		}
-		if _, err := (flags{}).nodeSecret(dataDir, io.Discard); err == nil || !strings.Contains(err.Error(), "belongs to user") {
-			t.Errorf("%s of another user: got %v", name, err)
+		if _, err := f.nodeSecret(tt.dataDir, io.Discard); err == nil || !strings.Contains(err.Error(), "belongs to user") {
+			t.Errorf("%+v: got %v", tt, err)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -66,19 +67,17 @@ func (f flags) nodeSecret(dataDir string, out io.Writer) (clusterSecrets, error)
 // findSecret reads a cluster secret: from the file that --secret-file names, else from the environment, else from
 // the file standard.
 func findSecret(named, standard string) (clusterSecrets, error) {
-	if named != "" {
-		return readSecret(named)
-	}
-	if text := os.Getenv("CHAT_CLUSTER_SECRET"); text != "" {
+	if text := os.Getenv("CHAT_CLUSTER_SECRET"); text != "" && named == "" {
 		s, err := parseSecrets([]byte(text))
 		if err != nil {
 			err = fmt.Errorf("CHAT_CLUSTER_SECRET has %w", err)
 		}
 		return s, err
 	}
-	s, err := readSecret(standard)
+	name := cmp.Or(named, standard)
+	s, err := readSecret(name)
 	if err == nil { // afterwards, because another user could create the file between a check and the read
-		err = checkOwner(standard)
+		err = checkOwner(name)
 	}
 	return s, err
 }
