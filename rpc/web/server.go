@@ -18,6 +18,8 @@ const idleTimeout = 2 * time.Minute
 //   - An HTTP/2 connection has at most 100 requests at a time, and frames of 16 KiB.
 //   - A connection ends after 2 minutes without a request.
 //
+// Strangers can cause many long lines in ErrorLog, which is the standard logger by default. Set one that limits its rate.
+//
 // The server does not use IdleTimeout for the last limit. In Go 1.26, its timer keeps the memory of an HTTP/2 connection that the client
 // has closed during a request, so that a stranger can exhaust the memory with short connections.
 func NewServer(handler http.Handler) *http.Server {
