@@ -127,6 +127,34 @@ func TestOperator_CopiedDirectory(t *testing.T) {
 	})
 }
 
+// TestOperator_CopiedBeforePowerCut starts a copy together with all nodes, whose states are empty after a power cut. The copy may
+// become the leader. Then the original has to end.
+func TestOperator_CopiedBeforePowerCut(t *testing.T) {
+	for range heavy.Choose(1, 10) {
+		synctest.Test(t, func(t *testing.T) {
+			c := chattest.New(t, 3, chattest.OnDisk())
+			var dirs []string
+			for _, n := range c.Nodes {
+				dirs = append(dirs, copyRunningDir(t, n.Options.DataDir))
+			}
+			for _, n := range c.Nodes {
+				n.Kill()
+			}
+			for i, n := range c.Nodes {
+				n.Options.DataDir = dirs[i]
+			}
+			original := c.Nodes[2]
+			dir := copyRunningDir(t, original.Options.DataDir)
+			for _, n := range c.Nodes {
+				n.Restart()
+			}
+			second := c.Add(func(o *chat.Options) { o.NodeID, o.DataDir = original.Name, dir })
+			c.Until("one of the two has ended", func() bool { return second.Err() != nil || original.Err() != nil })
+			expectError(t, errors.Join(second.Err(), original.Err()), chat.ErrDataDirInUse)
+		})
+	}
+}
+
 // TestOperator_CopiedSingleNode: the copy of the only voter elects itself, and no other node can refuse it. It ends if it finds the
 // original at its former address. Otherwise the node has moved.
 func TestOperator_CopiedSingleNode(t *testing.T) {

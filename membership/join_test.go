@@ -87,3 +87,42 @@ type unreachable struct{ Peers }
 func (unreachable) Probe(context.Context, string, string) (node.Info, error) {
 	return node.Info{}, errors.New("no answer")
 }
+
+// TestRequestJoin_OldMetadata: gossip sends the news for a node ID to only one of two copies. The other one must ask the nodes of its
+// cluster even if they were not members in their last metadata, because only their answer stops it.
+func TestRequestJoin_OldMetadata(t *testing.T) {
+	for clusterID, asks := range map[string]bool{"c": true, "": false} {
+		m := New(Options{
+			Self: node.Info{ID: "a", Address: "a:1"}, Raft: new(joiningNode), Peers: joinedPeers{},
+			Store: &memoryStore{current: node.Cluster{ID: "c"}}, AddressBook: NewAddressBook(), Logger: zap.NewNop(),
+		})
+		m.options.AddressBook.setAlive(node.Info{ID: "b", Address: "b:1", ClusterID: clusterID})
+		if err := m.requestJoin(); (err == nil) != asks {
+			t.Errorf("with a node of cluster %q: got %v", clusterID, err)
+		}
+	}
+}
+
+// followerOfB is a follower whose leader has the address b:1 in the configuration.
+type followerOfB struct{ joiningNode }
+
+func (*followerOfB) Servers() ([]node.Server, uint64, error) {
+	return []node.Server{{ID: "b", Address: "b:1"}}, 1, nil
+}
+
+// addressPeers answers a request to join with the address at which it was called.
+type addressPeers struct{ Peers }
+
+func (addressPeers) Join(_ context.Context, _, addr string, _ node.Info, _ bool) (string, error) {
+	return addr, nil
+}
+
+// TestJoin_CopyOfLeader: a follower does not forward the request of a copy of the leader to this copy.
+func TestJoin_CopyOfLeader(t *testing.T) {
+	m := New(Options{Raft: new(followerOfB), Peers: addressPeers{}, Store: &memoryStore{}, AddressBook: NewAddressBook(), Logger: zap.NewNop()})
+	copied := node.Info{ID: "b", Address: "copy:1"}
+	m.options.AddressBook.setAlive(copied)
+	if addr, err := m.Join(t.Context(), copied, false); addr != "b:1" {
+		t.Errorf("the request went to %q: %v", addr, err)
+	}
+}
