@@ -210,7 +210,7 @@ func describeTolerance(failures int) string {
 
 // describeLastAnswer returns a text such as "26 h ago".
 func describeLastAnswer(s serverObject) string {
-	silence := time.Since(s.LastAnswer)
+	silence := max(time.Since(s.LastAnswer), 0) // the clock of the leader may be ahead
 	switch {
 	case s.Alive:
 		return "now"
