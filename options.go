@@ -289,10 +289,11 @@ type Action struct {
 	// Method is the full name of the gRPC method. Package chatpb has a constant for each, such as
 	// chatpb.MessageService_Send_FullMethodName, which also stands for the messages on a Connect stream.
 	Method string
-	// RoomID is the room that the call changes or reads. It is empty if there is none, and if the call names the other
-	// user of a direct room instead. For a thread, it is the room that the thread belongs to.
+	// RoomID is the room that the call changes or reads. It is empty if there is none, or if the direct room with Target does not
+	// exist yet. For a thread, it is the room that the thread belongs to.
 	RoomID string
 	// RoomName is the name of that room, or the name that the call wants to create or join. Direct rooms have none.
+	// If the call renames the room, Authorizer runs a second time, with the new name.
 	RoomName string
 	// Target is the user whom the call names, for example to invite, or the other user of a direct room. It may be a
 	// user who does not exist.

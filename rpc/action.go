@@ -22,7 +22,7 @@ import (
 type Action struct {
 	User        string // canonical name of the caller
 	Method      string // full name of the gRPC method
-	RoomID      string // empty if the call concerns no single room, or the direct room with Target
+	RoomID      string // empty if the call concerns no single room that exists
 	RoomName    string // canonical name of the room, which the call may create
 	Target      string // canonical name of the user whom the call names, or of the other user of a direct room
 	Attachments []*chatpb.Attachment
@@ -60,7 +60,12 @@ func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (
 		call := &hostCall{action: a}
 		ctx = context.WithValue(ctx, hostCallKey{}, call)
 		if s.options.Authorizer != nil {
-			if err := s.callAuthorizer(ctx, a); err != nil {
+			err := s.callAuthorizer(ctx, a)
+			if r, ok := req.(*chatpb.UpdateRoomRequest); ok && r.Name != nil && err == nil { // rules for names must hold after a rename
+				a.RoomName, _ = canonicalName("name", *r.Name) // the handler refuses invalid names
+				err = s.callAuthorizer(ctx, a)
+			}
+			if err != nil {
 				return ctx, call.refuse(err, req)
 			}
 		}
@@ -116,8 +121,15 @@ func (s *Service) newAction(ctx context.Context, method string, req any) (Action
 	return a, err
 }
 
-// completeAction adds the names of the caller, of the room, and of the other user of a direct room. It replaces a thread by its
-// parent.
+// namesDirectRoom reports whether a request names a direct room by its other user.
+func namesDirectRoom(req proto.Message) bool {
+	r, hasTarget := req.(interface{ GetTarget() *chatpb.Target })
+	_, opens := req.(*chatpb.OpenDirectRoomRequest)
+	return opens || hasTarget && r.GetTarget().GetUser() != ""
+}
+
+// completeAction adds the names of the caller and of the room, and the ID and the other user of a direct room. It replaces a thread by
+// its parent.
 func (s *Service) completeAction(ctx context.Context, a *Action) error {
 	room, err := parseRoomID(a.RoomID)
 	if err == nil { // otherwise the handler returns the error
@@ -130,6 +142,11 @@ func (s *Service) completeAction(ctx context.Context, a *Action) error {
 		caller, ok, err := v.Account(callerFromContext(ctx).Account)
 		if !ok {
 			return cmp.Or(err, chaterr.ErrUnauthenticated)
+		}
+		if room == 0 && a.Target != "" && namesDirectRoom(a.Request) {
+			if room, _ = v.DirectRoom(caller.ID, a.Target); room != 0 { // RoomNames returns an error of the view
+				a.RoomID = formatRoomID(room)
+			}
 		}
 		name, peer, err := v.RoomNames(caller.ID, room)
 		a.User, a.RoomName, a.Target = caller.Name, cmp.Or(name, a.RoomName), cmp.Or(a.Target, peer)

@@ -93,7 +93,7 @@ func TestAuthorizer_Action(t *testing.T) {
 		"send to a user": {func() error {
 			_, err := messages.Send(ctx, &chatpb.SendRequest{Target: &chatpb.Target{To: &chatpb.Target_User{User: "BOB"}}, Text: "x"})
 			return err
-		}, " bob 0"},
+		}, direct + " bob 0"},
 		"send to a direct room": {func() error {
 			_, err := messages.Send(ctx, &chatpb.SendRequest{Target: roomTarget(direct), Attachments: []*chatpb.Attachment{{Uri: "x"}}})
 			return err
@@ -101,7 +101,7 @@ func TestAuthorizer_Action(t *testing.T) {
 		"open a direct room": {func() error {
 			_, err := rooms.OpenDirectRoom(ctx, &chatpb.OpenDirectRoomRequest{Name: "Bob"})
 			return err
-		}, " bob 0"},
+		}, direct + " bob 0"},
 		"join by name": {func() error {
 			_, err := rooms.JoinRoom(ctx, &chatpb.JoinRoomRequest{Room: &chatpb.JoinRoomRequest_Name{Name: "lobby"}})
 			return err
@@ -117,6 +117,25 @@ func TestAuthorizer_Action(t *testing.T) {
 		}
 		if got := fmt.Sprint(got.RoomID, " ", got.Target, " ", len(got.Attachments)); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+// TestAuthorizer_Rename: a user cannot give a room a name that the Authorizer refuses.
+func TestAuthorizer_Rename(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	alice := h.newUser("alice")
+	room := formatRoomID(h.createLobby(alice))
+	h.options.Authorizer = func(_ context.Context, a Action) error {
+		if a.RoomName == "official" {
+			return errors.New("reserved")
+		}
+		return nil
+	}
+	for name, want := range map[string]codes.Code{"Official": codes.PermissionDenied, "hall": codes.OK} {
+		req := &chatpb.UpdateRoomRequest{OperationId: newOperationID(), RoomId: room, Name: &name}
+		if _, err := chatpb.NewRoomServiceClient(h.conn).UpdateRoom(alice.withToken(t.Context()), req); gstatus.Code(err) != want {
+			t.Errorf("%s: got %v, want %v", name, err, want)
 		}
 	}
 }
