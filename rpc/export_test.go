@@ -203,3 +203,24 @@ func TestExport_Pages(t *testing.T) {
 		}
 	}
 }
+
+// TestExport_HiddenSizes: the cursors of an export do not reveal the lengths of the messages in a hidden history.
+func TestExport_HiddenSizes(t *testing.T) {
+	var pages []int
+	for _, length := range []int{1, state.MaxText} {
+		h := newTestHost(t, zap.NewNop())
+		alice, eve := h.newUser("alice"), h.newUser("eve")
+		room := h.createLobby(alice)
+		h.mustPropose(alice.Actor, &state.UpdateRoom{Room: room, Rules: &state.Rules{HideHistory: true}})
+		for range 300 {
+			h.sendMessage(alice, room, strings.Repeat("x", length))
+		}
+		h.mustPropose(eve.Actor, &state.JoinRoom{Room: room})
+		n := 1
+		h.readExport(eve.Account, func() { n++ })
+		pages = append(pages, n)
+	}
+	if pages[0] != pages[1] {
+		t.Errorf("the export has %d pages after short messages, and %d after long ones", pages[0], pages[1])
+	}
+}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"math"
 	"slices"
 
 	"example.com/chat/fsm/fsmpb"
@@ -12,6 +13,8 @@ const (
 	// exportScanCost is the number of bytes that each record of a scan counts in addition, and exportLookupCost the number for
 	// a record that is found by its key.
 	exportScanCost, exportLookupCost = 128, 2 << 10
+	// exportHiddenCost replaces the size of a message that the account cannot read.
+	exportHiddenCost = 4 << 10
 )
 
 // ExportCursor is the start of a page of an export. No value gives access to the data of other accounts.
@@ -126,14 +129,22 @@ func (e *exportPage) addRoom() (done bool) {
 		}
 		e.add(r)
 	}
+	lastIndex := e.at.Index
 	if parentMember.Left { // cursors must not reveal how many messages the room has received since
-		return e.addMessages(min(e.at.Index, parentMember.Index))
+		lastIndex = min(lastIndex, parentMember.Index)
 	}
-	return e.addMessages(e.at.Index)
+	lastHidden := uint64(0)
+	if parentMember.Left || rec.Kind == Thread && hidesThread(parent, parentMember, rec) {
+		lastHidden = math.MaxUint64
+	} else if rec.Rules.GetHideHistory() {
+		lastHidden = parentMember.JoinedSeq
+	}
+	return e.addMessages(lastIndex, lastHidden)
 }
 
-// addMessages reads all messages of a room up to a log index, because there is no index by sender.
-func (e *exportPage) addMessages(lastIndex uint64) (done bool) {
+// addMessages reads all messages of a room up to a log index, because there is no index by sender. The account cannot read the
+// messages up to the number lastHidden, so cursors must not depend on their sizes.
+func (e *exportPage) addMessages(lastIndex, lastHidden uint64) (done bool) {
 	room, done := e.at.ID, true
 	var m fsmpb.Message
 	e.scan(key(keyMessage, room, e.at.Seq), prefixEnd(key(keyMessage, room)), func(k, value []byte) bool {
@@ -141,7 +152,11 @@ func (e *exportPage) addMessages(lastIndex uint64) (done bool) {
 			return false
 		}
 		if e.at.Seq, done = lastNumber(k), e.budget > 0; done {
-			e.budget -= exportScanCost + len(value)
+			size := len(value)
+			if e.at.Seq <= lastHidden && m.Sender != e.owner {
+				size = exportHiddenCost
+			}
+			e.budget -= exportScanCost + size
 			e.addMessage(room, e.at.Seq, &m)
 		}
 		return done
