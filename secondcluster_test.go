@@ -3,6 +3,7 @@ package chat_test
 import (
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -112,6 +113,26 @@ func TestSecondCluster_SeedsAreMembers(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		if id := c.Nodes[3].Status().ClusterID; id != "" && id != c.Nodes[0].Status().ClusterID {
 			t.Errorf("the new nodes have formed cluster %s", id)
+		}
+	})
+}
+
+// TestSecondCluster_AddedNodesWiped: five nodes have the options of the three founders, and only one founder still has its directory.
+// The empty nodes form no cluster while that one is down.
+func TestSecondCluster_AddedNodesWiped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		for _, n := range c.Nodes {
+			n.Kill()
+		}
+		for _, n := range c.Nodes[1:] {
+			n.Wipe()
+			n.Restart()
+			c.Add(func(o *chat.Options) { o.BootstrapExpect, o.Seeds = 3, c.Nodes[0].Options.Seeds })
+		}
+		time.Sleep(15 * time.Second)
+		if s := c.Nodes[1].Status(); s.ClusterID != "" || !strings.Contains(s.Detail, "waiting for the seed "+c.Nodes[0].Addr) {
+			t.Errorf("got %+v", s)
 		}
 	})
 }

@@ -142,6 +142,9 @@ func (m *Membership) joinOrForm() {
 
 // checkSeeds returns an error if a seed other than the candidates answers as a member of a cluster. Gossip may not have reached
 // that seed yet, and it hides a member that has the node ID of a candidate.
+//
+// It also returns an error if the seeds are enough to form the cluster, and a node that is no seed would take the place of one that
+// does not answer. That seed may have the data of a cluster, to which the others were added later.
 func (m *Membership) checkSeeds(candidates []node.Info) error {
 	var seeds []node.Info
 	for _, addr := range m.options.Seeds {
@@ -149,16 +152,30 @@ func (m *Membership) checkSeeds(candidates []node.Info) error {
 			seeds = append(seeds, node.Info{Address: addr})
 		}
 	}
-	return m.callNodes(seeds, func(ctx context.Context, seed node.Info) func() error {
+	notSeeds := slices.DeleteFunc(slices.Clone(candidates), func(n node.Info) bool {
+		return n.ID == m.options.Self.ID || slices.Contains(m.options.Seeds, n.Address)
+	})
+	silent := ""
+	err := m.callNodes(seeds, func(ctx context.Context, seed node.Info) func() error {
 		n, err := m.options.ProbeSeed(ctx, seed.Address)
 		return func() error {
-			if err != nil || !n.Formed {
-				return nil
+			switch {
+			case err != nil:
+				silent = seed.Address
+			case n.Formed:
+				return fmt.Errorf("node %q at %s is a member of cluster %q; waiting to join it, which needs a node ID that no member has",
+					n.ID, seed.Address, n.ClusterID)
+			default: // a seed can be another name of a candidate
+				notSeeds = slices.DeleteFunc(notSeeds, func(candidate node.Info) bool { return candidate.ID == n.ID })
 			}
-			return fmt.Errorf("node %q at %s is a member of cluster %q; waiting to join it, which needs a node ID that no member has",
-				n.ID, seed.Address, n.ClusterID)
+			return nil
 		}
 	})
+	if err == nil && silent != "" && len(notSeeds) > 0 && len(m.options.Seeds)+1 >= len(candidates) {
+		return fmt.Errorf("waiting for the seed %s, which may have the data of a cluster; to form a new cluster without it, "+
+			"put the address of node %q in Seeds", silent, notSeeds[0].ID)
+	}
+	return err
 }
 
 // tryForm makes one attempt to form a cluster with some nodes, this one included. If some of them already belong to a

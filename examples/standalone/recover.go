@@ -28,7 +28,7 @@ func recoverNode(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 	}
 	return t.print(out, map[string]any{"done": true, "node": r.NodeID, "cluster": r.NewClusterID, "old_data_dir": r.OldDataDir},
 		"%s is the only node of the new cluster %s; the old directory is %s\n"+
-			"start this node as before, and the other nodes with empty directories and --join\n"+
+			"start this node as before, and the other nodes with empty directories and --join, but without --expect\n"+
 			"delete the old directory when the cluster works, because later deletions do not reach it", r.NodeID, r.NewClusterID, r.OldDataDir)
 }
 
