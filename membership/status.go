@@ -173,11 +173,12 @@ func findServerProblems(s Status, now time.Time) (findings []node.Finding) {
 	case answering <= s.Voters/2:
 		findings = append(findings, node.Critical("NO_QUORUM", "",
 			fmt.Sprintf("%d of %d voters answer, and %d are necessary: nothing can be changed", answering, s.Voters, s.Voters/2+1),
-			start+", or repair the network; if other servers have replaced them, ask those; "+
+			start+", or repair the network, TLS or the secret; if other servers have replaced them, ask those; "+
 				"if their disks are lost, recover the cluster from one node"))
 	case answering == s.Voters/2+1 && len(silent) > 0:
 		findings = append(findings, node.Critical("NO_FAILURE_TOLERATED", "",
-			fmt.Sprintf("%d of %d voters answer: the next failure stops all changes", answering, s.Voters), start+", or a new node"))
+			fmt.Sprintf("%d of %d voters answer: the next failure stops all changes", answering, s.Voters),
+			start+", or a new node; if it runs, check the network, TLS and the secret"))
 	case s.Voters == 2 && len(standby) > 0:
 		findings = append(findings, node.Warning("TWO_VOTERS", "", "2 voters tolerate no failure",
 			fmt.Sprintf("stop no node until %s is a voter; if it is down, start it, or keep a removed server", standby[0])))

@@ -18,7 +18,7 @@ var advice = []struct {
 	cause error
 	text  string
 }{
-	{syscall.ENOSPC, "free some space there and start the node again: no acknowledged message is lost"},
+	{syscall.ENOSPC, "free some space there, and repeat this command: no acknowledged message is lost"},
 	{syscall.EROFS, "choose a directory on a writable file system"},
 	{fs.ErrPermission, "run the program as a user with read and write permission; after restore or recover as root, use chown -R"},
 	{chat.ErrOtherNode, "use the --id of that node, or choose another --data-dir"},

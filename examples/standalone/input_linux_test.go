@@ -99,7 +99,7 @@ func fillDisk(t *testing.T, name string, free int64) {
 // with advice, at its start and later. It has all acknowledged messages after space has been freed.
 func TestRun_Full(t *testing.T) {
 	heavy.OrRace(t)
-	const advice = "free some space there and start the node again"
+	const advice = "free some space there, and repeat this command"
 	dir := mountSmallDisk(t, "160m") // the node refuses messages below 64 MiB
 	ports, err := freePorts(randomPort(), 1)
 	if err != nil {

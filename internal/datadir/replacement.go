@@ -35,7 +35,7 @@ func checkNoReplacement(dir string) error {
 	}
 	step := "delete it, and repeat the command"
 	if _, err := os.Lstat(dir + asideSuffix + "-1"); err == nil {
-		step += fmt.Sprintf("; if %s is missing, first give that name to the newest %s-*", dir, dir+asideSuffix)
+		step += fmt.Sprintf("; if the command was a recovery and %s is missing, first give that name to the newest %s-*", dir, dir+asideSuffix)
 	}
 	return fmt.Errorf("%s: %w: a restore or a recovery is not finished; wait for its end or, if it was interrupted, %s",
 		dir+replacementSuffix, fs.ErrExist, step)
