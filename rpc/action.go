@@ -46,6 +46,9 @@ func hostCallFromContext(ctx context.Context) *hostCall {
 	return call
 }
 
+// maxActionBytes limits a request that waits for the host program before it is validated. The largest valid one has about 64 KiB.
+const maxActionBytes = 128 << 10
+
 // authorizeByHost asks the host program whether the caller may make a call, and creates the account of the user whom the call
 // names. It returns a context for propose. The host program is not asked about its own calls.
 func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (context.Context, error) {
@@ -53,6 +56,9 @@ func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (
 		return ctx, nil
 	}
 	if _, local := localUser(ctx); !local && (s.options.Authorizer != nil || s.options.BeforeCommit != nil) {
+		if size := proto.Size(req.(proto.Message)); size > maxActionBytes {
+			return nil, grpcerr.Invalid("request", "has %d bytes, at most %d are allowed", size, maxActionBytes)
+		}
 		a, err := s.newAction(ctx, method, req)
 		if err != nil {
 			return nil, err

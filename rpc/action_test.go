@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -138,6 +139,15 @@ func TestAuthorizer_Rename(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", name, err, want)
 		}
 	}
+}
+
+// TestAuthorizer_LargeRequest: a request that cannot be valid does not wait in memory for the host program.
+func TestAuthorizer_LargeRequest(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	h.options.Authorizer = func(context.Context, Action) error { return errors.New("was asked") }
+	req := &chatpb.ListMessagesRequest{PageToken: strings.Repeat("x", maxActionBytes)}
+	_, err := chatpb.NewMessageServiceClient(h.conn).ListMessages(h.newUser("alice").withToken(t.Context()), req)
+	wantStatus(t, "ListMessages", err, codes.InvalidArgument, "INVALID")
 }
 
 // TestRefusal_Retries: a retry has the outcome of the first attempt that was committed or refused, whatever the host
