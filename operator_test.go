@@ -123,7 +123,11 @@ func TestOperator_CopiedDirectory(t *testing.T) {
 		checkMessages(t, c, alice, c.Nodes[:3]...)
 		_, err := chat.New(second.Options)
 		expectError(t, err, chat.ErrCorrupt)
-		mustGet(chat.Verify(dir))
+		_, err = chat.Verify(dir)
+		expectError(t, err, chat.ErrCorrupt)
+		if plan, err := chat.Recover(t.Context(), dir); len(plan.Damage) != 1 {
+			t.Errorf("the plan of a recovery is %+v, %v", plan, err)
+		}
 	})
 }
 

@@ -169,7 +169,7 @@ func findServerProblems(s Status, now time.Time) (findings []node.Finding) {
 		findings = append(findings, node.Critical("NO_QUORUM", "",
 			fmt.Sprintf("the data directory of %s was replaced, and the other voters are no majority", strings.Join(emptied, " and ")),
 			"keep the directories of the other servers, which have the only copies; unless the replaced directories still exist, "+
-				"stop all nodes, and recover the cluster from the server with the newest log: highest term first, then most entries"))
+				"stop all nodes, and recover the cluster from its server with the newest log: highest term first, then most entries"))
 	case answering <= s.Voters/2:
 		findings = append(findings, node.Critical("NO_QUORUM", "",
 			fmt.Sprintf("%d of %d voters answer, and %d are necessary: nothing can be changed", answering, s.Voters, s.Voters/2+1),

@@ -59,12 +59,12 @@ func printRecoveryPlan(t *toolFlags, r chat.Recovery, out io.Writer) error {
 	text += fmt.Sprintf("  its last change is from %s; later messages, deletions, bans, logouts and passwords are lost\n",
 		r.LastTime.UTC().Format(time.RFC3339))
 	text += "  it does not know servers that were added later; if the cluster runs on such servers, do not recover\n"
-	text += fmt.Sprintf("  its last log entry has term %d\n", r.LastTerm)
-	text += "  if several nodes have data, recover only one: highest term first, then most log entries\n"
+	text += fmt.Sprintf("  its last log entry has term %d in cluster %s\n", r.LastTerm, r.OldClusterID)
+	text += "  if several nodes have data, recover only one: the cluster with the newest change, then the highest term, then most log entries\n"
 	text += fmt.Sprintf("nothing was done; if %s can never run again as before, execute this command:\n%s recover --data-dir %s --lost %s",
 		strings.Join(lost, " and "), shellCommand(os.Args[0]), shellCommand(t.dataDir), strings.Join(lost, ","))
 	return t.print(out, map[string]any{"done": false, "node": r.NodeID, "last_entry": r.LastEntry, "last_time": r.LastTime,
-		"last_term": r.LastTerm, "removed": ids, "unreachable": append([]string{}, r.Unreachable...),
+		"old_cluster": r.OldClusterID, "last_term": r.LastTerm, "removed": ids, "unreachable": append([]string{}, r.Unreachable...),
 		"damage": append([]string{}, r.Damage...)}, "%s", text)
 }
 

@@ -120,7 +120,7 @@ func printStatus(out io.Writer, s chat.Status) error {
 	fmt.Fprintf(&b, "cluster %s, feature level %d, leader %s\n", cmp.Or(s.ClusterID, "unknown"), s.Level, cmp.Or(s.Leader, "unknown"))
 	fmt.Fprintf(&b, "the cluster %s\n", describeTolerance(s.FailuresTolerated))
 	if !hasLeader {
-		fmt.Fprintf(&b, "%s answers, but is not ready: %s\n", s.NodeID, flagNames.Replace(s.Detail))
+		fmt.Fprintf(&b, "%s answers, but is not ready: %s\n", s.NodeID, flagNames.Replace(cmp.Or(s.Detail, "it cannot call the leader")))
 	}
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for i, v := range toServerObjects(s) {

@@ -101,9 +101,8 @@ func OpenAt(at raftlog.Location, nodeID string) (*Dir, error) {
 	if exists && nodeID != "" && id.NodeID != nodeID {
 		return nil, fmt.Errorf("%s is the data directory of node %q, not of %q: %w", at.Path, id.NodeID, nodeID, chaterr.ErrOtherNode)
 	}
-	if id.Outdated && nodeID != "" {
-		return nil, fmt.Errorf("%s is an old copy, because node %q has run with another copy of it; as a voter, it could lose messages: %w",
-			at.Path, nodeID, chaterr.ErrCorrupt)
+	if err := id.checkNotOutdated(at.Path); err != nil && nodeID != "" {
+		return nil, err
 	}
 	if !exists {
 		if err := at.FS.CheckFreeSpace(at.Path, minFreeSpace); err != nil {
@@ -297,7 +296,7 @@ func (d *Dir) Adopt(c node.Cluster) error {
 }
 
 // MarkOutdated records durably that the node runs with another copy of the directory, which has newer votes and entries. Open then
-// refuses this copy for a node. Verify and Recover still read it.
+// refuses this copy for a node. Verify and Recover report it as damage.
 func (d *Dir) MarkOutdated() error {
 	return d.updateIdentity(func(id *identity) { id.Outdated = true })
 }

@@ -66,6 +66,14 @@ func (id *identity) addServerIDs() {
 	}
 }
 
+// checkNotOutdated returns an error after Dir.MarkOutdated.
+func (id identity) checkNotOutdated(dir string) error {
+	if !id.Outdated {
+		return nil
+	}
+	return fmt.Errorf("%s is an old copy, and lacks the messages that node %q has received with another one: %w", dir, id.NodeID, chaterr.ErrCorrupt)
+}
+
 // cluster returns the cluster that the node belongs to.
 func (id identity) cluster() node.Cluster {
 	c := node.Cluster{ID: id.ClusterID}

@@ -112,6 +112,7 @@ func (d *Dir) createRecovered(r Recovery, log *zap.Logger) (newDir string, err e
 func (d *Dir) planRecovery(r *Recovery, log *zap.Logger) (err error) {
 	id := d.identity()
 	r.NodeID, r.ClusterID = id.NodeID, id.ClusterID
+	err = r.addDamage(id.checkNotOutdated(d.path))
 	checked := fsm.Check(d.StateDir(), log, func(problem error) { err = errors.Join(err, r.addDamage(problem)) })
 	if err != nil {
 		return err

@@ -52,6 +52,7 @@ func verifyDir(dir string, log *zap.Logger) (v Verified, err error) {
 		report(fmt.Errorf("%s: %w: the file is missing", filepath.Join(dir, identityFile), chaterr.ErrCorrupt))
 	}
 	v.NodeID, v.ClusterID = id.NodeID, id.ClusterID
+	report(id.checkNotOutdated(dir))
 
 	v.FirstEntry, v.LastEntry, e = at.Verify(report)
 	if errors.Is(e, chaterr.ErrDataDirInUse) {

@@ -105,6 +105,10 @@ func selectReaction(own OwnCluster, other OtherCluster, refusing bool) (r reacti
 		return refuseDuringContact, fmt.Sprintf("the cluster of %s has few log entries, and the other one has a server with that ID", own.NodeID),
 			fmt.Sprintf("if %[1]s has it, stop the cluster of %[2]s, and follow the status of %[1]s; "+
 				"otherwise stop %[1]s", other.NodeID, own.NodeID)
+	case own.FormedAlone && alone && own.Applied <= maxNewEntries: // a read replica never calls it as a server
+		return reportOnly, own.NodeID + " has few log entries, and may have lost its data directory",
+			fmt.Sprintf("if %[1]s has it, stop %[2]s, and follow the status of %[1]s; otherwise stop the nodes of the other one, %[3]s",
+				other.NodeID, own.NodeID, rejoin)
 	}
 	return reportOnly, "clients may reach either cluster",
 		"stop the nodes of the other one, " + rejoin

@@ -66,3 +66,12 @@ func TestSecondCluster_FormedAlone(t *testing.T) {
 		}
 	}
 }
+
+// A single voter that has lost its directory does not advise to discard its read replica, which has the only copy.
+func TestSecondCluster_ReplicaHasData(t *testing.T) {
+	var s SecondCluster
+	s.Record(OwnCluster{ID: "new", NodeID: "n1", Servers: []node.Server{{ID: "n1"}}, FormedAlone: true}, OtherCluster{ID: "old", NodeID: "n2"})
+	if fix := s.Findings()[0].Fix; !strings.Contains(fix, "if n2 has it, stop n1") {
+		t.Errorf("the advice is %q", fix)
+	}
+}
