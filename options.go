@@ -113,8 +113,9 @@ type Options struct {
 	// Check the expiry and revocation of credentials here, because an interceptor runs only once. Authenticator must be fast
 	// and safe for concurrent use.
 	//
-	// A gRPC status error refuses the call with that status: return the code UNAVAILABLE if your database fails. Any other
-	// error refuses the call with the code UNAUTHENTICATED. The user sees the text of the error.
+	// A gRPC status error refuses the call with that status: return the code UNAVAILABLE if your database fails, and
+	// clients repeat the call. Any other error refuses the call with the code UNAUTHENTICATED. The user sees
+	// the text of the error.
 	//
 	// Return an ID that never changes and is never reused, because the rooms and messages belong to this name. Set the name
 	// that people see with Client.UpdateAccount. The ID must be canonical (RFC 8265), or the call fails: 1 to 64 bytes, without
@@ -148,7 +149,7 @@ type Options struct {
 	//
 	// A gRPC status error refuses the call with that status. Any other error refuses it with client.ErrNotAllowed. The user
 	// sees the text of the error. A refusal is final: a retry with the same operation ID is refused, too. If your database fails,
-	// return a status with the code UNAVAILABLE, after which clients repeat the call.
+	// return a status with the code UNAVAILABLE or INTERNAL, after which clients repeat the call.
 	Authorizer func(ctx context.Context, a Action) error
 
 	// BeforeCommit can change the content of a message before it is sent or edited, or refuse it like Authorizer, for

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 
-	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -199,12 +198,8 @@ func (c *hostCall) refuse(err error, req any) error {
 
 // isTemporary reports whether clients repeat a call after an error of the host program.
 func isTemporary(err error) bool {
-	switch gstatus.Code(grpcerr.ToStatus(err)) {
-	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Aborted, codes.ResourceExhausted:
-		return true
-	default:
-		return false
-	}
+	err = grpcerr.ToStatus(err)
+	return grpcerr.Reason(err) != grpcerr.Internal && grpcerr.IsTemporary(gstatus.Code(err)) // a plain error is a refusal
 }
 
 // propose proposes a command and returns its result.

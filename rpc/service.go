@@ -350,7 +350,8 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 		chain := intercept
 		if hostInterceptor != nil {
 			chain = func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-				return hostInterceptor(ctx, req, info, func(ctx context.Context, req any) (any, error) { return intercept(ctx, req, info, handle) })
+				resp, err := hostInterceptor(ctx, req, info, func(ctx context.Context, req any) (any, error) { return intercept(ctx, req, info, handle) })
+				return resp, grpcerr.NameHostRefusal(err)
 			}
 		}
 		return desc.Handler(srv, ctx, func(req any) error {
@@ -466,7 +467,7 @@ func (s *Service) runWithRecover(method string, run func() error) (err error) {
 
 // toStatus converts an error to a gRPC status, and logs it if it is unexpected.
 func (s *Service) toStatus(method string, err error) error {
-	statusErr := grpcerr.ToStatus(publicError(err))
+	statusErr := grpcerr.NameHostRefusal(grpcerr.ToStatus(publicError(err)))
 	s.options.CountError(cmp.Or(grpcerr.Reason(statusErr), gstatus.Code(statusErr).String()))
 	if grpcerr.Reason(statusErr) == grpcerr.Internal && !errors.Is(err, errPanic) {
 		s.log.Error("call failed with an unexpected error", zap.String("method", method), zap.Error(err))

@@ -14,11 +14,17 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
+// ConnectTimeout limits one attempt to connect, which consists of the look-up
+// of the name and the handshakes of TCP, TLS and HTTP/2. It is gRPC's default.
+// A call with a shorter deadline fails, but the attempt continues for the next
+// call.
+const ConnectTimeout = 20 * time.Second
+
 // reconnectParams limit the backoff between attempts to connect to one second. gRPC's default of up to two
 // minutes is too long after a partition. The callers have a backoff of their own for retries.
 var reconnectParams = grpc.ConnectParams{
 	Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
-	MinConnectTimeout: time.Second,
+	MinConnectTimeout: ConnectTimeout,
 }
 
 // Sizes of the flow control windows in bytes. They are static because gRPC otherwise estimates them with a
@@ -30,17 +36,12 @@ const (
 )
 
 // New returns a client connection that connects at the first call. dial gets addr without prior name
-// resolution; nil dials TCP. A nil tlsConfig disables TLS. After idleTimeout without a call the connection is
+// resolution; see [TCPDialer]. A nil tlsConfig disables TLS. After idleTimeout without a call the connection is
 // closed until the next call; 0 keeps it open.
 func New(addr string, tlsConfig *tls.Config, dial func(ctx context.Context, addr string) (net.Conn, error), idleTimeout time.Duration, options ...grpc.DialOption) (*grpc.ClientConn, error) {
 	creds := insecure.NewCredentials()
 	if tlsConfig != nil {
 		creds = credentials.NewTLS(tlsConfig)
-	}
-	if dial == nil {
-		dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", addr)
-		}
 	}
 	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append([]grpc.DialOption{
 		grpc.WithTransportCredentials(creds), grpc.WithContextDialer(dial),

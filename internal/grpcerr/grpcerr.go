@@ -19,6 +19,10 @@ import (
 // Internal is the reason of an error without a mapping.
 const Internal = "INTERNAL"
 
+// HostRefused is the reason of a status with which the host program has refused
+// a call.
+const HostRefused = "HOST_REFUSED"
+
 // Domain is the domain of the google.rpc.ErrorInfo in each status that this package creates.
 const Domain = "chat"
 
@@ -122,6 +126,32 @@ func (m mapping) newStatus(err error) error {
 		return s.Err() // the details could not be marshaled
 	}
 	return detailed.Err()
+}
+
+// IsTemporary reports whether a call that has failed with a status code can
+// succeed if the caller only repeats it.
+func IsTemporary(code codes.Code) bool {
+	switch code {
+	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Aborted, codes.ResourceExhausted, codes.Internal, codes.Unknown:
+		return true
+	default:
+		return false
+	}
+}
+
+// NameHostRefusal adds the reason HOST_REFUSED to a status error of the host
+// program. Without a reason, clients would take the refusal for the error of a
+// proxy, and repeat the call. Temporary errors, errors with a reason and nil are
+// returned unchanged.
+func NameHostRefusal(err error) error {
+	if err == nil || Reason(err) != "" || IsTemporary(status.Code(err)) {
+		return err
+	}
+	named, detailsErr := status.Convert(err).WithDetails(&errdetails.ErrorInfo{Reason: HostRefused, Domain: Domain})
+	if detailsErr != nil {
+		return err
+	}
+	return named.Err()
 }
 
 // FromStatus converts a received status error to an error that wraps the matching one of package chaterr

@@ -87,6 +87,7 @@ func (o *Operator) tryNodes(ctx context.Context, call func(addr string) (done bo
 	o.mu.Lock()
 	addresses := slices.Clone(o.addresses)
 	o.mu.Unlock()
+	o.awaitAnyConn(ctx, addresses)
 	var errs []error
 	for _, addr := range addresses {
 		done, err := call(addr)
@@ -110,6 +111,22 @@ func (o *Operator) tryNodes(ctx context.Context, call func(addr string) (done bo
 		return errs[i]
 	}
 	return errors.Join(errs...)
+}
+
+// awaitAnyConn connects to all addresses, and waits until one connection is open
+// or all have failed. On a slow path, that takes longer than operatorCallTimeout.
+func (o *Operator) awaitAnyConn(ctx context.Context, addresses []string) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var waits sync.WaitGroup
+	for _, addr := range addresses {
+		waits.Go(func() {
+			if o.tunnels.awaitConn(ctx, addr) {
+				cancel()
+			}
+		})
+	}
+	waits.Wait()
 }
 
 // findReason returns a short error for a call that could not be sent: ErrPeerRefused or ErrNoLeader, with the

@@ -1,12 +1,15 @@
 package peer
 
 import (
+	"context"
+	"errors"
 	"net"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
+	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcdial"
 )
 
@@ -18,9 +21,9 @@ type poolKey struct {
 }
 
 type pooledConn struct {
-	conn     *grpc.ClientConn
-	users    int // number of tunnels or calls that are open or being opened
-	timeouts int // number of successive handshakes without an answer
+	conn         *grpc.ClientConn
+	users        int       // number of tunnels or calls that are open or being opened
+	failingSince time.Time // start of the first of the last consecutive handshakes that failed
 }
 
 // isUnused reports whether the connection can be closed without an effect on any tunnel or call.
@@ -87,19 +90,53 @@ func (t *Tunnels) removeBrokenConns() {
 	}
 }
 
-// recordHandshake removes a connection after three successive handshakes without an answer. TCP
-// detects a dead peer only after a quarter of an hour, and a server with default options does not
-// allow HTTP/2 pings more often than every five minutes.
-func (t *Tunnels) recordHandshake(key poolKey, pooled *pooledConn, timedOut bool) {
+// recordHandshake replaces a connection on which all handshakes have failed for
+// handshakeTimeout. The connection may be dead: TCP detects that only after a
+// quarter of an hour, and a server with default options does not allow HTTP/2
+// pings more often than every five minutes. Or the connection leads to the
+// wrong node, because a name had an old address. A refusal does not end the
+// other tunnels of the connection.
+func (t *Tunnels) recordHandshake(key poolKey, pooled *pooledConn, start time.Time, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch {
-	case t.pool[key] != pooled: // removed already
-	case !timedOut:
-		pooled.timeouts = 0
-	case pooled.timeouts < 2:
-		pooled.timeouts++
-	default:
+	if err == nil || errors.Is(err, chaterr.ErrPeerRefused) && pooled.users > 1 {
+		pooled.failingSince = time.Time{}
+		return
+	}
+	if pooled.failingSince.IsZero() {
+		pooled.failingSince = start
+	}
+	if t.pool[key] == pooled && time.Since(pooled.failingSince) >= handshakeTimeout {
 		t.removeConnLocked(key)
+	}
+}
+
+// Preconnect begins to open the connections that this node needs if it, or the
+// node at addr, becomes the leader. It does not wait. With a slow name server or
+// a long round trip, a connection takes longer to open than an election lasts.
+// Call Preconnect regularly, because connections break or become idle.
+func (t *Tunnels) Preconnect(addr string) {
+	for _, p := range []Purpose{RaftControl, RaftBulk, Call} {
+		if pooled, err := t.acquireConn(poolKey{addr, p}); err == nil { // Dial returns the same error
+			pooled.conn.Connect()
+			t.releaseConn(pooled)
+		}
+	}
+}
+
+// awaitConn waits until the connection for calls to an address is open or has
+// failed, or until ctx ends. It reports whether the connection is open.
+func (t *Tunnels) awaitConn(ctx context.Context, addr string) bool {
+	pooled, err := t.acquireConn(poolKey{addr, Call})
+	if err != nil {
+		return false
+	}
+	defer t.releaseConn(pooled)
+	for {
+		pooled.conn.Connect()
+		state := pooled.conn.GetState()
+		if state != connectivity.Idle && state != connectivity.Connecting || !pooled.conn.WaitForStateChange(ctx, state) {
+			return state == connectivity.Ready
+		}
 	}
 }

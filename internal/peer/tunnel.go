@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcdial"
 	"example.com/chat/internal/limit"
 	"example.com/chat/internal/peer/peerpb"
 )
@@ -97,6 +98,9 @@ func NewTunnels(o Options) *Tunnels {
 	o.ServerID = cmp.Or(o.ServerID, o.ID)
 	if o.OtherCluster == nil {
 		o.OtherCluster = func(string, string, bool) {}
+	}
+	if o.Dial == nil {
+		o.Dial = grpcdial.NewTCPDialer().Dial
 	}
 	if o.Audit == nil {
 		o.Audit = zap.NewNop()
@@ -186,10 +190,14 @@ func (t *Tunnels) Dial(ctx context.Context, p Purpose, node, addr string) (*Conn
 	// The stream must outlive ctx.
 	streamCtx, cancel := context.WithCancel(context.Background())
 	stop := context.AfterFunc(ctx, cancel)
-	c, err := t.openTunnel(streamCtx, cancel, pooled.conn, p, node)
-	timedOut := !stop()
-	t.recordHandshake(key, pooled, timedOut || errors.Is(err, errKeepaliveTimeout))
-	if timedOut { // an error of the stream would only say that it was canceled
+	var c *Conn
+	stream, err := peerpb.NewTunnelServiceClient(pooled.conn).Tunnel(streamCtx) // waits for the connection
+	if err == nil {
+		start := time.Now()
+		c, err = t.openTunnel(stream, cancel, p, node)
+		t.recordHandshake(key, pooled, start, err)
+	}
+	if !stop() { // an error of the stream would only say that it was canceled
 		err = context.Cause(ctx)
 	}
 	if err == nil {
@@ -209,13 +217,13 @@ func (t *Tunnels) Dial(ctx context.Context, p Purpose, node, addr string) (*Conn
 	return c, nil
 }
 
-func (t *Tunnels) openTunnel(streamCtx context.Context, cancel func(), conn *grpc.ClientConn, p Purpose, node string) (*Conn, error) {
-	stream, err := peerpb.NewTunnelServiceClient(conn).Tunnel(streamCtx)
-	if err != nil {
-		return nil, err
-	}
+// openTunnel runs the handshake on a new stream. It takes at most
+// handshakeTimeout.
+func (t *Tunnels) openTunnel(stream grpc.BidiStreamingClient[peerpb.TunnelRequest, peerpb.TunnelResponse], cancel func(), p Purpose, node string) (*Conn, error) {
 	c := newConn(clientStream{stream}, func() { _ = stream.CloseSend() }, cancel)
 	c.local, c.remote = Addr{t.localID(p), p}, Addr{node, p}
+	_ = c.SetReadDeadline(time.Now().Add(handshakeTimeout)) // never fails, like the call below
+	defer func() { _ = c.SetReadDeadline(time.Time{}) }()
 	if err := t.clientHandshake(c); err != nil {
 		switch status.Code(errors.Unwrap(err)) {
 		case codes.Unauthenticated, codes.PermissionDenied, codes.FailedPrecondition:

@@ -129,14 +129,18 @@ const (
 //     retry.
 //   - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A change may have been
 //     made.
+//   - HOST_REFUSED (the code of the host program): an interceptor or another function of the host
+//     program has refused the call with a status of its own. After an earlier attempt with an unknown
+//     outcome, the outcome remains unknown.
 //
-// An error without ErrorInfo comes from gRPC, a proxy or the host program:
+// An error without such an ErrorInfo comes from gRPC or a proxy, or is a temporary error of the host
+// program. Its code says nothing about what the cluster did: the change may have been made. Retry
+// with the same operation ID, and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists,
+// the caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request is larger than the
+// node accepts, which is 1 MiB with the recommended server options.
 //
-//   - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 1 MiB with the
-//     recommended server options.
-//   - UNIMPLEMENTED: the node does not have the method.
-//   - DEADLINE_EXCEEDED, UNAVAILABLE, CANCELED, UNKNOWN, INTERNAL: the change may have been made.
-//     Retry on another node with the same operation ID.
+// Connections: Behind a TCP load balancer, all nodes have one address. "Another node" then means a
+// new connection. Open one if a call gets no answer, or if calls have failed for a second.
 type AccountServiceClient interface {
 	// Register creates an account. It does not log in.
 	//
@@ -517,14 +521,18 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //     retry.
 //   - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A change may have been
 //     made.
+//   - HOST_REFUSED (the code of the host program): an interceptor or another function of the host
+//     program has refused the call with a status of its own. After an earlier attempt with an unknown
+//     outcome, the outcome remains unknown.
 //
-// An error without ErrorInfo comes from gRPC, a proxy or the host program:
+// An error without such an ErrorInfo comes from gRPC or a proxy, or is a temporary error of the host
+// program. Its code says nothing about what the cluster did: the change may have been made. Retry
+// with the same operation ID, and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists,
+// the caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request is larger than the
+// node accepts, which is 1 MiB with the recommended server options.
 //
-//   - RESOURCE_EXHAUSTED: the request is larger than the node accepts, which is 1 MiB with the
-//     recommended server options.
-//   - UNIMPLEMENTED: the node does not have the method.
-//   - DEADLINE_EXCEEDED, UNAVAILABLE, CANCELED, UNKNOWN, INTERNAL: the change may have been made.
-//     Retry on another node with the same operation ID.
+// Connections: Behind a TCP load balancer, all nodes have one address. "Another node" then means a
+// new connection. Open one if a call gets no answer, or if calls have failed for a second.
 type AccountServiceServer interface {
 	// Register creates an account. It does not log in.
 	//

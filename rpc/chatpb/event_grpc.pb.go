@@ -62,7 +62,7 @@ type EventServiceClient interface {
 	//
 	// The first frame arrives as soon as the node has reached the cursor of the request. It has a
 	// cursor, even if there are no events. A node that has sent nothing for 5 seconds sends a heartbeat,
-	// which is a frame without events. A client that receives no frame for 15 seconds should resume on
+	// which is a frame without events. A client that receives no frame for 7 seconds should resume on
 	// another node. A client that reads slowly loses no changes, but they can be merged as after a
 	// resumption.
 	//
@@ -76,8 +76,9 @@ type EventServiceClient interface {
 	//   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another cluster.
 	//   - LIMIT (RESOURCE_EXHAUSTED): the session already has 32 streams of this method on this node, or
 	//     the account has 64. The node may still count a stream whose connection is broken, so retry when you resume.
-	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time, or has had no leader for
-	//     10 to 15 seconds of the stream. It may be cut off from the others. Resume on another node.
+	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time. Or for some seconds it
+	//     has had no leader, lagged behind or failed to call the leader; a new stream on such a node lasts
+	//     2 seconds. Resume on another node.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the stream. If the host
 	//     program authenticates the caller, a logout ends the streams of all devices with the code
 	//     UNAVAILABLE instead. Resume then, and the host program decides.
@@ -107,6 +108,8 @@ type EventServiceClient interface {
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is shutting down or was
 	//     removed from the cluster. It first returns the outcomes of accepted sends. Continue on
 	//     another node.
+	//   - NO_LEADER (UNAVAILABLE): as for Subscribe. The node first returns the outcomes of accepted
+	//     sends. Continue on another node.
 	//   - FAULT (INTERNAL): the node has failed. Continue on another node.
 	Connect(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConnectRequest, ConnectResponse], error)
 	// SendSignal sends a short-lived notice, such as "typing", to the other members of a room who have
@@ -215,7 +218,7 @@ type EventServiceServer interface {
 	//
 	// The first frame arrives as soon as the node has reached the cursor of the request. It has a
 	// cursor, even if there are no events. A node that has sent nothing for 5 seconds sends a heartbeat,
-	// which is a frame without events. A client that receives no frame for 15 seconds should resume on
+	// which is a frame without events. A client that receives no frame for 7 seconds should resume on
 	// another node. A client that reads slowly loses no changes, but they can be merged as after a
 	// resumption.
 	//
@@ -229,8 +232,9 @@ type EventServiceServer interface {
 	//   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another cluster.
 	//   - LIMIT (RESOURCE_EXHAUSTED): the session already has 32 streams of this method on this node, or
 	//     the account has 64. The node may still count a stream whose connection is broken, so retry when you resume.
-	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time, or has had no leader for
-	//     10 to 15 seconds of the stream. It may be cut off from the others. Resume on another node.
+	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time. Or for some seconds it
+	//     has had no leader, lagged behind or failed to call the leader; a new stream on such a node lasts
+	//     2 seconds. Resume on another node.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the stream. If the host
 	//     program authenticates the caller, a logout ends the streams of all devices with the code
 	//     UNAVAILABLE instead. Resume then, and the host program decides.
@@ -260,6 +264,8 @@ type EventServiceServer interface {
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is shutting down or was
 	//     removed from the cluster. It first returns the outcomes of accepted sends. Continue on
 	//     another node.
+	//   - NO_LEADER (UNAVAILABLE): as for Subscribe. The node first returns the outcomes of accepted
+	//     sends. Continue on another node.
 	//   - FAULT (INTERNAL): the node has failed. Continue on another node.
 	Connect(grpc.BidiStreamingServer[ConnectRequest, ConnectResponse]) error
 	// SendSignal sends a short-lived notice, such as "typing", to the other members of a room who have

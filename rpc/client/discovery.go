@@ -52,8 +52,9 @@ func (c *Client) requestNodes(mayConnect bool) bool {
 			break
 		}
 		result := callNode(c.ctx, c, conn, chatpb.NewClusterServiceClient, chatpb.ClusterServiceClient.GetStatus, &chatpb.GetStatusRequest{}, answerTimeout)
+		c.endpoints.release(conn)
 		if result.err != nil {
-			wasRefused = wasRefused || classifyError(result.err, result.timedOut) == refused
+			wasRefused = wasRefused || classifyError(result.err) == refused || isAccessDenied(result.err)
 			continue
 		}
 		c.updateEndpoints(result.response)

@@ -17,7 +17,6 @@ import (
 
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/cursor"
-	"example.com/chat/internal/grpcdial"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -263,7 +262,7 @@ func TestDiscovery_LimitedRate(t *testing.T) {
 // update removes an endpoint only if it was discovered, if no call uses it, and if it is missing from a
 // current list. Endpoints that are not listed come last, but the preferred one stays first.
 func TestEndpointList_Update(t *testing.T) {
-	l := endpointList{dial: func(addr string) (*grpc.ClientConn, error) { return grpcdial.New(addr, nil, nil, 0) }}
+	l := endpointList{dial: (&Client{}).dialNode}
 	update := func(current bool, servers []string, want ...string) {
 		t.Helper()
 		l.update(servers, current)
@@ -277,12 +276,12 @@ func TestEndpointList_Update(t *testing.T) {
 	if err := l.prefer("n2:1"); err != nil {
 		t.Fatal(err)
 	}
-	n2, _, err := l.pick()
-	if err != nil || n2.addr != "n2:1" {
+	n2, err := l.pick()
+	if err != nil || n2.endpoint.addr != "n2:1" {
 		t.Fatalf("picked %v, %v", n2, err)
 	}
 	update(true, []string{"n3:1"}, "n2:1", "n3:1", "given:1", "other:1")
-	n2.calls.Add(-1)
+	l.release(n2)
 	update(false, []string{"n4:1"}, "n2:1", "n4:1", "n3:1", "given:1", "other:1")
 	update(true, []string{"n4:1"}, "n4:1", "given:1", "other:1")
 	if err := l.close(); err != nil {

@@ -100,6 +100,7 @@ package web
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -108,7 +109,9 @@ import (
 	"strings"
 
 	"connectrpc.com/connect"
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/limit"
@@ -241,13 +244,16 @@ func refuseUnknownPath(w http.ResponseWriter, r *http.Request) {
 
 // writeError writes an error of the handler itself, in the format of all other errors. Its text says how to use the handler.
 func writeError(w http.ResponseWriter, status int, format string, args ...any) {
-	code := connect.CodeUnimplemented
+	code, reason := connect.CodeUnimplemented, "INVALID"
 	if status == http.StatusForbidden {
-		code = connect.CodePermissionDenied
+		code, reason = connect.CodePermissionDenied, "NOT_ALLOWED"
 	}
+	info := &errdetails.ErrorInfo{Reason: reason, Domain: grpcerr.Domain} // without it, clients would repeat the call
+	value, _ := proto.Marshal(info)                                       // cannot fail for these strings
+	detail := map[string]any{"type": proto.MessageName(info), "value": base64.RawStdEncoding.EncodeToString(value), "debug": info}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	body := map[string]string{"code": code.String(), "message": fmt.Sprintf(format, args...)}
+	body := map[string]any{"code": code.String(), "message": fmt.Sprintf(format, args...), "details": []any{detail}}
 	_ = json.NewEncoder(w).Encode(body) // fails if the caller has disconnected
 }
 

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/grpcerr"
 )
 
 // prepareStream asks proxies not to buffer a response, and gives the handler time for the first message.
@@ -70,7 +72,8 @@ func (s *serviceMux) runStream(m grpc.StreamDesc, service any, stream *serverStr
 	if s.options.StreamInterceptor == nil {
 		return m.Handler(service, stream)
 	}
-	return s.options.StreamInterceptor(service, stream, &grpc.StreamServerInfo{FullMethod: stream.method, IsServerStream: true}, m.Handler)
+	info := &grpc.StreamServerInfo{FullMethod: stream.method, IsServerStream: true}
+	return grpcerr.NameHostRefusal(s.options.StreamInterceptor(service, stream, info, m.Handler))
 }
 
 // serverStream is a grpc.ServerStream with one request.

@@ -57,8 +57,10 @@ func TestClient_Errors(t *testing.T) {
 		{"session ends after an unknown outcome", []response{refuse("UNKNOWN_OUTCOME", 0), refuse("UNAUTHENTICATED", 0)},
 			"UNKNOWN_OUTCOME: the outcome is unknown: the session has ended since the first attempt"},
 		{"proxy", []response{{502, "text/plain", "bad gateway"}, sent}, "sent"},
-		{"host program", []response{{401, "text/plain", "log in first"}}, "UNAUTHENTICATED: HTTP 401"},
-		{"wrong URL", []response{{200, "text/html", "<!doctype html>"}}, "UNKNOWN: unsupported content type text/html"},
+		{"page of a proxy", []response{{200, "text/html", "<!doctype html>"}, {404, "text/html", "no route"}, {500, "text/html", "oops"}, sent}, "sent"},
+		{"short denial", []response{{403, "text/html", "reloading"}, sent}, "sent"},
+		{"lasting denial", []response{{401, "text/plain", "log in first"}}, "UNKNOWN_OUTCOME: the outcome is unknown: HTTP 401"},
+		{"host program", []response{refuse("HOST_REFUSED", 0)}, "INTERNAL: text of HOST_REFUSED"},
 	}
 	for _, reason := range []string{"NO_LEADER", "DRAINING", "CLOSED", "NODE_REMOVED", "FAULT", "DIVERGED", "OVERLOADED", "UNKNOWN_OUTCOME"} {
 		tests = append(tests, test{reason, []response{refuse(reason, 0), sent}, "sent"})
@@ -78,7 +80,7 @@ func TestClient_Errors(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		i := slices.IndexFunc(tests, func(tt test) bool { return tt.name == name })
-		response := tests[i].responses[len(operationIDs[name])]
+		response := tests[i].responses[min(len(operationIDs[name]), len(tests[i].responses)-1)]
 		operationIDs[name] = append(operationIDs[name], string(body[2:28])) // the first field
 		w.Header().Set("Content-Type", response.contentType)
 		w.WriteHeader(response.status)
@@ -102,7 +104,7 @@ func TestClient_Errors(t *testing.T) {
 		mu.Lock()
 		ids := operationIDs[tt.name]
 		mu.Unlock()
-		if len(ids) != len(tt.responses) || len(slices.Compact(slices.Clone(ids))) != 1 || strings.Trim(ids[0], "0123456789ABCDEFGHJKMNPQRSTVWXYZ") != "" {
+		if len(ids) != len(tt.responses) && tt.name != "lasting denial" || len(slices.Compact(slices.Clone(ids))) != 1 || strings.Trim(ids[0], "0123456789ABCDEFGHJKMNPQRSTVWXYZ") != "" {
 			t.Errorf("%s: got %d attempts with the operation IDs %q, want %d with the same ID", tt.name, len(ids), ids, len(tt.responses))
 		}
 	}

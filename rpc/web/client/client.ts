@@ -12,7 +12,6 @@
  */
 import { toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
 import { createClient, type CallOptions, type Client as Service, type Transport } from "@connectrpc/connect";
-import { createConnectTransport } from "@connectrpc/connect-web";
 import { EndpointList } from "./endpoints.ts";
 import { ChatError, reason } from "./errors.ts";
 import { AccountService, ExportRecordSchema, type Account, type CreateGuestResponse, type LoginResponse } from "./gen/chat/v1/account_pb.ts";
@@ -114,8 +113,7 @@ export class Client {
     if (!this.#endpoints.length) throw new TypeError("endpoints is empty; it needs the URL of at least one node");
     this.#session.token = o.token ?? "";
     this.#session.user = o.user ?? "";
-    const transports = this.#endpoints.map((baseUrl) => createConnectTransport({ baseUrl, useBinaryFormat: true }));
-    this.#transport = new FailoverTransport(new EndpointList(transports), this.#session);
+    this.#transport = new FailoverTransport(new EndpointList(this.#endpoints), this.#session);
     this.accounts = createClient(AccountService, this.#transport);
     this.rooms = createClient(RoomService, this.#transport);
     this.messages = createClient(MessageService, this.#transport);

@@ -1,13 +1,20 @@
 import { createClient } from "@connectrpc/connect";
 import { EventService, type SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
-import type { Endpoint } from "./endpoints.ts";
-import { toFailure } from "./errors.ts";
+import { createTransport, type Endpoint } from "./endpoints.ts";
+import { maxDeniedTime, Streak, toFailure } from "./errors.ts";
 import type { SignalRequest } from "./signals.ts";
 import { onReturn } from "./sleep.ts";
-import { answerTimeout, type FailoverTransport } from "./transport.ts";
+import { answerTimeout, maxAnswerTimeout, type FailoverTransport } from "./transport.ts";
+import { Watchdog } from "./watchdog.ts";
 
 /** A node sends a heartbeat every 5 s. A stream that is silent for longer than this time, in ms, continues on another node. */
-export const heartbeatTimeout = 8_000;
+export const heartbeatTimeout = 7_000;
+/**
+ * Some proxies hold a response back until it is complete. So after a stream
+ * without any frame, the client asks the node to end the next stream after this
+ * time, in ms. It continues to poll while the frames arrive only at the end.
+ */
+const pollTime = 1_000;
 /** After a suspension of the page, the stream has most likely failed. */
 const returnTimeout = 6_000;
 /** Longest time in ms that a subscription continues while all nodes refuse it with LIMIT. */
@@ -23,32 +30,39 @@ export interface SubscriptionOptions {
 
 /**
  * subscribe yields the frames of a subscription, from one node after another, without a gap or a repetition. It throws a
- * ChatError if the cluster refuses the subscription. It ends when signal aborts.
+ * ChatError only for a reason that chat has named, or if a proxy denies access from the start. It ends when signal aborts.
  */
 export async function* subscribe(t: FailoverTransport, token: string, o: SubscriptionOptions): AsyncGenerator<SubscribeResponse> {
   let cursor = o.cursor ?? "";
   let accepted = false; // by any node
-  let limitedSince = 0; // time of the first of the last consecutive refusals with LIMIT
+  let timeout = answerTimeout; // for the first frame of the next stream
+  let polls = false; // see pollTime
   let leaderless: Endpoint | undefined; // has ended the last working stream with NO_LEADER, and has not been tried again
+  const limited = new Streak();
+  const denied = new Streak();
   while (!o.signal.aborted) {
     const endpoint = t.endpoints.pick();
     if (endpoint === leaderless) leaderless = undefined;
-    const watchdog = new Watchdog();
-    endpoint.watchdogs.add(watchdog.cancelIfSilent);
+    const watchdog = new Watchdog(timeout);
+    onReturn(() => watchdog.cancelAfter(returnTimeout), watchdog.signal);
+    endpoint.watchdogs.add(watchdog);
     const { fields, changed } = o.request;
-    let isNewStream = true;
+    const headers = t.session.headers(token, polls ? { "Connect-Timeout-Ms": String(pollTime) } : undefined);
+    let firstFrameTime = 0;
     try {
-      const options = { signal: AbortSignal.any([o.signal, watchdog.signal, changed]), headers: t.session.headers(token) };
-      for await (const frame of createClient(EventService, endpoint.transport).subscribe({ cursor, ...fields }, options)) {
+      const options = { signal: AbortSignal.any([o.signal, watchdog.signal, changed]), headers };
+      for await (const frame of createClient(EventService, createTransport(endpoint, watchdog)).subscribe({ cursor, ...fields }, options)) {
         t.endpoints.markWorking(endpoint);
         t.session.updateFromFrame(frame);
         accepted = true;
         leaderless = undefined;
-        limitedSince = 0;
+        timeout = answerTimeout;
+        limited.update(false);
         cursor = frame.cursor;
-        if (isNewStream || frame.signals.length) o.request.deliver(frame.signals, isNewStream);
-        isNewStream = false;
-        watchdog.pause(); // while the program processes the frame
+        if (!firstFrameTime || frame.signals.length) o.request.deliver(frame.signals, !firstFrameTime);
+        firstFrameTime ||= Date.now();
+        watchdog.timeout = heartbeatTimeout;
+        watchdog.pause();
         yield frame;
         watchdog.resume();
       }
@@ -56,56 +70,30 @@ export async function* subscribe(t: FailoverTransport, token: string, o: Subscri
     } catch (err) {
       if (o.signal.aborted) return;
       if (changed.aborted) continue;
-      const { error, errorClass } = toFailure(err);
+      const failure = toFailure(err);
+      const { error, errorClass } = failure;
+      if (polls && error.reason === "DEADLINE_EXCEEDED" && !watchdog.timedOut) {
+        polls = Date.now() - firstFrameTime < pollTime / 2; // false without a frame: the node needs more time
+        if (firstFrameTime) continue;
+      }
       // After a failure, a node may count the former streams of the session until it notices the broken connections.
-      limitedSince = error.reason === "LIMIT" ? limitedSince || Date.now() : 0;
-      const limitIsTemporary = accepted && limitedSince && Date.now() - limitedSince < maxLimitedTime;
-      if (errorClass === "refused" && !limitIsTemporary) throw error;
-      if (!isNewStream && error.reason === "NO_LEADER") leaderless = endpoint;
+      const isLimited = error.reason === "LIMIT";
+      const limitIsTemporary = limited.update(isLimited) < maxLimitedTime && isLimited && accepted;
+      const isDenied = denied.update(failure.denied) >= maxDeniedTime && !accepted;
+      if ((errorClass === "refused" && !limitIsTemporary) || isDenied) throw error;
+      if (firstFrameTime && error.reason === "NO_LEADER") leaderless = endpoint;
+      if (!firstFrameTime && watchdog.timedOut) {
+        timeout = Math.min(2 * timeout, maxAnswerTimeout);
+        polls = true;
+      }
       t.endpoints.markFailed(endpoint, errorClass === "notDone");
     } finally {
-      endpoint.watchdogs.delete(watchdog.cancelIfSilent);
+      endpoint.watchdogs.delete(watchdog);
       watchdog.stop();
     }
     // A node without a leader still answers, so the subscription remains live while it tries each other node once.
     if (leaderless) t.endpoints.moveToBack(endpoint);
     else o.onLost();
     await t.endpoints.waitForRetry(o.signal, 20).catch(() => {}); // aborted
-  }
-}
-
-/** Watchdog aborts a stream that is silent. It uses the time of day, because other clocks may stop during a suspension. */
-class Watchdog {
-  #stream = new AbortController();
-  #lastFrame = Date.now();
-  #timer = setInterval(() => this.#cancelAfter(heartbeatTimeout), 1_000);
-
-  constructor() {
-    onReturn(() => this.#cancelAfter(returnTimeout), this.signal);
-  }
-
-  get signal(): AbortSignal {
-    return this.#stream.signal;
-  }
-
-  /** cancelIfSilent is for a node that has not answered a call. */
-  readonly cancelIfSilent = () => this.#cancelAfter(answerTimeout);
-
-  #cancelAfter(silence: number) {
-    if (Date.now() - this.#lastFrame > silence) this.#stream.abort();
-  }
-
-  pause() {
-    this.#lastFrame = Infinity;
-  }
-
-  resume() {
-    this.#lastFrame = Date.now();
-  }
-
-  /** stop also ends the stream, and removes the listeners. */
-  stop() {
-    clearInterval(this.#timer);
-    this.#stream.abort();
   }
 }

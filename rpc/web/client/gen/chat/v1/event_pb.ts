@@ -787,7 +787,7 @@ export const EventService: GenService<{
    *
    * The first frame arrives as soon as the node has reached the cursor of the request. It has a
    * cursor, even if there are no events. A node that has sent nothing for 5 seconds sends a heartbeat,
-   * which is a frame without events. A client that receives no frame for 15 seconds should resume on
+   * which is a frame without events. A client that receives no frame for 7 seconds should resume on
    * another node. A client that reads slowly loses no changes, but they can be merged as after a
    * resumption.
    *
@@ -801,8 +801,9 @@ export const EventService: GenService<{
    *   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another cluster.
    *   - LIMIT (RESOURCE_EXHAUSTED): the session already has 32 streams of this method on this node, or
    *     the account has 64. The node may still count a stream whose connection is broken, so retry when you resume.
-   *   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time, or has had no leader for
-   *     10 to 15 seconds of the stream. It may be cut off from the others. Resume on another node.
+   *   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time. Or for some seconds it
+   *     has had no leader, lagged behind or failed to call the leader; a new stream on such a node lasts
+   *     2 seconds. Resume on another node.
    *   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the stream. If the host
    *     program authenticates the caller, a logout ends the streams of all devices with the code
    *     UNAVAILABLE instead. Resume then, and the host program decides.
@@ -840,6 +841,8 @@ export const EventService: GenService<{
    *   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is shutting down or was
    *     removed from the cluster. It first returns the outcomes of accepted sends. Continue on
    *     another node.
+   *   - NO_LEADER (UNAVAILABLE): as for Subscribe. The node first returns the outcomes of accepted
+   *     sends. Continue on another node.
    *   - FAULT (INTERNAL): the node has failed. Continue on another node.
    *
    * @generated from rpc chat.v1.EventService.Connect

@@ -1,0 +1,169 @@
+package grpcdial
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// lookupPatience is how long a dial waits for the name server if an
+	// earlier answer is known.
+	lookupPatience = 100 * time.Millisecond
+	// attemptDelay is the head start of one address before the next address is
+	// dialled, too (RFC 8305, section 5).
+	attemptDelay = 250 * time.Millisecond
+	// tcpTimeout limits the handshake of TCP with one address. The kernel
+	// doubles its pause after each lost SYN, so a longer attempt would notice
+	// late that a partition has healed.
+	tcpTimeout = 5 * time.Second
+	// maxHosts limits the names whose addresses a TCPDialer remembers.
+	maxHosts = 1024
+)
+
+// TCPDialer opens TCP connections. It differs from [net.Dialer] in three ways:
+//
+//   - A slow or failed name server would delay each failover. So TCPDialer
+//     falls back on the last answer for a name (RFC 8767).
+//   - net.Dialer gives a dead address a share of the whole timeout. TCPDialer
+//     dials the next address after 250 ms, and the first connection wins.
+//   - All nodes can share one name. So each dial begins with another address,
+//     and a client that leaves a node does not return to the same node.
+//
+// A TCPDialer is safe for concurrent use. A look-up can outlast its dial by up
+// to [ConnectTimeout], so that the next dial has the answer.
+type TCPDialer struct {
+	lookup func(ctx context.Context, host string) ([]net.IPAddr, error)
+	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+
+	mu    sync.Mutex // guards the fields below
+	hosts map[string][]net.IPAddr
+	dials map[string]int // by host
+}
+
+// NewTCPDialer returns a dialer that uses the resolver of the system.
+func NewTCPDialer() *TCPDialer {
+	return &TCPDialer{
+		lookup: net.DefaultResolver.LookupIPAddr, dial: (&net.Dialer{Timeout: tcpTimeout}).DialContext,
+		hosts: map[string][]net.IPAddr{}, dials: map[string]int{},
+	}
+}
+
+// Dial connects to an address of the form host:port.
+func (d *TCPDialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	host, port, splitErr := net.SplitHostPort(addr)
+	if _, parseErr := netip.ParseAddr(host); splitErr != nil || host == "" || parseErr == nil {
+		return d.dial(ctx, "tcp", addr) // there is no name to look up
+	}
+	ips, err := d.resolve(ctx, host)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	return d.dialFirst(ctx, ips, port)
+}
+
+// resolve returns the addresses of a host, in the order in which to dial them.
+func (d *TCPDialer) resolve(ctx context.Context, host string) ([]net.IPAddr, error) {
+	answered := make(chan error, 1)
+	go func() { answered <- d.refresh(context.WithoutCancel(ctx), host) }()
+	patience := time.NewTimer(lookupPatience)
+	defer patience.Stop()
+	for {
+		select {
+		case <-patience.C:
+			if ips := d.nextAddresses(host); len(ips) > 0 {
+				return ips, nil
+			}
+		case err := <-answered:
+			if ips := d.nextAddresses(host); len(ips) > 0 {
+				return ips, nil
+			}
+			return nil, cmp.Or[error](err, &net.DNSError{Err: "no address", Name: host})
+		case <-ctx.Done():
+			return nil, &net.DNSError{Err: "the name server has not answered", Name: host, IsTimeout: true, UnwrapErr: ctx.Err()}
+		}
+	}
+}
+
+// refresh asks the name server, and stores its answer. Earlier addresses
+// remain if there is no answer, but not if the name no longer exists.
+func (d *TCPDialer) refresh(ctx context.Context, host string) error {
+	ctx, cancel := context.WithTimeout(ctx, ConnectTimeout)
+	defer cancel()
+	ips, err := d.lookup(ctx, host)
+	if dnsErr, ok := errors.AsType[*net.DNSError](err); err != nil && !(ok && dnsErr.IsNotFound) {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.hosts) >= maxHosts {
+		clear(d.hosts)
+		clear(d.dials)
+	}
+	d.hosts[host] = ips
+	return err
+}
+
+// nextAddresses returns the known addresses of a host. Those of the preferred
+// family, IPv4 or IPv6, take turns to be first.
+func (d *TCPDialer) nextAddresses(host string) []net.IPAddr {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	ips := d.hosts[host]
+	if len(ips) == 0 {
+		return nil
+	}
+	preferred := 1
+	for preferred < len(ips) && (ips[preferred].IP.To4() == nil) == (ips[0].IP.To4() == nil) {
+		preferred++
+	}
+	first := d.dials[host] % preferred
+	d.dials[host]++
+	return slices.Concat(ips[first:preferred], ips[:first], ips[preferred:])
+}
+
+// dialFirst returns the first connection to one of the addresses, or the
+// first error if all of them fail.
+func (d *TCPDialer) dialFirst(ctx context.Context, ips []net.IPAddr, port string) (net.Conn, error) {
+	type attempt struct {
+		conn net.Conn
+		err  error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	results, running := make(chan attempt, len(ips)), 0
+	defer func() {
+		cancel()
+		for range running {
+			if loser := <-results; loser.err == nil {
+				_ = loser.conn.Close() // nothing was written
+			}
+		}
+	}()
+	var firstErr error
+	for len(ips) > 0 || running > 0 {
+		var headStart <-chan time.Time
+		if len(ips) > 0 {
+			addr := net.JoinHostPort(ips[0].String(), port)
+			ips, running, headStart = ips[1:], running+1, time.After(attemptDelay)
+			go func() {
+				conn, err := d.dial(ctx, "tcp", addr)
+				results <- attempt{conn, err}
+			}()
+		}
+		select {
+		case <-headStart:
+		case result := <-results:
+			running--
+			if result.err == nil {
+				return result.conn, nil
+			}
+			firstErr = cmp.Or(firstErr, result.err)
+		}
+	}
+	return nil, firstErr
+}
