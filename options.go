@@ -207,8 +207,7 @@ type Options struct {
 	// nodes continue without it; see Node.Done. 0 means 10 s; at least 100 ms. It may differ between nodes and may change
 	// at a restart.
 	//
-	// A leader that commits none of its waiting log entries for this time steps down. An operation that needs a file
-	// descriptor while the process has none left is retried for this time.
+	// An operation that needs a file descriptor while the process has none left is retried for this time.
 	DiskTimeout time.Duration
 
 	// MinFreeDisk is the free disk space in bytes that a node needs for new data. While a majority of the voters does not have
@@ -560,6 +559,10 @@ const (
 )
 
 var nodeIDPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
+
+// stallTimeout returns how long a node may be of no use to its clients before it
+// sends them away, or gives up its leadership. Elections take less time.
+func (o Options) stallTimeout() time.Duration { return max(3*time.Second, 5*o.Heartbeat) }
 
 // withDefaults returns a copy with the default values of the fields that are zero. It shares no memory with o that
 // the caller may change.

@@ -31,6 +31,11 @@ func (c contact) silence(now time.Time) time.Duration {
 	return now.Sub(c.lastAnswer)
 }
 
+// lags reports whether the server has not kept up with the leader for timeout.
+func (c contact) lags(timeout time.Duration) bool {
+	return !c.behindSince.IsZero() && c.lastAnswer.Sub(c.behindSince) >= timeout
+}
+
 // contactServers calls all servers at the same time.
 func (m *Membership) contactServers(servers []node.Server) {
 	previous := m.currentContacts()
@@ -61,7 +66,10 @@ func (m *Membership) contactServer(s node.Server, c contact) contact {
 	info, err := m.probeServer(ctx, s)
 	if err != nil || info.ServerID != s.ServerID {
 		c.unanswered++
-		c.caughtUpSince, c.behindSince = time.Time{}, time.Time{}
+		c.caughtUpSince = time.Time{}
+		if c.unanswered >= silentAfter {
+			c.behindSince = time.Time{}
+		}
 		return c
 	}
 	c.info, c.lastAnswer, c.unanswered, c.clockError = info, time.Now(), 0, 0

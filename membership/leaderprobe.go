@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"context"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -10,44 +11,31 @@ import (
 	"example.com/chat/internal/node"
 )
 
-const (
-	// leaderProbeInterval is the pause between two calls of a follower to the leader.
-	leaderProbeInterval = 4 * time.Second
-	// minTransferInterval limits the interruptions by transferIfUnreachable if the followers cannot reach each other either.
-	minTransferInterval = time.Minute
-)
+// minTransferInterval limits the interruptions by transferIfUnreachable if the followers cannot reach each other either.
+const minTransferInterval = time.Minute
 
-// probeLeaderLoop finds out whether this node can call the leader. Raft uses only connections that the leader opens, so it does not
-// notice a leader to which no follower can forward commands. Without a leader, it calls all voters.
+// probeLeaderLoop calls the leader for leaderLink. Without a leader, it calls all voters.
 func (m *Membership) probeLeaderLoop() {
-	previous, unanswered := "", 0
-	for pause := leaderProbeInterval; ; {
+	for {
 		select {
-		case <-time.After(pause):
+		case <-time.After(updateInterval):
 		case <-m.ctx.Done():
 			return
 		}
 		leader := m.options.Raft.Leader()
-		if leader != previous {
-			previous, unanswered = leader, 0
-		}
 		if addr, ok := m.options.AddressBook.serverAddr(leader); ok && leader != m.options.Self.ID {
-			unanswered++
-			if _, err := m.probeServer(m.ctx, node.Server{ID: leader, Address: addr}); err == nil {
-				unanswered = 0
-			}
+			start := time.Now()
+			ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
+			info, err := m.options.Peers.ProbeLeader(ctx, leader, addr)
+			cancel()
+			m.leaderLink.recordCall(leader, start, info, err)
+		} else {
+			m.leaderLink.forgetLeader()
 		}
-		if unanswered < silentAfter {
-			leader = ""
-		}
-		m.unreachableLeader.Store(leader)
 		missing := m.findMissingVoters()
 		m.mu.Lock()
 		m.missing = missing
 		m.mu.Unlock()
-		if pause = leaderProbeInterval; len(missing) > 0 {
-			pause = updateInterval
-		}
 	}
 }
 
@@ -95,6 +83,7 @@ func (m *Membership) transferIfUnreachable(servers []node.Server) bool {
 	}
 	m.lastTransfer = time.Now()
 	next := candidates[rand.IntN(len(candidates))]
+	m.options.Raft.RecordFailedLeadership()
 	err := m.options.Raft.TransferLeadership(m.ctx, next.ServerID)
 	m.audit.Warn("transferring the leadership, because most voters cannot call this node; check its firewall, address and certificate",
 		zap.String("to", next.ID), zap.Error(err))

@@ -49,6 +49,9 @@ type Raft interface {
 	Remove(serverID string, planned uint64) error
 	// TransferLeadership makes the server with this ID the leader.
 	TransferLeadership(ctx context.Context, serverID string) error
+	// RecordFailedLeadership is called before the leader gives way because of a
+	// fault.
+	RecordFailedLeadership()
 	// RemovedServers returns the marks of removed servers in the replicated state, as far as this node has applied the log.
 	// MarkRemoved adds marks, and MarkKept deletes them.
 	RemovedServers() ([]node.Removal, error)
@@ -63,12 +66,13 @@ type Raft interface {
 }
 
 // Peers calls other nodes. A call runs the Membership method of the same name on the node with this ID and address. Probe
-// returns the result of Self.
+// and ProbeLeader return the result of Self.
 type Peers interface {
 	Promise(ctx context.Context, id, addr, attempt string) (highest string, current node.Cluster, err error)
 	Adopt(ctx context.Context, id, addr, attempt string, c node.Cluster) error
 	Join(ctx context.Context, id, addr string, n node.Info, forwarded bool) (clusterID string, err error)
 	Probe(ctx context.Context, id, addr string) (node.Info, error)
+	ProbeLeader(ctx context.Context, id, addr string) (node.Info, error)
 	RemoveServers(ctx context.Context, id, addr string, ids []string, planOnly bool, by node.Request) ([]node.Step, error)
 	KeepServers(ctx context.Context, id, addr string, ids []string, by node.Request) error
 	TransferLeadership(ctx context.Context, id, addr, to string, by node.Request) error
@@ -110,6 +114,9 @@ type Options struct {
 	GossipLogger *log.Logger
 	// StableFor is how long a non-voter must have kept up with the leader before it can become a voter.
 	StableFor time.Duration
+	// StallTimeout is how long a server may lack entries that the leader has
+	// applied, or fail to call the leader, before it counts as stalled.
+	StallTimeout time.Duration
 	// SetRemoved is called with true when this node learns that an operator has removed it from the cluster, and with false when
 	// it is a server again.
 	SetRemoved func(removed bool)
@@ -134,8 +141,8 @@ type Membership struct {
 	nextTarget      uint64        // the next target
 	nextTargetTime  time.Time     // when this node had applied nextTarget
 
-	unreachableLeader atomic.Value // a string; see node.Info.UnreachableLeader
-	lastTransfer      time.Time    // of transferIfUnreachable; used only by updateLoop
+	leaderLink   leaderLink
+	lastTransfer time.Time // of transferIfUnreachable; used only by updateLoop
 
 	// formationLock is held from reading the Store to the end of the promise or adoption that depends on it. It is a channel
 	// with one slot instead of a mutex because an adoption restarts raft, which takes time, and the fake clock of a synctest
@@ -165,6 +172,7 @@ func New(options Options) *Membership {
 		options: options, log: options.Logger.Named("membership"), audit: options.Logger.Named("audit"),
 		updateNow: make(chan struct{}, 1), formationLock: make(chan struct{}, 1), configLock: make(chan struct{}, 1),
 		unansweredProbes: map[string]unansweredPeriod{}, gossipErrors: map[string]string{}, duplicates: map[string]duplicate{},
+		leaderLink: leaderLink{timeout: options.StallTimeout},
 	}
 	if options.SetRemoved == nil {
 		m.options.SetRemoved = func(bool) {}
@@ -215,7 +223,9 @@ func (m *Membership) Self() node.Info {
 	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
 	info.Servers = len(servers)
 	info.LowDisk = m.options.Raft.LowDisk()
-	info.UnreachableLeader, _ = m.unreachableLeader.Load().(string)
+	if leader := m.options.Raft.Leader(); m.leaderLink.isUnreachable(leader) {
+		info.UnreachableLeader = leader
+	}
 	return info
 }
 

@@ -16,7 +16,7 @@ import (
 type Status struct {
 	Servers []ServerStatus
 	// Voters is the number of voters. FailuresTolerated is how many more of them may fail; it is -1 without a majority.
-	// On the leader, voters with little free disk space count as failed.
+	// Voters that lag count as failed, and on the leader also those with little free disk space.
 	Voters, FailuresTolerated int
 	Findings                  []node.Finding
 }
@@ -29,6 +29,7 @@ type ServerStatus struct {
 	Alive       bool // it answers the leader; on other nodes, gossip sees it and findMissingVoters does not return it
 	LastAnswer  time.Time
 	Lag         uint64        // number of entries that it has not applied; known only on the leader
+	Lags        bool          // it does not keep up; known only on the leader and on the server itself
 	LostData    bool          // its node runs with another data directory
 	Unreachable string        // why gossip cannot connect to it; may be empty
 	ClockError  time.Duration // how far its wall clock is ahead; known only on the leader
@@ -64,7 +65,9 @@ func (m *Membership) StatusWith(isAlive func(node.Server) bool) (s Status) {
 			LostData: m.hasLostData(server),
 		}
 		status.Alive = isSelf || isAlive(server) && !status.LostData
+		status.Lags = isSelf && m.leaderLink.lag(applied) > 0
 		if c, ok := contacts[server.ServerID]; ok {
+			status.Lags = c.lags(m.options.StallTimeout)
 			status.Alive, status.LastAnswer, status.ReadReplica = c.unanswered < silentAfter, c.lastAnswer, c.info.ReadReplica
 			status.Lag, status.ClockError = max(applied, c.info.Applied)-c.info.Applied, c.clockError
 		}
@@ -79,7 +82,7 @@ func (m *Membership) StatusWith(isAlive func(node.Server) bool) (s Status) {
 	}
 	usable := 0
 	for _, server := range s.Servers {
-		if server.Voter && server.Alive && !contacts[server.ServerID].info.LowDisk {
+		if server.Voter && server.Alive && !server.Lags && !contacts[server.ServerID].info.LowDisk {
 			usable++
 		}
 	}
@@ -91,8 +94,11 @@ func (m *Membership) StatusWith(isAlive func(node.Server) bool) (s Status) {
 	if problem := m.Problem(); problem != "" && m.options.Store.Cluster().ID == "" {
 		s.Findings = []node.Finding{node.Warning("WAITING_FOR_NODES", m.options.Self.ID, problem, "start the other nodes, and check their addresses in Seeds")}
 	}
+	if finding, stalled := m.Stall(); stalled {
+		s.Findings = append(s.Findings, finding)
+	}
 	s.Findings = slices.Concat(s.Findings, duplicates, m.findOtherSecrets(), findFullDisks(servers, contacts),
-		findServerProblems(s, now), m.findDifferences(s, contacts, now))
+		findServerProblems(s, now), m.findDifferences(s, contacts))
 	if staying := slices.DeleteFunc(slices.Clone(waitsFor), func(s serverState) bool { return s.Leaving }); len(staying) > 0 {
 		waitsFor = staying
 	}
@@ -149,13 +155,16 @@ func findFullDisks(servers []node.Server, contacts map[string]contact) []node.Fi
 
 // findServerProblems returns the findings about servers that do not answer, and about the number and the machines of the voters.
 func findServerProblems(s Status, now time.Time) (findings []node.Finding) {
-	var silent, emptied, standby []string
+	var silent, emptied, lagging, standby []string
 	for _, server := range s.Servers {
 		if server.Voter && !server.Alive {
 			silent = append(silent, server.ID)
 			if server.LostData {
 				emptied = append(emptied, server.ID)
 			}
+		}
+		if server.Voter && server.Alive && server.Lags {
+			lagging = append(lagging, server.ID)
 		}
 		if !server.Voter && !server.ReadReplica && !server.Leaving {
 			standby = append(standby, server.ID)
@@ -179,6 +188,10 @@ func findServerProblems(s Status, now time.Time) (findings []node.Finding) {
 		findings = append(findings, node.Critical("NO_FAILURE_TOLERATED", "",
 			fmt.Sprintf("%d of %d voters answer: the next failure stops all changes", answering, s.Voters),
 			start+", or a new node; if it runs, check the network, TLS and the secret"))
+	case answering-len(lagging) <= s.Voters/2+1 && len(lagging) > 0:
+		findings = append(findings, node.Critical("NO_FAILURE_TOLERATED", "",
+			fmt.Sprintf("%d of %d voters keep up with the leader: the next failure stops all changes", answering-len(lagging), s.Voters),
+			"stop no node until "+strings.Join(lagging, " or ")+" has caught up"))
 	case s.Voters == 2 && len(standby) > 0:
 		findings = append(findings, node.Warning("TWO_VOTERS", "", "2 voters tolerate no failure",
 			fmt.Sprintf("stop no node until %s is a voter; if it is down, start it, or keep a removed server", standby[0])))
@@ -237,12 +250,13 @@ func findSharedMachines(servers []ServerStatus) (findings []node.Finding) {
 	return findings
 }
 
-// lagTime is how long a server must have been behind the leader, without coming closer, before it is a problem.
+// lagTime is how long a non-voter must have been behind the leader, without
+// coming closer, before it is a problem. New servers begin as non-voters.
 const lagTime = 5 * time.Minute
 
 // findDifferences returns the findings about servers that differ from this node: in their data, their version or their options.
 // Only the leader knows them.
-func (m *Membership) findDifferences(s Status, contacts map[string]contact, now time.Time) (findings []node.Finding) {
+func (m *Membership) findDifferences(s Status, contacts map[string]contact) (findings []node.Finding) {
 	level, self := m.options.Raft.Level(), m.options.Self
 	highest := self.Level
 	for _, c := range contacts {
@@ -253,10 +267,11 @@ func (m *Membership) findDifferences(s Status, contacts map[string]contact, now 
 		if !ok || c.info.ID == "" || !server.Alive {
 			continue
 		}
-		if !c.behindSince.IsZero() && now.Sub(c.behindSince) >= lagTime && server.Lag >= c.behindBy {
-			findings = append(findings, node.Warning("SERVER_LAGS", server.ID,
-				fmt.Sprintf("%s is %d log entries behind the leader, and does not catch up", server.ID, server.Lag),
-				fmt.Sprintf("check the processor, the disk and the network of %s", server.ID)))
+		if server.Voter && server.Lags || c.lags(lagTime) && server.Lag >= c.behindBy {
+			findings = append(findings, newLagFinding(server.ID, server.Lag))
+		}
+		if c.info.UnreachableLeader == self.ID {
+			findings = append(findings, newUnreachableFinding(server.ID, self.ID))
 		}
 		if level < highest && c.info.Level <= level {
 			findings = append(findings, node.Warning("LEVEL_HELD", server.ID,

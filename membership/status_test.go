@@ -34,9 +34,9 @@ func TestFindDifferences(t *testing.T) {
 		"it has just fallen behind": {contact{info: node.Info{Level: 3}, behindSince: now.Add(-time.Minute), behindBy: 100}, 120_000, ""},
 	} {
 		m := New(Options{Self: node.Info{ID: "a", Level: 3, Options: "Retention=0s MaxVoters=5"}, Raft: &fakeServers{level: 2}, Logger: zap.NewNop()})
-		tt.contact.info.ID = "b"
+		tt.contact.info.ID, tt.contact.lastAnswer = "b", now
 		servers := []ServerStatus{{Server: node.Server{ID: "b", ServerID: "b"}, Alive: true, Lag: tt.lag}}
-		got := codesAndTexts(m.findDifferences(Status{Servers: servers}, map[string]contact{"b": tt.contact}, now))
+		got := codesAndTexts(m.findDifferences(Status{Servers: servers}, map[string]contact{"b": tt.contact}))
 		if !strings.HasPrefix(got, tt.want) || tt.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}

@@ -208,6 +208,9 @@ func isTemporary(err error) bool {
 // attempt, which the host program has accepted, could still succeed after the caller has received the refusal. If it
 // has succeeded already, propose returns its result.
 func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result, error) {
+	if err := s.checkStall(ctx); err != nil {
+		return nil, err
+	}
 	var refusal error
 	if call := hostCallFromContext(ctx); call != nil && call.refusal != nil {
 		refusal = call.refusal

@@ -202,6 +202,9 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 	if len(frame.Sends) == 0 { // no other rate applies to it
 		c.failedCalls.Count(c.caller.Account)
 	}
+	if err := c.checkStall(c.ctx); err != nil {
+		c.startClosing(err)
+	}
 	commands, numbers := make([]*state.Command, 0, len(frame.Sends)), make([]uint64, 0, len(frame.Sends))
 	for _, r := range frame.Sends {
 		c.lastNumber++

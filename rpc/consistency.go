@@ -61,12 +61,18 @@ func (s *Service) waitApplied(ctx context.Context, index uint64) error {
 	if index <= s.options.Replica.Applied() {
 		return wait(ctx)
 	}
+	if err := s.checkStall(ctx); err != nil {
+		return err
+	}
 	return s.waitInShare(ctx, s.userWaits, wait)
 }
 
 // waitLinearizable waits until this node has applied all commands that were acknowledged before, at most for
 // catchUpTimeout.
 func (s *Service) waitLinearizable(ctx context.Context) error {
+	if err := s.checkStall(ctx); err != nil {
+		return err
+	}
 	return withCatchUpTimeout(ctx, s.options.Replica.Linearizable)
 }
 

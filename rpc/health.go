@@ -64,9 +64,10 @@ func (s *Service) ReportHealth(server *health.Server) {
 	s.health.updateLocked(server, s.health.ready, s.health.leading)
 }
 
-// UpdateHealth reports to all health servers whether the node can serve clients, and whether it leads. The node calls it
-// regularly.
+// UpdateHealth reports to all health servers whether the node can serve clients, and whether it leads. It also sends
+// clients away if the node is stalled. The node calls it regularly.
 func (s *Service) UpdateHealth(ready, leading bool) {
+	s.updateStall()
 	ready = ready && s.refusal.Load().reason() == nil
 	leading = leading && ready
 	s.health.mu.Lock()

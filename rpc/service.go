@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	gstatus "google.golang.org/grpc/status"
@@ -102,6 +103,9 @@ type Options struct {
 	FailedLoginsPerMinute, RegistrationsPerHour int
 	// Failed is closed when the node has failed permanently, which ends all event streams.
 	Failed <-chan struct{}
+	// Stall returns an error while the node receives no new log entries, or
+	// cannot pass changes on. It must not block. nil means that it never stalls.
+	Stall func() error
 	// Status returns the status of the node with all fields, in a new message. It must not block.
 	Status func() *chatpb.GetStatusResponse
 	// Cluster returns the servers and the problems of the cluster.
@@ -122,6 +126,8 @@ type Service struct {
 	createTime time.Time
 
 	refusal    atomic.Pointer[refusal] // of new calls and of the calls that have begun since; never nil
+	stalled    atomic.Bool             // see updateStall
+	closes     *rate.Limiter           // see closeConnIfStalled
 	hostUsers  hostUserCache
 	passwords  *passwords
 	lastLogins lastLogins
@@ -162,11 +168,14 @@ func New(o Options) *Service {
 	if o.ObserveRequest == nil {
 		o.ObserveRequest = func(string, time.Duration) {}
 	}
+	if o.Stall == nil {
+		o.Stall = func() error { return nil }
+	}
 	if o.CountError == nil {
 		o.CountError = func(string) {}
 	}
 	s := &Service{
-		options: o, log: o.Logger.Named("rpc"), createTime: time.Now(),
+		options: o, log: o.Logger.Named("rpc"), createTime: time.Now(), closes: rate.NewLimiter(closesPerSecond, closeBurst),
 		subscribeStreams: map[state.Actor]int{}, connectStreams: map[state.Actor]int{}, hostUsers: hostUserCache{users: map[string]*hostUser{}},
 		passwords: newPasswords(o), reads: limit.NewTurns[uint64](2*runtime.GOMAXPROCS(0), maxAccountReads, maxWaitingReads),
 		failedCalls:    limit.NewRates[uint64](failuresPerSecond, time.Second, failureBurst),
@@ -333,7 +342,7 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 	intercept := func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (resp any, err error) {
 		start := time.Now()
 		defer func() { s.options.ObserveRequest(info.FullMethod, time.Since(start)) }()
-		err = s.handleCall(info.FullMethod, func() error {
+		err = s.handleCall(ctx, info.FullMethod, func() error {
 			ctx, err := authorize(ctx, info.FullMethod)
 			if err != nil {
 				return err
@@ -398,7 +407,7 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc) grpc.StreamDe
 	method := fmt.Sprintf("/%s/%s", service, desc.StreamName)
 	handle := desc.Handler
 	desc.Handler = func(srv any, stream grpc.ServerStream) error {
-		return s.handleCall(method, func() error {
+		return s.handleCall(stream.Context(), method, func() error {
 			ctx, err := s.authenticateCall(stream.Context(), method)
 			if err != nil {
 				return err
@@ -438,7 +447,8 @@ func (s requestStream) RecvMsg(req any) error {
 // handleCall runs the handler of a call and converts its error to a gRPC status. It refuses the call after
 // Refuse, except for status methods. A panic becomes an error too, because the process belongs to the host
 // program.
-func (s *Service) handleCall(method string, handle func() error) (err error) {
+func (s *Service) handleCall(ctx context.Context, method string, handle func() error) (err error) {
+	s.closeConnIfStalled(ctx)
 	if methodAccess[method] != accessStatus {
 		if err := s.beginCall(); err != nil {
 			return s.toStatus(method, err)

@@ -31,9 +31,9 @@ const (
 	// heartbeatSlot is the time by which a heartbeat may be early. The heartbeats of a slot are sent together, because waking
 	// the process for each of them costs much processor time.
 	heartbeatSlot = 100 * time.Millisecond
-	// maxLeaderlessStream is how long a stream continues on a node without a leader. The node may be cut off from the others, and its
-	// heartbeats would keep the client from resuming on a node that has new events.
-	maxLeaderlessStream = 10 * time.Second
+	// minStreamTime is how long a new stream continues on a stalled node. Stored
+	// events and signals thus remain available if no node has a leader.
+	minStreamTime = 2 * time.Second
 	// maxSubscribeStreams is the number of Subscribe streams that a session may have. The streams share their
 	// queued events, so that many of them need little more memory than one.
 	maxSubscribeStreams = 32
@@ -324,7 +324,8 @@ func requireSession(v *state.View, caller state.Actor) error {
 func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) error {
 	defer context.AfterFunc(ctx, sub.Wake)()
 	s.nextHeartbeat = s.heartbeatAfter(time.Now())
-	timerEnd, timer := s.nextHeartbeat, time.AfterFunc(time.Until(s.nextHeartbeat), sub.Wake)
+	timerEnd := s.startTime.Add(minStreamTime) // updateStall wakes only the streams that exist at that time
+	timer := time.AfterFunc(time.Until(timerEnd), sub.Wake)
 	defer timer.Stop()
 	for {
 		batches, err := sub.Next()
@@ -333,6 +334,9 @@ func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) er
 		}
 		now := time.Now()
 		if err := s.sendReady(ctx, sub, batches, now); err != nil || ctx.Err() != nil {
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) { // a client that polls must learn of a stall, too
+				err = s.checkStall(ctx)
+			}
 			return cmp.Or(err, context.Cause(ctx))
 		}
 		if !now.Before(timerEnd) { // not after each frame, to be fast
@@ -353,26 +357,16 @@ func (s *eventStream) sendReady(ctx context.Context, sub *fanout.Subscription, b
 			return err
 		}
 	}
-	if err := s.collectSignals(ctx, sub); err != nil || len(s.signals) == 0 && now.Before(s.nextHeartbeat) {
-		return err
+	if s.stalled.Load() && now.Sub(s.startTime) >= minStreamTime {
+		if err := s.checkStall(ctx); err != nil {
+			return err
+		}
 	}
-	if err := s.checkLeader(ctx, now); err != nil {
+	if err := s.collectSignals(ctx, sub); err != nil || len(s.signals) == 0 && now.Before(s.nextHeartbeat) {
 		return err
 	}
 	s.nextHeartbeat = s.heartbeatAfter(now)
 	return s.sendEvents(ctx, nil)
-}
-
-// checkLeader returns ErrNoLeader after maxLeaderlessStream. The time counts for each stream, so that stored events and signals remain
-// available if no node has a leader. A client in this process has no other node.
-func (s *eventStream) checkLeader(ctx context.Context, now time.Time) error {
-	if min(now.Sub(s.startTime), s.options.Replica.LeaderlessFor()) < maxLeaderlessStream {
-		return nil
-	}
-	if _, local := localUser(ctx); local {
-		return nil
-	}
-	return fmt.Errorf("%w: this node receives no new events; resume on another node", chaterr.ErrNoLeader)
 }
 
 // checkCaller repeats the checks of the caller once in sessionCheckInterval.

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/cursor"
 	"example.com/chat/rpc/chatpb"
 )
@@ -643,28 +644,27 @@ func (h *testHost) firstChange(stream subscribeClient, frame *chatpb.SubscribeRe
 	return nil
 }
 
-// TestSubscribe_NoLeader: a stream outlasts an election. It ends if its node stays without a leader, but a new one works for a while.
+// TestSubscribe_NoLeader: a stream ends when its node stalls, but a new one works for a while.
 func TestSubscribe_NoLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		bob := h.newUser("bob")
-		read := func(leaderless time.Duration) (lifetime time.Duration, err error) {
-			h.withLock(func() { h.leaderless = leaderless })
+		wantEnd := func(name string, stream grpc.ServerStreamingClient[chatpb.SubscribeResponse], after time.Duration) {
+			t.Helper()
 			start := time.Now()
-			stream, _ := h.mustSubscribe(bob, "")
-			for err == nil && time.Since(start) < time.Minute {
-				_, err = stream.Recv()
+			_, err := stream.Recv()
+			wantStatus(t, name, err, codes.Unavailable, "NO_LEADER")
+			if got := time.Since(start); got != after {
+				t.Errorf("%s ended after %v, want %v", name, got, after)
 			}
-			return time.Since(start), err
 		}
-		if _, err := read(5 * time.Second); err != nil {
-			t.Errorf("during an election: %v", err)
-		}
-		lifetime, err := read(time.Minute)
-		wantStatus(t, "without a leader", err, codes.Unavailable, "NO_LEADER")
-		if lifetime < 10*time.Second || lifetime > 15*time.Second {
-			t.Errorf("the stream ended after %v, want 10 to 15 s", lifetime)
-		}
+		old, _ := h.mustSubscribe(bob, "")
+		time.Sleep(minStreamTime + time.Second)
+		h.options.Stall = func() error { return chaterr.ErrNoLeader }
+		h.UpdateHealth(false, false)
+		wantEnd("an old stream", old, 0)
+		fresh, _ := h.mustSubscribe(bob, "")
+		wantEnd("a new stream", fresh, minStreamTime)
 	})
 }
 

@@ -315,6 +315,17 @@ func (s *Subscription) Wake() {
 	}
 }
 
+// WakeAll calls Wake for all subscriptions.
+func (h *Hub) WakeAll() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, subscriptions := range h.accounts {
+		for s := range subscriptions {
+			s.Wake()
+		}
+	}
+}
+
 // Next waits for events, signals or Wake, and returns the queued batches in order. The slice is valid until the
 // next call. The error is ErrLagged, ErrEnded or ErrClosed if the subscription has ended. Next must not
 // be called concurrently.

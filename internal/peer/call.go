@@ -362,6 +362,16 @@ func (c *Calls) Probe(ctx context.Context, id, addr string) (node.Info, error) {
 	return nodeFromProto(resp.GetNode()), err
 }
 
+// probePadding is more than the MTU of Ethernet.
+var probePadding = make([]byte, 1500)
+
+// ProbeLeader is Probe with a request that fills a packet. A path with a wrong
+// MTU would pass a small request, but not the commands that Forward sends.
+func (c *Calls) ProbeLeader(ctx context.Context, id, addr string) (node.Info, error) {
+	resp, err := callNode(ctx, c, id, addr, peerpb.PeerServiceClient.Probe, &peerpb.ProbeRequest{Padding: probePadding})
+	return nodeFromProto(resp.GetNode()), err
+}
+
 // Status returns the status of the leader or, if the node knows none, of the node. forwarded is true
 // if the caller has received the request from somebody else.
 func (c *Calls) Status(ctx context.Context, id, addr string, forwarded bool) (status []byte, fromLeader bool, err error) {

@@ -123,6 +123,9 @@ func (r *RaftTransport) DecodePeer(b []byte) raft.ServerAddress {
 
 // RequestPreVote asks whether the server would grant a vote (raft thesis, section 9.6).
 func (r *RaftTransport) RequestPreVote(id raft.ServerID, a raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if time.Now().UnixNano() < r.mutedUntil.Load() { // with the longest log, this node would be elected again
+		return errMuted
+	}
 	return r.NetworkTransport.RequestPreVote(id, dialTarget(id, a), req, resp)
 }
 

@@ -2,9 +2,11 @@ package replica
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"example.com/chat/internal/chaterr"
 )
@@ -57,4 +59,25 @@ func TestReplica_Hangs(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestReplica_LeaderLogHangs checks that a leader whose log hangs gives way after
+// StallTimeout, long before it fails.
+func TestReplica_LeaderLogHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := prepareSimulation(t, 3, 0, bugs{})
+		s.configure = func(o *Options) { o.StallTimeout, o.DiskTimeout = 3*time.Second, time.Hour }
+		s.run()
+		l, old := startLoad(s, 0), s.leader()
+		old.disk.writeDelay.Store(int64(20 * time.Second))
+		defer old.disk.writeDelay.Store(0)
+		start := time.Now()
+		go func() { _, _ = l.sendThrough(old, "hangs") }()
+		waitFor(t, "another leads", func() bool {
+			return slices.ContainsFunc(s.machines, func(m *machine) bool { return m != old && m.node().replica.Leading() })
+		})
+		if d := time.Since(start); d > 5*time.Second || !old.node().replica.HasFailedAsLeader() {
+			t.Errorf("another node leads after %v; the old leader sends its clients away: %v", d, old.node().replica.HasFailedAsLeader())
+		}
+	})
 }

@@ -2,22 +2,40 @@ package replica
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+
+	"example.com/chat/internal/node"
 )
 
-// progressMonitor detects a leader that commits nothing although entries are waiting. Raft does not depose such a leader:
-// its lease only proves that heartbeats reach the followers. Entries may still not reach them, or not their disks. Another
-// leader may not have the problem.
+// progressMonitor detects a leader that commits nothing although entries are
+// waiting. Raft does not depose such a leader: its lease only proves that
+// heartbeats reach the followers. Entries may still not reach them, or a disk
+// may hang. Another leader may not have the problem.
+//
+// But if all links or all disks are slow, no leader would ever commit in time.
+// So the timeout doubles after each report, until the next report is long ago.
 type progressMonitor struct {
-	timeout time.Duration // how long a leader may commit nothing
+	timeout time.Duration // how long a leader may commit nothing at first
 	raft    raftProgress
 
 	term, commitIndex uint64    // at the last progress
 	since             time.Time // time of the last progress
+	lastReport        time.Time
+	doublings         int // of the timeout
 }
+
+const (
+	// maxTimeoutDoublings makes the timeout of a progressMonitor at most 32 times
+	// as long.
+	maxTimeoutDoublings = 5
+	// reportMemory is the time without a report after which the timeout is short
+	// again.
+	reportMemory = 10 * time.Minute
+)
 
 // raftProgress is the part of *raft.Raft that progressMonitor reads.
 type raftProgress interface {
@@ -29,26 +47,75 @@ type raftProgress interface {
 
 var _ raftProgress = (*raft.Raft)(nil)
 
-// stuckFor returns for how long this leader has committed nothing although entries are waiting. It returns 0 until that
-// takes as long as the timeout, and again after each report.
-func (monitor *progressMonitor) stuckFor(now time.Time) time.Duration {
+// stuckFor returns for how long this leader has committed nothing although
+// entries are waiting. It returns 0 until that takes as long as the timeout, and
+// again after each report. writing reports that entries are on their way to the
+// leader's disk, because raft does not count those yet.
+func (monitor *progressMonitor) stuckFor(now time.Time, writing bool) time.Duration {
 	term, commit := monitor.raft.CurrentTerm(), monitor.raft.CommitIndex()
-	waiting := monitor.raft.LastIndex() > commit
+	waiting := writing || monitor.raft.LastIndex() > commit
 	if monitor.raft.State() != raft.Leader || term != monitor.term || commit != monitor.commitIndex || !waiting {
 		monitor.term, monitor.commitIndex, monitor.since = term, commit, now
 		return 0
 	}
-	if d := now.Sub(monitor.since); d >= monitor.timeout {
-		monitor.since = now // the next report comes after another timeout
-		return d
+	if now.Sub(monitor.lastReport) >= reportMemory {
+		monitor.doublings = 0
 	}
-	return 0
+	d := now.Sub(monitor.since)
+	if d < monitor.timeout<<monitor.doublings {
+		return 0
+	}
+	monitor.since, monitor.lastReport, monitor.doublings = now, now, min(monitor.doublings+1, maxTimeoutDoublings)
+	return d
+}
+
+// stepDown makes a leader that commits nothing give way, if there is another
+// voter.
+func (r *Replica) stepDown(run *raftRun, stuckFor time.Duration) {
+	servers, _, _ := r.Servers() // none after raft was shut down
+	if !slices.ContainsFunc(servers, func(s node.Server) bool { return s.Voter && s.ServerID != r.options.ServerID }) {
+		return
+	}
+	r.log.Error("leader commits nothing, stepping down", zap.Duration("for", stuckFor))
+	r.RecordFailedLeadership()
+	run.transport.Mute(stepDownHeartbeats * r.options.Heartbeat)
+}
+
+// stepDownHeartbeats is the time, in heartbeat timeouts, that the other voters
+// have to elect another leader.
+const stepDownHeartbeats = 5
+
+// failedLeadership is a term in which this node was of no use as the leader.
+type failedLeadership struct {
+	term uint64
+	end  time.Time
+}
+
+// RecordFailedLeadership is called before a leader gives way because of a fault;
+// see HasFailedAsLeader.
+func (r *Replica) RecordFailedLeadership() {
+	r.failedLeadership.Store(&failedLeadership{r.Term(), time.Now()})
+}
+
+// HasFailedAsLeader reports whether this node has just given way because of a
+// fault. The fault probably hinders a follower, too, and the node needs some
+// seconds to find that out. A node whose disk hangs does not even become a
+// follower.
+func (r *Replica) HasFailedAsLeader() bool {
+	f := r.failedLeadership.Load()
+	if f == nil {
+		return false
+	}
+	if r.Leading() {
+		return r.Term() == f.term && r.writingLog.Load()
+	}
+	return time.Since(f.end) < 2*r.options.StallTimeout
 }
 
 // superviseLoop checks regularly whether this node can work as the leader. It also records that there is a leader,
 // limits the size of the log, and reports a wrong wall clock.
 func (r *Replica) superviseLoop() {
-	monitor := &progressMonitor{timeout: r.options.DiskTimeout}
+	monitor := &progressMonitor{timeout: r.options.StallTimeout}
 	tick := time.NewTicker(r.options.Heartbeat)
 	defer tick.Stop()
 	clockWrong := false
@@ -74,9 +141,8 @@ func (r *Replica) superviseLoop() {
 			r.spawn(func() { r.correctClock(run) })
 		}
 		monitor.raft = run
-		if d := monitor.stuckFor(time.Now()); d > 0 {
-			r.log.Error("leader commits nothing, stepping down", zap.Duration("for", d))
-			run.transport.Mute(3 * r.options.Heartbeat)
+		if d := monitor.stuckFor(time.Now(), r.writingLog.Load()); d > 0 {
+			r.stepDown(run, d)
 		}
 		snapshotTried = r.limitLog(run, snapshotTried)
 		if !r.transferBlocksWrites.Load() || !r.Leading() || r.transferring.Load() {

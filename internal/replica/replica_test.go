@@ -286,10 +286,10 @@ func TestReplica_LeaderVanishes(t *testing.T) {
 func TestProgressMonitor(t *testing.T) {
 	r := &fakeProgress{state: raft.Leader, term: 1, last: 10, commit: 10}
 	monitor := &progressMonitor{timeout: 10 * time.Second, raft: r}
-	now := time.Now()
+	now, writing := time.Now(), false
 	isStuck := func(after time.Duration) bool {
 		now = now.Add(after)
-		return monitor.stuckFor(now) > 0
+		return monitor.stuckFor(now, writing) > 0
 	}
 	for _, tt := range []struct {
 		what   string
@@ -301,7 +301,10 @@ func TestProgressMonitor(t *testing.T) {
 		{"an entry waits", func() { r.last++ }, time.Second, false},
 		{"it waits longer than the timeout", func() {}, 10 * time.Second, true},
 		{"it was reported", func() {}, time.Second, false},
+		{"the timeout has doubled", func() {}, 10 * time.Second, false},
+		{"it waits for that time, too", func() {}, 10 * time.Second, true},
 		{"it was committed", func() { r.commit++ }, time.Hour, false},
+		{"the disk hangs, much later", func() { writing = true }, 10 * time.Second, true},
 		{"a follower", func() { r.state = raft.Follower; r.last++ }, time.Hour, false},
 		{"a new term", func() { r.state = raft.Leader; r.term++ }, time.Hour, false},
 	} {

@@ -58,6 +58,7 @@ func newCallContext(ctx context.Context, header http.Header, addr string, t *tra
 	if state := connectionFromContext(ctx).tls; state != nil {
 		p.AuthInfo = credentials.TLSInfo{State: *state, CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}}
 	}
+	t.connection = connectionFromContext(ctx)
 	ctx = metadata.NewIncomingContext(peer.NewContext(ctx, p), md)
 	return grpc.NewContextWithServerTransportStream(ctx, t)
 }
@@ -82,6 +83,7 @@ func (a address) String() string  { return string(a) }
 type transportStream struct {
 	method          string
 	header, trailer http.Header
+	connection      *connection // set by newCallContext
 }
 
 var _ grpc.ServerTransportStream = (*transportStream)(nil)
@@ -90,6 +92,11 @@ func (t *transportStream) Method() string                  { return t.method }
 func (t *transportStream) SetHeader(md metadata.MD) error  { return addMetadata(t.header, md) }
 func (t *transportStream) SendHeader(md metadata.MD) error { return addMetadata(t.header, md) }
 func (t *transportStream) SetTrailer(md metadata.MD) error { return addMetadata(t.trailer, md) }
+
+// CloseConnection makes the client open a new connection for its next call.
+// Package rpc calls it before the response begins. For HTTP/2, net/http turns
+// the header into a GOAWAY frame.
+func (t *transportStream) CloseConnection() { t.connection.header.Set("Connection", "close") }
 
 func addMetadata(to http.Header, md metadata.MD) error {
 	for k, values := range md {

@@ -22,6 +22,7 @@ const (
 // connection gives calls access to their HTTP connection, because connect does not pass it on.
 type connection struct {
 	*http.ResponseController
+	header         http.Header          // of the response
 	tls            *tls.ConnectionState // nil without TLS
 	hasReadTimeout bool                 // of the http.Server
 	read, write    deadline
@@ -38,7 +39,7 @@ func withConnection(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		server, ok := r.Context().Value(http.ServerContextKey).(*http.Server)
 		hasWriteTimeout := ok && server.WriteTimeout > 0
-		c := &connection{ResponseController: http.NewResponseController(w), tls: r.TLS, hasReadTimeout: ok && server.ReadTimeout > 0}
+		c := &connection{ResponseController: http.NewResponseController(w), header: w.Header(), tls: r.TLS, hasReadTimeout: ok && server.ReadTimeout > 0}
 		c.read = deadline{set: c.SetReadDeadline, usesTimer: r.ProtoMajor == 2}
 		c.write = deadline{set: c.SetWriteDeadline, usesTimer: r.ProtoMajor == 2 && !hasWriteTimeout}
 		defer c.read.stop()

@@ -1067,7 +1067,9 @@ func (x *JoinResponse) GetClusterId() string {
 }
 
 type ProbeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Ignored. It makes the request larger than one packet, like forwarded commands.
+	Padding       []byte `protobuf:"bytes,1,opt,name=padding,proto3" json:"padding,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1100,6 +1102,13 @@ func (x *ProbeRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ProbeRequest.ProtoReflect.Descriptor instead.
 func (*ProbeRequest) Descriptor() ([]byte, []int) {
 	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ProbeRequest) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
 }
 
 type ProbeResponse struct {
@@ -2236,8 +2245,9 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\tforwarded\x18\x02 \x01(\bR\tforwarded\"-\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x0e\n" +
-	"\fProbeRequest\"7\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"(\n" +
+	"\fProbeRequest\x12\x18\n" +
+	"\apadding\x18\x01 \x01(\fR\apadding\"7\n" +
 	"\rProbeResponse\x12&\n" +
 	"\x04node\x18\x01 \x01(\v2\x12.chat.peer.v1.NodeR\x04node\"0\n" +
 	"\x10GetStatusRequest\x12\x1c\n" +

@@ -1,0 +1,112 @@
+package membership
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"example.com/chat/internal/node"
+)
+
+// leaderLink is what a follower knows about its link to the leader. Heartbeats
+// are small, and use a connection that the leader opens. So they prove neither
+// that log entries arrive, nor that the follower can forward commands. The
+// follower finds out both by calling the leader. A leaderLink is safe for
+// concurrent use.
+type leaderLink struct {
+	timeout time.Duration // see Options.StallTimeout
+
+	mu           sync.Mutex // guards the fields below
+	leader       string     // node ID of the leader that was called last
+	failingSince time.Time  // start of the first of the last consecutive calls that failed
+	answers      []leaderAnswer
+}
+
+// leaderAnswer says how far a leader had applied the log at some time.
+type leaderAnswer struct {
+	time    time.Time
+	applied uint64
+}
+
+// recordCall records the result of a call to the leader that began at start.
+func (l *leaderLink) recordCall(leader string, start time.Time, info node.Info, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if leader != l.leader || err == nil {
+		l.leader, l.failingSince = leader, time.Time{}
+	}
+	if err != nil {
+		if l.failingSince.IsZero() {
+			l.failingSince = start
+		}
+		return
+	}
+	l.answers = append(l.answers, leaderAnswer{time.Now(), info.Applied})
+	l.answers = slices.Delete(l.answers, 0, max(l.lastDueLocked(), 0))
+}
+
+// forgetLeader discards the failures of calls to a former leader, which may be
+// elected again.
+func (l *leaderLink) forgetLeader() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.failingSince = time.Time{}
+}
+
+// lastDueLocked returns the position of the newest answer that is older than the
+// timeout, or -1.
+func (l *leaderLink) lastDueLocked() int {
+	for i, a := range slices.Backward(l.answers) {
+		if time.Since(a.time) >= l.timeout {
+			return i
+		}
+	}
+	return -1
+}
+
+// isUnreachable reports whether all calls to a leader have failed for the timeout.
+func (l *leaderLink) isUnreachable(leader string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return leader == l.leader && !l.failingSince.IsZero() && time.Since(l.failingSince) >= l.timeout
+}
+
+// lag returns the number of entries that a follower lacks, if a leader has had
+// some of them for the timeout. Otherwise it returns 0.
+func (l *leaderLink) lag(applied uint64) uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if i := l.lastDueLocked(); i < 0 || l.answers[i].applied <= applied {
+		return 0
+	}
+	return max(l.answers[len(l.answers)-1].applied, applied+1) - applied
+}
+
+// Stall returns a finding if this node is a follower that cannot pass changes on
+// to the leader, or does not keep up with the log. It does not block.
+func (m *Membership) Stall() (finding node.Finding, stalled bool) {
+	self, leader := m.options.Self.ID, m.options.Raft.Leader()
+	if leader == "" || leader == self {
+		return finding, false
+	}
+	if m.leaderLink.isUnreachable(leader) {
+		return newUnreachableFinding(self, leader), true
+	}
+	if lag := m.leaderLink.lag(m.options.Raft.Applied()); lag > 0 {
+		return newLagFinding(self, lag), true
+	}
+	return finding, false
+}
+
+func newUnreachableFinding(id, leader string) node.Finding {
+	return node.Warning("LEADER_UNREACHABLE", id,
+		fmt.Sprintf("%s hears the leader %s, but cannot call it, and sends its clients away", id, leader),
+		fmt.Sprintf("check that connections from %s reach %s: its firewall, address and certificate, and the MTU of the path", id, leader))
+}
+
+func newLagFinding(id string, lag uint64) node.Finding {
+	return node.Warning("SERVER_LAGS", id,
+		fmt.Sprintf("%s is %d log entries behind the leader, and sends its clients away", id, lag),
+		fmt.Sprintf("if the number does not fall, check the processor, the disk and the network of %s; a wrong MTU lets only small packets pass", id))
+}
