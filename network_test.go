@@ -13,6 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
@@ -277,4 +281,57 @@ func TestCluster_SlowConnections(t *testing.T) {
 			must(cluster.Close())
 		})
 	}
+}
+
+// TestSharedAddress_Reads: a node that is cut off still serves reads. They must
+// not keep a client on its connection.
+func TestSharedAddress_Reads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		n := c.Others(c.Leader())[0]
+		alice := clientAt(t, c, "alice", n, true)
+		c.Isolate(n)
+		time.Sleep(4 * time.Second)
+		ctx := within(t, 15*time.Second)
+		var reading sync.WaitGroup
+		defer reading.Wait()
+		reading.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(300 * time.Millisecond) {
+				_ = firstError(alice.Rooms(ctx)) // fails at the end
+			}
+		})
+		if _, err := alice.Send(ctx, client.ToUser("alice"), client.Draft{Text: "hello"}); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// TestSubscribe_HostInterceptor: a subscription ends when the interceptors of the
+// host program begin to refuse its user.
+func TestSubscribe_HostInterceptor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var revoked atomic.Bool
+		refusal := status.Error(codes.Unauthenticated, "revoked")
+		c := chattest.New(t, 1, chattest.WithServer(func(*chat.Node) *grpc.Server {
+			return grpc.NewServer(
+				grpc.UnaryInterceptor(func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+					if revoked.Load() {
+						return nil, refusal
+					}
+					return handle(ctx, req)
+				}),
+				grpc.StreamInterceptor(func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+					if revoked.Load() {
+						return refusal
+					}
+					return handle(srv, s)
+				}))
+		}))
+		events := mustGet(c.Client("alice").Subscribe(t.Context(), client.SubscribeOptions{}))
+		revoked.Store(true)
+		must(events.WatchPresence("bob")) // opens a new stream
+		if _, err := events.Next(within(t, 10*time.Second)); status.Code(err) != codes.Unauthenticated || client.Reason(err) != "HOST_REFUSED" {
+			t.Errorf("got %v", err)
+		}
+	})
 }

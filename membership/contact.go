@@ -20,6 +20,7 @@ type contact struct {
 	caughtUpSince time.Time     // zero while the server does not keep up with the leader
 	behindSince   time.Time     // since when it answers and does not keep up; zero if it does
 	behindBy      uint64        // number of entries that it had not applied at behindSince
+	lags          bool          // at the last answer; see leaderProgress
 	clockError    time.Duration // how far the wall clock of the server was ahead at the last answer
 }
 
@@ -31,13 +32,9 @@ func (c contact) silence(now time.Time) time.Duration {
 	return now.Sub(c.lastAnswer)
 }
 
-// lags reports whether the server has not kept up with the leader for timeout.
-func (c contact) lags(timeout time.Duration) bool {
-	return !c.behindSince.IsZero() && c.lastAnswer.Sub(c.behindSince) >= timeout
-}
-
 // contactServers calls all servers at the same time.
 func (m *Membership) contactServers(servers []node.Server) {
+	m.progress.record(m.options.Raft.Applied())
 	previous := m.currentContacts()
 	results := make([]contact, len(servers))
 	var calls sync.WaitGroup
@@ -66,13 +63,11 @@ func (m *Membership) contactServer(s node.Server, c contact) contact {
 	info, err := m.probeServer(ctx, s)
 	if err != nil || info.ServerID != s.ServerID {
 		c.unanswered++
-		c.caughtUpSince = time.Time{}
-		if c.unanswered >= silentAfter {
-			c.behindSince = time.Time{}
-		}
+		c.caughtUpSince, c.behindSince = time.Time{}, time.Time{}
 		return c
 	}
 	c.info, c.lastAnswer, c.unanswered, c.clockError = info, time.Now(), 0, 0
+	c.lags = m.progress.lag(info.Applied) > 0
 	if _, now := m.options.Raft.Clock(); !info.Clock.IsZero() {
 		c.clockError = info.Clock.Sub(now)
 	}

@@ -2,7 +2,6 @@ package membership
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -10,40 +9,27 @@ import (
 )
 
 // leaderLink is what a follower knows about its link to the leader. Heartbeats
-// are small, and use a connection that the leader opens. So they prove neither
-// that log entries arrive, nor that the follower can forward commands. The
-// follower finds out both by calling the leader. A leaderLink is safe for
-// concurrent use.
+// are small, and use a connection that the leader opens. So they do not prove
+// that the follower can forward commands. The follower finds that out by calling
+// the leader. A leaderLink is safe for concurrent use.
 type leaderLink struct {
 	timeout time.Duration // see Options.StallTimeout
 
 	mu           sync.Mutex // guards the fields below
 	leader       string     // node ID of the leader that was called last
 	failingSince time.Time  // start of the first of the last consecutive calls that failed
-	answers      []leaderAnswer
-}
-
-// leaderAnswer says how far a leader had applied the log at some time.
-type leaderAnswer struct {
-	time    time.Time
-	applied uint64
 }
 
 // recordCall records the result of a call to the leader that began at start.
-func (l *leaderLink) recordCall(leader string, start time.Time, info node.Info, err error) {
+func (l *leaderLink) recordCall(leader string, start time.Time, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if leader != l.leader || err == nil {
 		l.leader, l.failingSince = leader, time.Time{}
 	}
-	if err != nil {
-		if l.failingSince.IsZero() {
-			l.failingSince = start
-		}
-		return
+	if err != nil && l.failingSince.IsZero() {
+		l.failingSince = start
 	}
-	l.answers = append(l.answers, leaderAnswer{time.Now(), info.Applied})
-	l.answers = slices.Delete(l.answers, 0, max(l.lastDueLocked(), 0))
 }
 
 // forgetLeader discards the failures of calls to a former leader, which may be
@@ -54,33 +40,11 @@ func (l *leaderLink) forgetLeader() {
 	l.failingSince = time.Time{}
 }
 
-// lastDueLocked returns the position of the newest answer that is older than the
-// timeout, or -1.
-func (l *leaderLink) lastDueLocked() int {
-	for i, a := range slices.Backward(l.answers) {
-		if time.Since(a.time) >= l.timeout {
-			return i
-		}
-	}
-	return -1
-}
-
 // isUnreachable reports whether all calls to a leader have failed for the timeout.
 func (l *leaderLink) isUnreachable(leader string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return leader == l.leader && !l.failingSince.IsZero() && time.Since(l.failingSince) >= l.timeout
-}
-
-// lag returns the number of entries that a follower lacks, if a leader has had
-// some of them for the timeout. Otherwise it returns 0.
-func (l *leaderLink) lag(applied uint64) uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if i := l.lastDueLocked(); i < 0 || l.answers[i].applied <= applied {
-		return 0
-	}
-	return max(l.answers[len(l.answers)-1].applied, applied+1) - applied
 }
 
 // Stall returns a finding if this node is a follower that cannot pass changes on
@@ -93,7 +57,7 @@ func (m *Membership) Stall() (finding node.Finding, stalled bool) {
 	if m.leaderLink.isUnreachable(leader) {
 		return newUnreachableFinding(self, leader), true
 	}
-	if lag := m.leaderLink.lag(m.options.Raft.Applied()); lag > 0 {
+	if lag := m.progress.lag(m.options.Raft.Applied()); lag > 0 {
 		return newLagFinding(self, lag), true
 	}
 	return finding, false

@@ -14,11 +14,13 @@ import (
 // minTransferInterval limits the interruptions by transferIfUnreachable if the followers cannot reach each other either.
 const minTransferInterval = time.Minute
 
-// probeLeaderLoop calls the leader for leaderLink. Without a leader, it calls all voters.
+// probeLeaderLoop calls the leader for leaderLink and leaderProgress. Without a leader, it calls all voters.
 func (m *Membership) probeLeaderLoop() {
+	tick := time.NewTicker(updateInterval) // a call that has timed out is repeated at once
+	defer tick.Stop()
 	for {
 		select {
-		case <-time.After(updateInterval):
+		case <-tick.C:
 		case <-m.ctx.Done():
 			return
 		}
@@ -28,7 +30,10 @@ func (m *Membership) probeLeaderLoop() {
 			ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
 			info, err := m.options.Peers.ProbeLeader(ctx, leader, addr)
 			cancel()
-			m.leaderLink.recordCall(leader, start, info, err)
+			m.leaderLink.recordCall(leader, start, err)
+			if err == nil {
+				m.progress.record(info.Applied)
+			}
 		} else {
 			m.leaderLink.forgetLeader()
 		}

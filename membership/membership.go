@@ -141,6 +141,7 @@ type Membership struct {
 	nextTarget      uint64        // the next target
 	nextTargetTime  time.Time     // when this node had applied nextTarget
 
+	progress     leaderProgress
 	leaderLink   leaderLink
 	lastTransfer time.Time // of transferIfUnreachable; used only by updateLoop
 
@@ -172,7 +173,7 @@ func New(options Options) *Membership {
 		options: options, log: options.Logger.Named("membership"), audit: options.Logger.Named("audit"),
 		updateNow: make(chan struct{}, 1), formationLock: make(chan struct{}, 1), configLock: make(chan struct{}, 1),
 		unansweredProbes: map[string]unansweredPeriod{}, gossipErrors: map[string]string{}, duplicates: map[string]duplicate{},
-		leaderLink: leaderLink{timeout: options.StallTimeout},
+		leaderLink: leaderLink{timeout: options.StallTimeout}, progress: leaderProgress{timeout: options.StallTimeout},
 	}
 	if options.SetRemoved == nil {
 		m.options.SetRemoved = func(bool) {}

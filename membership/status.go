@@ -65,9 +65,9 @@ func (m *Membership) StatusWith(isAlive func(node.Server) bool) (s Status) {
 			LostData: m.hasLostData(server),
 		}
 		status.Alive = isSelf || isAlive(server) && !status.LostData
-		status.Lags = isSelf && m.leaderLink.lag(applied) > 0
+		status.Lags = isSelf && m.progress.lag(applied) > 0
 		if c, ok := contacts[server.ServerID]; ok {
-			status.Lags = c.lags(m.options.StallTimeout)
+			status.Lags = c.lags
 			status.Alive, status.LastAnswer, status.ReadReplica = c.unanswered < silentAfter, c.lastAnswer, c.info.ReadReplica
 			status.Lag, status.ClockError = max(applied, c.info.Applied)-c.info.Applied, c.clockError
 		}
@@ -267,7 +267,7 @@ func (m *Membership) findDifferences(s Status, contacts map[string]contact) (fin
 		if !ok || c.info.ID == "" || !server.Alive {
 			continue
 		}
-		if server.Voter && server.Lags || c.lags(lagTime) && server.Lag >= c.behindBy {
+		if server.Voter && server.Lags || !c.behindSince.IsZero() && c.lastAnswer.Sub(c.behindSince) >= lagTime && server.Lag >= c.behindBy {
 			findings = append(findings, newLagFinding(server.ID, server.Lag))
 		}
 		if c.info.UnreachableLeader == self.ID {

@@ -125,13 +125,14 @@ type Service struct {
 	log        *zap.Logger
 	createTime time.Time
 
-	refusal    atomic.Pointer[refusal] // of new calls and of the calls that have begun since; never nil
-	stalled    atomic.Bool             // see updateStall
-	closes     *rate.Limiter           // see closeConnIfStalled
-	hostUsers  hostUserCache
-	passwords  *passwords
-	lastLogins lastLogins
-	health     *healthReports
+	refusal      atomic.Pointer[refusal] // of new calls and of the calls that have begun since; never nil
+	stalled      atomic.Bool             // see updateStall
+	closes       *rate.Limiter           // see closeConnIfStalled
+	eventStreams atomic.Int64            // number of Subscribe streams
+	hostUsers    hostUserCache
+	passwords    *passwords
+	lastLogins   lastLogins
+	health       *healthReports
 
 	reads          *limit.Turns[uint64]        // lists and searches by account
 	failedCalls    *limit.Rates[uint64]        // unary calls and sends on Connect streams, by account

@@ -34,6 +34,9 @@ const (
 	// minStreamTime is how long a new stream continues on a stalled node. Stored
 	// events and signals thus remain available if no node has a leader.
 	minStreamTime = 2 * time.Second
+	// timePerStream makes that time longer if a node has many streams, because
+	// their clients subscribe again and again.
+	timePerStream = time.Millisecond
 	// maxSubscribeStreams is the number of Subscribe streams that a session may have. The streams share their
 	// queued events, so that many of them need little more memory than one.
 	maxSubscribeStreams = 32
@@ -102,7 +105,6 @@ func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeReques
 	events := &eventStream{
 		Service: s, caller: callerFromContext(ctx), stream: stream, presence: node.Online, roomSignals: r.RoomSignals,
 		omitOffline: r.Cursor != "" && s.options.Signals.Recovering(), visibility: s.newVisibility(ctx), lastSessionCheck: time.Now(),
-		startTime: time.Now(),
 	}
 	if r.Away {
 		events.presence = node.Away
@@ -113,6 +115,7 @@ func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeReques
 	if err := s.openStream(s.subscribeStreams, events.caller, maxSubscribeStreams); err != nil {
 		return nil, err
 	}
+	events.earliestEnd = time.Now().Add(max(minStreamTime, time.Duration(s.eventStreams.Add(1))*timePerStream))
 	s.options.Signals.Connect(events.caller.Account, events.presence)
 	return events, nil
 }
@@ -125,6 +128,7 @@ func (s *eventStream) close(reason error) {
 	}
 	s.options.Signals.Disconnect(s.caller.Account, s.presence, delay)
 	s.closeStream(s.subscribeStreams, s.caller)
+	s.eventStreams.Add(-1)
 }
 
 // Streams returns the number of open Subscribe and Connect streams.
@@ -181,7 +185,8 @@ type eventStream struct {
 	hasHidden  bool           // the caller has hidden messages; other streams need no view for a changed message
 	visibility *visibility
 
-	startTime, nextHeartbeat, lastSessionCheck time.Time
+	earliestEnd                     time.Time // on a stalled node; see minStreamTime
+	nextHeartbeat, lastSessionCheck time.Time
 
 	presence           node.Presence    // of the caller on this stream
 	roomSignals        bool             // of the request
@@ -324,7 +329,7 @@ func requireSession(v *state.View, caller state.Actor) error {
 func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) error {
 	defer context.AfterFunc(ctx, sub.Wake)()
 	s.nextHeartbeat = s.heartbeatAfter(time.Now())
-	timerEnd := s.startTime.Add(minStreamTime) // updateStall wakes only the streams that exist at that time
+	timerEnd := s.nextWake(time.Now())
 	timer := time.AfterFunc(time.Until(timerEnd), sub.Wake)
 	defer timer.Stop()
 	for {
@@ -340,10 +345,19 @@ func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) er
 			return cmp.Or(err, context.Cause(ctx))
 		}
 		if !now.Before(timerEnd) { // not after each frame, to be fast
-			timerEnd = s.nextHeartbeat
+			timerEnd = s.nextWake(now)
 			timer.Reset(time.Until(timerEnd))
 		}
 	}
+}
+
+// nextWake returns when the stream must wake without an event. updateStall wakes
+// it only once, which may be before earliestEnd.
+func (s *eventStream) nextWake(now time.Time) time.Time {
+	if now.Before(s.earliestEnd) && s.earliestEnd.Before(s.nextHeartbeat) {
+		return s.earliestEnd
+	}
+	return s.nextHeartbeat
 }
 
 // sendReady sends batches and the queued signals, or a heartbeat if one is due.
@@ -357,7 +371,7 @@ func (s *eventStream) sendReady(ctx context.Context, sub *fanout.Subscription, b
 			return err
 		}
 	}
-	if s.stalled.Load() && now.Sub(s.startTime) >= minStreamTime {
+	if s.stalled.Load() && !now.Before(s.earliestEnd) {
 		if err := s.checkStall(ctx); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package grpcdial
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -43,14 +44,14 @@ type TCPDialer struct {
 
 	mu    sync.Mutex // guards the fields below
 	hosts map[string][]net.IPAddr
-	dials map[string]int // by host
+	first map[string]net.IP // by host, the address with which the last dial began
 }
 
 // NewTCPDialer returns a dialer that uses the resolver of the system.
 func NewTCPDialer() *TCPDialer {
 	return &TCPDialer{
 		lookup: net.DefaultResolver.LookupIPAddr, dial: (&net.Dialer{Timeout: tcpTimeout}).DialContext,
-		hosts: map[string][]net.IPAddr{}, dials: map[string]int{},
+		hosts: map[string][]net.IPAddr{}, first: map[string]net.IP{},
 	}
 }
 
@@ -103,28 +104,34 @@ func (d *TCPDialer) refresh(ctx context.Context, host string) error {
 	defer d.mu.Unlock()
 	if len(d.hosts) >= maxHosts {
 		clear(d.hosts)
-		clear(d.dials)
+		clear(d.first)
 	}
 	d.hosts[host] = ips
 	return err
 }
 
 // nextAddresses returns the known addresses of a host. Those of the preferred
-// family, IPv4 or IPv6, take turns to be first.
+// family, IPv4 or IPv6, take turns to be first. They do so in the order of their
+// numbers, because many name servers rotate their answers, too.
 func (d *TCPDialer) nextAddresses(host string) []net.IPAddr {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	ips := d.hosts[host]
+	ips := slices.Clone(d.hosts[host])
 	if len(ips) == 0 {
 		return nil
 	}
-	preferred := 1
-	for preferred < len(ips) && (ips[preferred].IP.To4() == nil) == (ips[0].IP.To4() == nil) {
-		preferred++
+	if last := d.first[host]; last != nil {
+		count := 1
+		for count < len(ips) && (ips[count].IP.To4() == nil) == (ips[0].IP.To4() == nil) {
+			count++
+		}
+		preferred := ips[:count]
+		slices.SortFunc(preferred, func(a, b net.IPAddr) int { return bytes.Compare(a.IP.To16(), b.IP.To16()) })
+		next := max(slices.IndexFunc(preferred, func(a net.IPAddr) bool { return bytes.Compare(a.IP.To16(), last) > 0 }), 0)
+		ips = slices.Concat(preferred[next:], preferred[:next], ips[count:])
 	}
-	first := d.dials[host] % preferred
-	d.dials[host]++
-	return slices.Concat(ips[first:preferred], ips[:first], ips[preferred:])
+	d.first[host] = ips[0].IP.To16()
+	return ips
 }
 
 // dialFirst returns the first connection to one of the addresses, or the

@@ -102,13 +102,16 @@ func TestTCPDialer_NameServer(t *testing.T) {
 
 func TestTCPDialer_AddressesTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dial := newTestDialer(t, &nameServer{ips: []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}})
+		var names nameServer
+		dial, ips := newTestDialer(t, &names), []string{"10.0.0.2", "10.0.0.3", "10.0.0.1"}
 		var got []string
 		for range 4 {
+			names.set(0, nil, ips...)
+			ips = []string{ips[2], ips[0], ips[1]} // the name server rotates in the other direction
 			reached, _, _ := dial()
 			got = append(got, reached)
 		}
-		if want := []string{"10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1", "10.0.0.1:1"}; !slices.Equal(got, want) {
+		if want := []string{"10.0.0.2:1", "10.0.0.3:1", "10.0.0.1:1", "10.0.0.2:1"}; !slices.Equal(got, want) {
 			t.Errorf("reached %q, want %q", got, want)
 		}
 	})

@@ -139,15 +139,20 @@ func IsTemporary(code codes.Code) bool {
 	}
 }
 
-// NameHostRefusal adds the reason HOST_REFUSED to a status error of the host
-// program. Without a reason, clients would take the refusal for the error of a
-// proxy, and repeat the call. Temporary errors, errors with a reason and nil are
-// returned unchanged.
+// NameHostRefusal adds the reason HOST_REFUSED to an error of the host program.
+// Without a reason, clients would take the refusal for the error of a proxy, and
+// repeat the call. Errors with a reason, temporary statuses, errors of a context
+// and nil are returned unchanged.
 func NameHostRefusal(err error) error {
-	if err == nil || Reason(err) != "" || IsTemporary(status.Code(err)) {
+	s, hasStatus := status.FromError(err)
+	if !hasStatus {
+		s = status.FromContextError(err)
+	}
+	isPlain := !hasStatus && s.Code() == codes.Unknown
+	if err == nil || Reason(err) != "" || IsTemporary(s.Code()) && !isPlain {
 		return err
 	}
-	named, detailsErr := status.Convert(err).WithDetails(&errdetails.ErrorInfo{Reason: HostRefused, Domain: Domain})
+	named, detailsErr := s.WithDetails(&errdetails.ErrorInfo{Reason: HostRefused, Domain: Domain})
 	if detailsErr != nil {
 		return err
 	}

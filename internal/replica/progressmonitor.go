@@ -17,13 +17,15 @@ import (
 // may hang. Another leader may not have the problem.
 //
 // But if all links or all disks are slow, no leader would ever commit in time.
-// So the timeout doubles after each report, until the next report is long ago.
+// So the timeout doubles after each report, until another leader has kept its
+// term, or the last report is long ago.
 type progressMonitor struct {
 	timeout time.Duration // how long a leader may commit nothing at first
 	raft    raftProgress
 
 	term, commitIndex uint64    // at the last progress
 	since             time.Time // time of the last progress
+	termStart         time.Time
 	lastReport        time.Time
 	doublings         int // of the timeout
 }
@@ -35,6 +37,9 @@ const (
 	// reportMemory is the time without a report after which the timeout is short
 	// again.
 	reportMemory = 10 * time.Minute
+	// stableTerm is the time after which another leader has shown that the fault
+	// was one of this node.
+	stableTerm = 30 * time.Second
 )
 
 // raftProgress is the part of *raft.Raft that progressMonitor reads.
@@ -53,13 +58,16 @@ var _ raftProgress = (*raft.Raft)(nil)
 // leader's disk, because raft does not count those yet.
 func (monitor *progressMonitor) stuckFor(now time.Time, writing bool) time.Duration {
 	term, commit := monitor.raft.CurrentTerm(), monitor.raft.CommitIndex()
+	if term != monitor.term {
+		monitor.termStart = now
+	}
+	if now.Sub(monitor.lastReport) >= reportMemory || monitor.raft.State() == raft.Follower && now.Sub(monitor.termStart) >= stableTerm {
+		monitor.doublings = 0
+	}
 	waiting := writing || monitor.raft.LastIndex() > commit
 	if monitor.raft.State() != raft.Leader || term != monitor.term || commit != monitor.commitIndex || !waiting {
 		monitor.term, monitor.commitIndex, monitor.since = term, commit, now
 		return 0
-	}
-	if now.Sub(monitor.lastReport) >= reportMemory {
-		monitor.doublings = 0
 	}
 	d := now.Sub(monitor.since)
 	if d < monitor.timeout<<monitor.doublings {
@@ -107,7 +115,8 @@ func (r *Replica) HasFailedAsLeader() bool {
 		return false
 	}
 	if r.Leading() {
-		return r.Term() == f.term && r.writingLog.Load()
+		start := r.logWriteStart.Load()
+		return r.Term() == f.term && start != nil && time.Since(*start) >= r.options.StallTimeout
 	}
 	return time.Since(f.end) < 2*r.options.StallTimeout
 }
@@ -141,7 +150,7 @@ func (r *Replica) superviseLoop() {
 			r.spawn(func() { r.correctClock(run) })
 		}
 		monitor.raft = run
-		if d := monitor.stuckFor(time.Now(), r.writingLog.Load()); d > 0 {
+		if d := monitor.stuckFor(time.Now(), r.logWriteStart.Load() != nil); d > 0 {
 			r.stepDown(run, d)
 		}
 		snapshotTried = r.limitLog(run, snapshotTried)

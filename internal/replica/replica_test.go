@@ -306,6 +306,10 @@ func TestProgressMonitor(t *testing.T) {
 		{"it was committed", func() { r.commit++ }, time.Hour, false},
 		{"the disk hangs, much later", func() { writing = true }, 10 * time.Second, true},
 		{"a follower", func() { r.state = raft.Follower; r.last++ }, time.Hour, false},
+		{"it leads again, and the disk hangs", func() { r.state = raft.Leader }, 10 * time.Second, true},
+		{"another node leads", func() { r.state = raft.Follower; r.term++ }, time.Second, false},
+		{"that node keeps its term", func() {}, stableTerm, false},
+		{"the timeout is short again", func() { r.state = raft.Leader }, 10 * time.Second, true},
 		{"a new term", func() { r.state = raft.Leader; r.term++ }, time.Hour, false},
 	} {
 		tt.change()

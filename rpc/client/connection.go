@@ -12,12 +12,15 @@ import (
 )
 
 const (
-	// uselessTime is how long a connection may serve no call before the client
+	// uselessTime is how long calls may fail on a connection before the client
 	// replaces it. Elections take less time.
 	uselessTime = time.Second
-	// While no node has a leader, all connections are useless, and new ones
-	// would only burden the nodes with handshakes. So an endpoint gets
-	// replaceBurst replacements at once, and then one for each replaceInterval.
+	// maxFailureGap is longer than the pause between two attempts of a call.
+	maxFailureGap = 3 * time.Second
+	// While the cluster is overloaded or has no leader, all connections are
+	// useless, and new ones would only burden the nodes with handshakes.
+	// So an endpoint gets replaceBurst replacements at once, and then one for
+	// each replaceInterval.
 	replaceBurst    = 8
 	replaceInterval = 10 * time.Second
 	// minLargeRead separates the packets of a large message from pings and other
@@ -34,8 +37,9 @@ type connection struct {
 
 	// The mu of endpointList guards the fields below.
 	calls        int         // calls and subscriptions in progress
-	failingSince time.Time   // start of the first of the last consecutive calls that failed
+	failingSince time.Time   // start of the first of the recent calls that failed
 	lastFailure  failure     // of these calls
+	hasServed    bool        // a call since lastFailure
 	sendStream   *sendStream // nil before the first send
 }
 
@@ -75,15 +79,17 @@ func (l *endpointList) release(conn *connection) {
 }
 
 // recordFailureLocked records that a call, which began at start, has failed.
+// Successes between two failures prove nothing, because a node that is cut off
+// still serves reads.
 func (c *connection) recordFailureLocked(start time.Time, timedOut bool) {
-	if c.failingSince.IsZero() {
+	if c.failingSince.IsZero() || c.hasServed && start.Sub(c.lastFailure.time) > maxFailureGap {
 		c.failingSince = start
 	}
-	c.lastFailure = failure{time.Now(), c.isOpen(), timedOut}
+	c.lastFailure, c.hasServed = failure{time.Now(), c.isOpen(), timedOut}, false
 }
 
-// leaveIfUselessLocked makes the next call open a new connection if the current
-// one has served no call for uselessTime. The connection may be dead, which TCP
+// leaveIfUselessLocked makes the next call open a new connection if calls have
+// failed on this one for uselessTime. The connection may be dead, which TCP
 // notices only after a quarter of an hour. And if all nodes share one address,
 // only a new connection reaches another node.
 //
@@ -102,7 +108,8 @@ func (l *endpointList) leaveIfUselessLocked(ep *endpoint) {
 		l.retireLocked(&ep.conn)
 	case state != connectivity.Ready || !conn.lastFailure.wasOpen: // gRPC dials again, or has just done so
 		conn.failingSince = time.Time{}
-	case conn.lastFailure.timedOut || ep.allowReplacementLocked(): // timeouts limit their own rate
+	case ep.isNode && !conn.lastFailure.timedOut: // a new connection would reach the same node
+	case ep.allowReplacementLocked():
 		l.retireLocked(&ep.conn)
 	}
 }

@@ -69,7 +69,7 @@ export class SharedStream {
   #lockRequest = new AbortController(); // aborted to take the lock from another tab
   #connection?: AbortSignal; // of this tab; aborted when another tab has the lock
   #live = false; // a node serves the connection of this tab
-  #lastActive = 0; // time of the last frame or attempt of the connection of this tab
+  #lastActive = 0; // time of the last bytes or attempt of the connection of this tab
   #received: string; // cursor of the last frame
   #queue: Post[] = [];
   #error?: unknown; // why the cluster has refused the connection
@@ -153,6 +153,7 @@ export class SharedStream {
     this.#connection = signal;
     let after = this.#received; // which may change at any time: the last frames of the previous tab can arrive late
     this.#lastActive = Date.now();
+    const onProgress = () => void (this.#lastActive = Date.now());
     const onLost = () => {
       this.#lastActive = Date.now();
       this.#live = false;
@@ -160,7 +161,7 @@ export class SharedStream {
     };
     try {
       const request = await this.#signals.combineRequests(signal);
-      for await (const frame of this.#subscribe({ cursor: after, signal, request, onLost })) {
+      for await (const frame of this.#subscribe({ cursor: after, signal, request, onLost, onProgress })) {
         this.#lastActive = Date.now();
         this.#live = true;
         this.#post({ after, frame });

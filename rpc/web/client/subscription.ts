@@ -26,6 +26,8 @@ export interface SubscriptionOptions {
   request: SignalRequest;
   /** Receives false when the connection is lost. */
   onLost: () => void;
+  /** Is called when bytes arrive, also within a large frame. */
+  onProgress?: () => void;
 }
 
 /**
@@ -43,7 +45,7 @@ export async function* subscribe(t: FailoverTransport, token: string, o: Subscri
   while (!o.signal.aborted) {
     const endpoint = t.endpoints.pick();
     if (endpoint === leaderless) leaderless = undefined;
-    const watchdog = new Watchdog(timeout);
+    const watchdog = new Watchdog(timeout, o.onProgress);
     onReturn(() => watchdog.cancelAfter(returnTimeout), watchdog.signal);
     endpoint.watchdogs.add(watchdog);
     const { fields, changed } = o.request;

@@ -13,8 +13,8 @@ export class Watchdog {
   #paused = false;
   #timer: ReturnType<typeof setInterval>;
 
-  /** timeout is the longest silence. It can be changed later. */
-  constructor(public timeout: number) {
+  /** timeout is the longest silence. It can be changed later. onProgress is called when bytes arrive. */
+  constructor(public timeout: number, readonly onProgress?: () => void) {
     this.#timer = setInterval(() => this.cancelAfter(this.timeout), 250);
   }
 
@@ -29,6 +29,7 @@ export class Watchdog {
     if (!response.ok || !response.body) return response;
     const transform = (bytes: Uint8Array, next: TransformStreamDefaultController) => {
       this.#lastProgress = Date.now();
+      this.onProgress?.();
       next.enqueue(bytes);
     };
     return new Response(response.body.pipeThrough(new TransformStream({ transform })), response);

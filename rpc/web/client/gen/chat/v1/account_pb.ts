@@ -1220,7 +1220,8 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *     made.
  *   - HOST_REFUSED (the code of the host program): an interceptor or another function of the host
  *     program has refused the call with a status of its own. After an earlier attempt with an unknown
- *     outcome, the outcome remains unknown.
+ *     outcome, the outcome remains unknown. The refusal of a stream interceptor of gRPC lacks this
+ *     reason; a unary call then shows whether the host program refuses the caller.
  *
  * An error without such an ErrorInfo comes from gRPC or a proxy, or is a temporary error of the host
  * program. Its code says nothing about what the cluster did: the change may have been made. Retry

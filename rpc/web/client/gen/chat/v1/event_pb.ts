@@ -803,7 +803,7 @@ export const EventService: GenService<{
    *     the account has 64. The node may still count a stream whose connection is broken, so retry when you resume.
    *   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time. Or for some seconds it
    *     has had no leader, lagged behind or failed to call the leader; a new stream on such a node lasts
-   *     2 seconds. Resume on another node.
+   *     2 seconds, or longer if it has thousands. Resume on another node.
    *   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the stream. If the host
    *     program authenticates the caller, a logout ends the streams of all devices with the code
    *     UNAVAILABLE instead. Resume then, and the host program decides.
