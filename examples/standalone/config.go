@@ -16,22 +16,15 @@ import (
 	"example.com/chat/examples/internal/nearest"
 )
 
-// setFromFile reads --config-file, and sets flags that neither the command line nor the environment has set.
-func (f *flags) setFromFile(s *flag.FlagSet) error {
+// setFromFile reads --config-file, and sets the named flags that neither the command line nor the environment has set.
+func (f *flags) setFromFile(s *flag.FlagSet, names []string) error {
 	c, err := config.Read(f.configFile)
 	if err != nil {
 		return err
 	}
 	f.servers = c.Servers
-	given := map[string]bool{}
-	s.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	for name, value := range c.Flags {
-		if given[name] {
-			continue
-		}
-		if err := s.Set(name, value); err != nil {
-			return fmt.Errorf("%s: %q: %q: %w", f.configFile, name, value, err)
-		}
+	if err := c.SetFlags(s, names); err != nil {
+		return fmt.Errorf("%s: %w", f.configFile, err)
 	}
 	return nil
 }

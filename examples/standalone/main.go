@@ -80,9 +80,9 @@ Nodes:
 %s
 "standalone TOOL --help" shows the arguments and flags of a tool.
 
-For "standalone node", variables such as CHAT_ID and CHAT_DATA_DIR replace
-flags. The command line has priority over variables, and these have priority
-over --config-file.
+For "standalone node", each flag of a node has a variable, such as CHAT_DATA_DIR
+for --data-dir, and a key in --config-file, such as "data-dir". The command line
+has priority over variables, and these have priority over the file.
 
 All nodes of a cluster have the same secret. The first node creates it in the
 parent of its data directory, for example in data/cluster.secret. Nodes and
@@ -116,10 +116,8 @@ func toolHelp() string {
 	return b.String()
 }
 
-func parseFlags(args []string, output io.Writer) (flags, error) {
-	var f flags
-	s := flag.NewFlagSet("standalone", flag.ContinueOnError)
-	s.SetOutput(io.Discard)
+// addNodeFlags adds the flags that configure one node.
+func (f *flags) addNodeFlags(s *flag.FlagSet) {
 	s.StringVar(&f.id, "id", "", "run one node with this `name`, which is unique in the cluster")
 	s.IntVar(&f.port, "port", 0, "the `port` for clients and other nodes")
 	s.StringVar(&f.host, "host", "", "the `host` name or IP address that clients and other nodes connect to\n(default localhost); with a name, the node listens on all addresses\nof this machine")
@@ -127,20 +125,29 @@ func parseFlags(args []string, output io.Writer) (flags, error) {
 	s.StringVar(&f.join, "join", "", "join the cluster of the node with this `address`, host:port;\n"+
 		"separate several addresses with commas; without --expect, the node\nnever forms a cluster")
 	s.IntVar(&f.expect, "expect", 0, "the `number` of nodes that form a new cluster with those of --join,\nif there is no cluster; the same on all nodes")
-	s.StringVar(&f.configFile, "config-file", "", "a JSON `file` with the nodes that form the cluster, and with values for\nother flags: {\"servers\":{\"ID\":\"host:port\"},\"data-dir\":\"data\"}")
 	s.StringVar(&f.secretFile, "secret-file", "", "the `file` with the cluster secret (default cluster.secret in the parent\nof --data-dir; created if it does not exist)")
 	s.StringVar(&f.origins, "origins", "", "the `origins` of further web pages that may call this node, such as\nhttps://app.example, and of this node behind a proxy; separate several\norigins with commas")
 	s.StringVar(&f.proxies, "proxies", "", "the `addresses` of proxies that end TLS and set X-Forwarded-For, such as\n10.0.0.1 or 10.0.0.0/24; separate several addresses with commas")
 	s.StringVar(&f.metrics, "metrics", "", "the `address` for Prometheus, such as localhost:9100; everybody who\nreaches it can read the metrics")
 	s.StringVar(&f.push, "push", "", "send push notifications to browsers; push services can reach you at this\n`URL`, such as mailto:admin@example.com")
-	s.IntVar(&f.nodes, "nodes", defaultNodes, "the `number` of nodes of the demo cluster, 1 to 7")
-	s.BoolVar(&f.json, "json", false, "print the events of the demo cluster as JSON, one object per line")
-	s.BoolVar(&f.smoke, "smoke", false, "start three nodes, kill the leader under load, and count lost and\nduplicated messages")
 	s.BoolVar(&f.leave, "leave", false, "when the node is stopped, remove it from its cluster for good")
 	s.BoolVar(&f.readReplica, "read-replica", false, "never become a voter, but have all data and serve clients")
 	f.tls.AddFlags(s)
 	s.BoolVar(&f.verbose, "verbose", false, "log also informational messages")
 	s.BoolVar(&f.stopWithStdin, "stop-with-stdin", false, "stop when the standard input is closed")
+}
+
+func parseFlags(args []string, output io.Writer) (flags, error) {
+	var f flags
+	s := flag.NewFlagSet("standalone", flag.ContinueOnError)
+	s.SetOutput(io.Discard)
+	f.addNodeFlags(s)
+	var nodeFlags []string // variables and --config-file can set them, too
+	s.VisitAll(func(g *flag.Flag) { nodeFlags = append(nodeFlags, g.Name) })
+	s.StringVar(&f.configFile, "config-file", "", "a JSON `file` with the nodes that form the cluster, and with values for\nother flags: {\"servers\":{\"ID\":\"host:port\"},\"data-dir\":\"data\"}")
+	s.IntVar(&f.nodes, "nodes", defaultNodes, "the `number` of nodes of the demo cluster, 1 to 7")
+	s.BoolVar(&f.json, "json", false, "print the events of the demo cluster as JSON, one object per line")
+	s.BoolVar(&f.smoke, "smoke", false, "start three nodes, kill the leader under load, and count lost and\nduplicated messages")
 	isNode := len(args) > 0 && args[0] == "node"
 	if isNode {
 		args = args[1:]
@@ -158,10 +165,10 @@ func parseFlags(args []string, output io.Writer) (flags, error) {
 	case s.NArg() > 0:
 		err = unknownCommandError(s.Arg(0))
 	case isNode:
-		err = config.SetFromEnvironment(s, append([]string{"config-file"}, config.Flags...)...)
+		err = config.SetFromEnvironment(s, append([]string{"config-file"}, nodeFlags...)...)
 	}
 	if err == nil && f.configFile != "" {
-		err = f.setFromFile(s)
+		err = f.setFromFile(s, nodeFlags)
 	}
 	if err == nil && isNode && f.id == "" {
 		err = errors.New("node: no --id and no CHAT_ID; choose a name, such as server1")

@@ -6,12 +6,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -204,6 +208,8 @@ func TestRun_Refuses(t *testing.T) {
 		"no port":                {[]string{"--id", "a"}, "--port", true},
 		"a port out of range":    {[]string{"--id", "a", "--port", "70000"}, "70000", true},
 		"a typo in the file":     {[]string{"--id", "a", "--config-file", write(`{"severs":{"a":"localhost:1"}}`)}, `did you mean "servers"?`, true},
+		"a typo in a key":        {[]string{"--id", "a", "--config-file", write(`{"data_dir":"x"}`)}, `did you mean "data-dir"?`, true},
+		"a key of the demo":      {[]string{"--id", "a", "--config-file", write(`{"smoke":true}`)}, "the keys are servers, ", true},
 		"an empty file":          {[]string{"--id", "a", "--config-file", write(`{}`)}, "no servers", true},
 		"a value in the file":    {[]string{"--config-file", write(`{"id":"a","port":"x"}`)}, `"port": "x"`, true},
 		"a file without an id":   {[]string{"node", "--config-file", write(`{"port":1}`)}, "no --id", true},
@@ -354,6 +360,43 @@ func TestParseFlags_Environment(t *testing.T) {
 	if err := tool.parse([]string{"--secret-file", "given"}); err != nil || len(tool.servers) != 2 || tool.secretFile != "given" {
 		t.Errorf("tool: %q, %q, %v", tool.servers, tool.secretFile, err)
 	}
+}
+
+// TestParseFlags_ThreeSources checks that each flag of a node has the same
+// effect on the command line, as a variable, and in the configuration file.
+func TestParseFlags_ThreeSources(t *testing.T) {
+	s := flag.NewFlagSet("", flag.ContinueOnError)
+	new(flags).addNodeFlags(s)
+	s.VisitAll(func(g *flag.Flag) {
+		t.Run(g.Name, func(t *testing.T) {
+			values := []any{7, true, "7s"}
+			value := values[slices.IndexFunc(values, func(v any) bool { return g.Value.Set(fmt.Sprint(v)) == nil })]
+			parse := func(args ...string) flags {
+				t.Helper()
+				if g.Name != "id" {
+					args = append(args, "--id=a")
+				}
+				f, err := parseFlags(append([]string{"node"}, args...), io.Discard)
+				if err != nil {
+					t.Fatal(err)
+				}
+				f.configFile = ""
+				return f
+			}
+			want := parse(fmt.Sprintf("--%s=%v", g.Name, value))
+			file := filepath.Join(t.TempDir(), "config.json")
+			if err := os.WriteFile(file, fmt.Appendf(nil, "{%q: %#v}", g.Name, value), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if got := parse("--config-file", file); !reflect.DeepEqual(got, want) {
+				t.Errorf("from the file: got %+v, want %+v", got, want)
+			}
+			t.Setenv("CHAT_"+strings.ToUpper(strings.ReplaceAll(g.Name, "-", "_")), fmt.Sprint(value))
+			if got := parse(); !reflect.DeepEqual(got, want) {
+				t.Errorf("from the variable: got %+v, want %+v", got, want)
+			}
+		})
+	})
 }
 
 // wordTrigger is a writer that calls do once, when the written text contains word, also across several writes.

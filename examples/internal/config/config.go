@@ -3,8 +3,10 @@
 package config
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -19,9 +21,6 @@ import (
 // servers is the key of File.Servers.
 const servers = "servers"
 
-// Flags are the names of the flags that a file can set.
-var Flags = []string{"id", "port", "host", "data-dir", "join", "expect", "metrics", "origins", "push", "secret-file", "tls-ca", "tls-cert", "tls-key"}
-
 // File is the content of a configuration file.
 type File struct {
 	// Servers maps the IDs of the nodes that form the cluster to their addresses, host:port.
@@ -34,7 +33,8 @@ type File struct {
 func (f File) Addrs() []string { return slices.Sorted(maps.Values(f.Servers)) }
 
 // Read reads a file, such as {"servers":{"server1":"localhost:8001"},"id":"server1","data-dir":"/var/lib/chat"}.
-// The error for an unknown key suggests a similar one.
+// All keys except "servers" are the names of flags. Their values are strings,
+// numbers, booleans, or lists of them, which stand for values with commas.
 func Read(name string) (File, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -60,26 +60,14 @@ func parse(r io.Reader) (File, error) {
 		return c, errors.New("unexpected data after the JSON object")
 	}
 	for key, value := range keys {
-		switch v := value.(type) {
-		case map[string]any:
-			if key != servers {
-				return c, unknownKeyError(key)
-			}
-			c.Servers = map[string]string{}
-			for id, addr := range v {
-				text, _ := addr.(string)
-				if _, _, err := net.SplitHostPort(text); err != nil {
-					return c, fmt.Errorf("server %q: %v is not an address of the form host:port", id, addr)
-				}
-				c.Servers[id] = text
-			}
-		case string, json.Number:
-			if !slices.Contains(Flags, key) {
-				return c, unknownKeyError(key)
-			}
-			c.Flags[key] = fmt.Sprint(v)
-		default:
-			return c, fmt.Errorf("%q: %v is neither a string nor a number", key, value)
+		var err error
+		if addrs, ok := value.(map[string]any); ok && key == servers {
+			c.Servers, err = parseServers(addrs)
+		} else if c.Flags[key], ok = flagValue(value); !ok || key == servers {
+			err = fmt.Errorf("the value of %q has the wrong type%s", key, suggest(key, []string{servers}))
+		}
+		if err != nil {
+			return c, err
 		}
 	}
 	if len(keys) == 0 || c.Servers != nil && len(c.Servers) == 0 {
@@ -88,10 +76,64 @@ func parse(r io.Reader) (File, error) {
 	return c, nil
 }
 
-func unknownKeyError(key string) error {
-	keys := append([]string{servers}, Flags...)
-	if near := nearest.Name(key, keys); near != "" && near != key {
-		return fmt.Errorf("unknown key %q (did you mean %q?)", key, near)
+func parseServers(values map[string]any) (map[string]string, error) {
+	addrs := map[string]string{}
+	for id, value := range values {
+		addrs[id], _ = value.(string)
+		if _, _, err := net.SplitHostPort(addrs[id]); err != nil {
+			return nil, fmt.Errorf("server %q: %v is not an address of the form host:port", id, value)
+		}
 	}
-	return fmt.Errorf("unknown key %q, or a value of the wrong type; the keys are %s", key, strings.Join(keys, ", "))
+	return addrs, nil
+}
+
+// flagValue converts a JSON value to its form on the command line.
+func flagValue(value any) (text string, ok bool) {
+	switch v := value.(type) {
+	case string, json.Number, bool:
+		return fmt.Sprint(v), true
+	case []any:
+		parts := make([]string, len(v))
+		for i := range v {
+			if parts[i], ok = flagValue(v[i]); !ok {
+				return "", false
+			}
+		}
+		return strings.Join(parts, ","), true
+	}
+	return "", false
+}
+
+// SetFlags sets those of the named flags that have no value yet. It fails if
+// the file has a key that is not in names, and suggests a similar key.
+func (f File) SetFlags(s *flag.FlagSet, names []string) error {
+	given := givenFlags(s)
+	for key, value := range f.Flags {
+		if !slices.Contains(names, key) {
+			keys := append([]string{servers}, names...)
+			return fmt.Errorf("unknown key %q%s", key, cmp.Or(suggest(key, keys), "; the keys are "+strings.Join(keys, ", ")))
+		}
+		if given[key] {
+			continue
+		}
+		if err := s.Set(key, value); err != nil {
+			return fmt.Errorf("%q: %q: %w", key, value, err)
+		}
+	}
+	return nil
+}
+
+// suggest returns a question that names a key similar to the given key, or "".
+func suggest(key string, keys []string) string {
+	if near := nearest.Name(key, keys); near != "" && near != key {
+		return fmt.Sprintf(" (did you mean %q?)", near)
+	}
+	return ""
+}
+
+// givenFlags returns the names of the flags that have been set.
+func givenFlags(s *flag.FlagSet) map[string]bool {
+	given := map[string]bool{}
+	s.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	return given
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,11 +19,12 @@ func write(t *testing.T, text string) string {
 }
 
 func TestRead(t *testing.T) {
-	f, err := Read(write(t, `{"servers":{"b":"h:2","a":"h:1"},"id":"a","port":8001,"data-dir":"there"}`))
+	f, err := Read(write(t, `{"servers":{"b":"h:2","a":"h:1"},"id":"a","port":8001,"data-dir":"there","join":["a:1","b:1"],"leave":true}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Equal(f.Addrs(), []string{"h:1", "h:2"}) || f.Flags["id"] != "a" || f.Flags["port"] != "8001" || f.Flags["data-dir"] != "there" || len(f.Flags) != 3 {
+	want := map[string]string{"id": "a", "port": "8001", "data-dir": "there", "join": "a:1,b:1", "leave": "true"}
+	if !slices.Equal(f.Addrs(), []string{"h:1", "h:2"}) || !maps.Equal(f.Flags, want) {
 		t.Errorf("got %+v", f)
 	}
 }
@@ -30,14 +32,12 @@ func TestRead(t *testing.T) {
 // TestRead_Refuses: the error describes the mistake and contains the name of the file.
 func TestRead_Refuses(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"severs":{}}`:         `unknown key "severs" (did you mean "servers"?)`,
-		`{"data_dir":"x"}`:      `did you mean "data-dir"?`,
-		`{"frobnicate":1}`:      "the keys are servers, id",
+		`{"severs":{}}`:         `(did you mean "servers"?)`,
 		`{"servers":"h:1"}`:     "wrong type",
 		`{"id":{}}`:             "wrong type",
 		`{"servers":{"a":1}}`:   `server "a": 1 is not an address`,
-		`{"port":true}`:         "neither a string nor a number",
-		`{"join":["a"]}`:        "neither a string nor a number",
+		`{"port":null}`:         "wrong type",
+		`{"join":[{}]}`:         "wrong type",
 		`{}`:                    "no servers",
 		`{"servers":{}}`:        "no servers",
 		``:                      "EOF",

@@ -160,8 +160,7 @@ func rootCause(err error) error {
 // SetFromEnvironment sets those of the named flags that are not on the command line from the environment, such as
 // --data-dir from CHAT_DATA_DIR.
 func SetFromEnvironment(s *flag.FlagSet, names ...string) error {
-	given := map[string]bool{}
-	s.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	given := givenFlags(s)
 	for _, name := range names {
 		variable := "CHAT_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 		value, ok := os.LookupEnv(variable)
