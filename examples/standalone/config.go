@@ -69,7 +69,7 @@ func (f flags) nodeOptions() (chat.Options, error) {
 	}
 	if f.join != "" {
 		o.BootstrapExpect = f.expect
-		o.Seeds = strings.Split(f.join, ",")
+		o.Seeds = splitList(f.join)
 	}
 	host, port := "localhost", ""
 	if len(f.servers) > 0 {
@@ -112,4 +112,10 @@ func (f flags) nodeOptions() (chat.Options, error) {
 	}
 	o.Advertise = net.JoinHostPort(host, port)
 	return o, nil
+}
+
+// splitList returns the elements of lists with commas. It ignores spaces and
+// empty elements.
+func splitList(lists ...string) []string {
+	return strings.Fields(strings.ReplaceAll(strings.Join(lists, ","), ",", " "))
 }

@@ -16,7 +16,7 @@ type proxies []netip.Prefix
 
 // parseProxies splits the value of --proxies.
 func parseProxies(text string) (p proxies, err error) {
-	for _, part := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) {
+	for _, part := range splitList(text) {
 		network, err := netip.ParsePrefix(part)
 		if addr, addrErr := netip.ParseAddr(part); addrErr == nil {
 			network, err = addr.Prefix(addr.BitLen())
@@ -30,11 +30,13 @@ func parseProxies(text string) (p proxies, err error) {
 }
 
 func (p proxies) contain(addr netip.Addr) bool {
-	return slices.ContainsFunc(p, func(network netip.Prefix) bool { return network.Contains(addr.Unmap()) })
+	return slices.ContainsFunc(p, func(network netip.Prefix) bool { return network.Contains(addr.Unmap().WithZone("")) })
 }
 
-// clientAddress implements chat.Options.ClientAddress. Each proxy appends the address of its peer to the header X-Forwarded-For.
-// The client can write anything before that, so the last address counts that is not a proxy.
+// clientAddress implements chat.Options.ClientAddress. Each proxy appends the
+// address of its peer to the header X-Forwarded-For. The client can write
+// anything before that, so the last address counts that is not a proxy. If all
+// addresses are in the networks of the proxies, the first one is the client.
 func (p proxies) clientAddress(ctx context.Context) (netip.Addr, bool) {
 	conn, ok := peer.FromContext(ctx)
 	if !ok {
@@ -43,11 +45,22 @@ func (p proxies) clientAddress(ctx context.Context) (netip.Addr, bool) {
 	if from, err := netip.ParseAddrPort(conn.Addr.String()); err != nil || !p.contain(from.Addr()) {
 		return netip.Addr{}, false
 	}
-	md, _ := metadata.FromIncomingContext(ctx)
-	for _, hop := range slices.Backward(strings.Split(strings.Join(md.Get("x-forwarded-for"), ","), ",")) {
-		if addr, err := netip.ParseAddr(strings.TrimSpace(hop)); err != nil || !p.contain(addr) {
-			return addr, err == nil
+	var addr netip.Addr
+	for _, hop := range slices.Backward(splitList(metadata.ValueFromIncomingContext(ctx, "x-forwarded-for")...)) {
+		if addr = parseHop(hop); !p.contain(addr) {
+			break
 		}
 	}
-	return netip.Addr{}, false
+	return addr, addr.IsValid()
+}
+
+// parseHop returns the address in an element of X-Forwarded-For, or the zero
+// Addr. The header has no standard: proxies write the address with or without
+// a port, and an IPv6 address with or without brackets.
+func parseHop(hop string) netip.Addr {
+	addr, err := netip.ParseAddr(strings.Trim(hop, `"[]`))
+	if colon := strings.LastIndexByte(hop, ':'); err != nil && colon >= 0 {
+		addr, _ = netip.ParseAddr(strings.Trim(hop[:colon], `"[]`))
+	}
+	return addr.Unmap()
 }

@@ -3,15 +3,17 @@ package main
 import (
 	"net"
 	"net/netip"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 )
 
-// TestProxies_ClientAddress: a client cannot choose its address with a header.
+// TestProxies_ClientAddress: a node understands the forms that proxies write,
+// and a client cannot choose its address with a header.
 func TestProxies_ClientAddress(t *testing.T) {
-	p, err := parseProxies("10.0.0.1,10.1.0.0/16")
+	p, err := parseProxies("10.0.0.1, 10.1.0.0/16,fe80::/64")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -19,11 +21,23 @@ func TestProxies_ClientAddress(t *testing.T) {
 		{"10.0.0.1:5", "203.0.113.1", "203.0.113.1"},
 		{"10.0.0.1:5", "198.51.100.1, 203.0.113.1, 10.1.2.3", "203.0.113.1"},
 		{"10.0.0.1:5", "198.51.100.1, nonsense", ""},
+		{"10.0.0.1:5", "203.0.113.1:50000", "203.0.113.1"},
+		{"10.0.0.1:5", "203.0.113.1:50000,10.1.2.3:443", "203.0.113.1"},
+		{"10.0.0.1:5", "2001:db8::1", "2001:db8::1"},
+		{"10.0.0.1:5", "[2001:db8::1]", "2001:db8::1"},
+		{"10.0.0.1:5", "[2001:db8::1]:50000", "2001:db8::1"},
+		{"10.0.0.1:5", `"[2001:db8::1]:50000"`, "2001:db8::1"},
+		{"10.0.0.1:5", "2001:db8::1:50000", "2001:db8::1"},
+		{"10.0.0.1:5", "::ffff:203.0.113.1, ::ffff:10.1.2.3", "203.0.113.1"},
+		{"10.0.0.1:5", "unknown, 203.0.113.1,", "203.0.113.1"},
+		{"10.0.0.1:5", "198.51.100.1\n203.0.113.1\n10.1.2.3", "203.0.113.1"}, // three headers
+		{"10.0.0.1:5", "10.1.9.9, 10.1.2.3", "10.1.9.9"},
+		{"[fe80::1%eth0]:5", "203.0.113.1", "203.0.113.1"},
 		{"10.0.0.1:5", "", ""},
 		{"10.0.0.2:5", "203.0.113.1", ""},
 	} {
 		ctx := peer.NewContext(t.Context(), &peer.Peer{Addr: net.TCPAddrFromAddrPort(netip.MustParseAddrPort(tt.from))})
-		got, ok := p.clientAddress(metadata.NewIncomingContext(ctx, metadata.Pairs("x-forwarded-for", tt.header)))
+		got, ok := p.clientAddress(metadata.NewIncomingContext(ctx, metadata.MD{"x-forwarded-for": strings.Split(tt.header, "\n")}))
 		if ok != (tt.want != "") || ok && got.String() != tt.want {
 			t.Errorf("from %s with %q: got %v, %v, want %q", tt.from, tt.header, got, ok, tt.want)
 		}

@@ -77,7 +77,7 @@ func checkHost(next http.Handler, known func() []string) http.Handler {
 
 // parseOrigins splits the value of --origins.
 func parseOrigins(text string) (origins []string, err error) {
-	for _, o := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) {
+	for _, o := range splitList(text) {
 		u, err := url.Parse(o)
 		if err != nil || u.Host == "" || o != u.Scheme+"://"+u.Host || u.Scheme != "http" && u.Scheme != "https" {
 			return nil, fmt.Errorf("--origins: %q is not the origin of a web page; write it as https://app.example, without a path", o)
