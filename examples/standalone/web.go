@@ -29,14 +29,6 @@ func newWebHandler(node *chat.Node, scheme, addr, pushKey string, origins []stri
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/chat/", http.StripPrefix("/chat", web.NewHandler(node, web.Options{AllowOrigin: allow, RegisterAdmin: node.RegisterAdmin})))
-	mux.HandleFunc("GET /livez", func(http.ResponseWriter, *http.Request) {}) // the process answers
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if s := node.Status(); !s.Ready {
-			http.Error(w, s.Detail, http.StatusServiceUnavailable)
-		} else if awaitsVote(s) {
-			http.Error(w, "the node is not a voter yet", http.StatusServiceUnavailable)
-		}
-	})
 	mux.HandleFunc("GET /session.json", func(w http.ResponseWriter, r *http.Request) {
 		urls := nodeURLs()
 		if !slices.Contains(urls, scheme+"://"+r.Host) { // a proxy, or another name of this machine: the other nodes refuse the page
@@ -51,9 +43,25 @@ func newWebHandler(node *chat.Node, scheme, addr, pushKey string, origins []stri
 		}
 		page.Handler(nodeURLs()...).ServeHTTP(w, r)
 	})
-	return checkHost(mux, func() []string {
+	return withHealthChecks(node, checkHost(mux, func() []string {
 		return slices.Concat([]string{scheme + "://" + addr}, origins, nodeURLs())
+	}))
+}
+
+// withHealthChecks adds /livez and /readyz to a handler. Load balancers send any
+// Host or none, and some use the method OPTIONS, so neither is checked.
+func withHealthChecks(node *chat.Node, next http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/livez", func(http.ResponseWriter, *http.Request) {}) // the process answers
+	mux.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if s := node.Status(); !s.Ready {
+			http.Error(w, s.Detail, http.StatusServiceUnavailable)
+		} else if awaitsVote(s) {
+			http.Error(w, "the node is not a voter yet", http.StatusServiceUnavailable)
+		}
 	})
+	mux.Handle("/", next)
+	return mux
 }
 
 // checkHost refuses host names that are not in known, a list of URLs. Otherwise, a hostile web page could call a node in a

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"io"
+	"net"
 	"net/http"
 	"path/filepath"
 	"strconv"
@@ -207,6 +208,17 @@ func TestRunNode_Web(t *testing.T) {
 		if code, text, _ := request(t, "GET", url+"/", "", "Host: "+host); code != want {
 			t.Errorf("the host name %s: got status %d, %s, want %d", host, code, text, want)
 		}
+	}
+	for _, check := range []string{"GET /readyz HTTP/1.0", "OPTIONS /readyz HTTP/1.0", "HEAD /livez HTTP/1.1\r\nHost: chat_pool"} {
+		conn, err := net.Dial("tcp", "localhost:"+port)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = io.WriteString(conn, check+"\r\n\r\n") // an error shows in the answer
+		if line, err := bufio.NewReader(conn).ReadString('\n'); !strings.Contains(line, " 200 ") {
+			t.Errorf("the health check %q: %q, %v", check, line, err)
+		}
+		_ = conn.Close()
 	}
 	const account, asJSON = `{"name":"alice","password":"correct horse"}`, "Content-Type: application/json"
 	if code, text, _ := request(t, "POST", url+"/chat/chat.v1.AccountService/Register", account, asJSON, "Origin: https://evil.example"); code != http.StatusForbidden {
