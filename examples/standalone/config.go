@@ -52,7 +52,7 @@ func (f flags) nodeOptions() (chat.Options, error) {
 	}
 	var err error
 	if o.PeerTLS, err = f.tls.Config(); err != nil {
-		return o, usageError{err}
+		return o, err // no usageError: the files may be missing only until a tool has written them
 	}
 	if o.PeerTLS != nil && o.PeerTLS.GetCertificate == nil {
 		return o, usageError{errors.New("a node with --tls-ca needs --tls-cert and --tls-key, too")}

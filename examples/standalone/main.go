@@ -17,6 +17,8 @@ import (
 	"strings"
 	"syscall"
 
+	"golang.org/x/term"
+
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/internal/nearest"
@@ -42,7 +44,7 @@ func main() {
 		os.Exit(1)
 	case errors.As(err, &usage):
 		printError(err)
-		os.Exit(2)
+		os.Exit(cli.ExitUsage)
 	default:
 		printError(err)
 		os.Exit(1)
@@ -54,7 +56,9 @@ func printError(err error) {
 	fmt.Fprintf(os.Stderr, "standalone: %s\n", strings.TrimPrefix(err.Error(), "chat: "))
 }
 
-// usageError is a mistake in the flags or in the configuration file. The exit code is 2.
+// usageError is a mistake in the flags or in the configuration file. The exit
+// code is cli.ExitUsage, after which systemd does not start the node again. So
+// an error that can pass by itself, such as a port in use, is no usageError.
 type usageError struct{ error }
 
 // flags contains the flags of the command line, without those of subcommands.
@@ -220,6 +224,7 @@ func run(ctx context.Context, args []string, in io.Reader, out, log io.Writer) e
 	}
 	switch {
 	case f.id != "":
+		ignoreHangup(out)
 		err = runNode(ctx, f, out, log)
 	case f.smoke:
 		err = runSmoke(ctx, out)
@@ -227,4 +232,13 @@ func run(ctx context.Context, args []string, in io.Reader, out, log io.Writer) e
 		err = runDemo(ctx, f, in, out)
 	}
 	return withAdvice(err)
+}
+
+// ignoreHangup ignores SIGHUP unless out is a terminal. The signal then does not
+// mean that the user has left: tools send it after they have renewed a
+// certificate, which a node notices by itself.
+func ignoreHangup(out io.Writer) {
+	if file, ok := out.(*os.File); ok && !term.IsTerminal(int(file.Fd())) {
+		signal.Ignore(syscall.SIGHUP)
+	}
 }

@@ -19,7 +19,7 @@ func serveMetrics(address string, node *chat.Node) (*http.Server, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		// Not %w, because withAdvice would add advice about files if the permission is denied.
-		return nil, usageError{fmt.Errorf("--metrics %s: %v; want a free address of this machine, such as localhost:9100", address, err)}
+		return nil, fmt.Errorf("--metrics %s: %v; want a free address of this machine, such as localhost:9100", address, err)
 	}
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(node.Collector(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))

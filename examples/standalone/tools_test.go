@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/chat/examples/internal/cli"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/client"
 )
@@ -175,6 +176,6 @@ func TestTools(t *testing.T) {
 	}
 	want(1, "damaged data", "verify", backup)
 	for _, bad := range [][]string{{"verify"}, {"backup"}, {"restore", "--from", "x"}, {"recover"}, {"replay", "x"}, {"backup", "--nope"}} {
-		want(2, "usage: standalone "+bad[0], bad...)
+		want(cli.ExitUsage, "usage: standalone "+bad[0], bad...)
 	}
 }

@@ -22,7 +22,10 @@ import (
 // Exit codes.
 const (
 	exitFailed = 1 // the cluster refused the command or is unreachable
-	exitUsage  = 2
+	// ExitUsage is the exit code after wrong usage, EX_USAGE of sysexits.h. It is
+	// not 2, because the Go runtime ends with 2 after a crash, and a service
+	// manager must restart the program after each crash.
+	ExitUsage = 64
 )
 
 // flags contains the flags of the command line and the command after them.
@@ -124,7 +127,7 @@ func Run(ctx context.Context, program string, args []string, in *os.File, out, e
 		p.printError(err)
 	}
 	if errors.As(err, &usage) {
-		return exitUsage
+		return ExitUsage
 	}
 	return exitFailed
 }

@@ -185,17 +185,17 @@ func TestRun_Commands(t *testing.T) {
 	}{
 		{"messages", "", 1, "cli: you are not logged in; log in first: login NAME\n"},
 		{"register alice", "correct horse\n", 0, "registered alice"},
-		{"register eve battery-staple", "", 2, "asks for a password"},
-		{"register bob", "", 2, "no password;"},
-		{"--password x login alice", "correct horse\n", 2, "not defined"},
+		{"register eve battery-staple", "", ExitUsage, "asks for a password"},
+		{"register bob", "", ExitUsage, "no password;"},
+		{"--password x login alice", "correct horse\n", ExitUsage, "not defined"},
 		{"--json list", "", 0, `"user":"alice"`},
 		{"send alice -", "one\n\nlast", 0, "sent alice:1\nsent alice:2\n"},
 		{"messages alice", "", 0, "alice: last\n"},
 		{"--json send nobody hello", "", 1, `{"error":{"message":"there is no such user","next":"check the name with list`},
 		{"--json read r999:1", "", 1, `"reason":"NO_SUCH_ROOM"`},
-		{"send --json", "", 2, "usage: send NAME|#ROOM TEXT"},
-		{"--json send", "", 2, `"reason":"USAGE"`},
-		{"mesages", "", 2, `there is no command "mesages"; did you mean messages?`},
+		{"send --json", "", ExitUsage, "usage: send NAME|#ROOM TEXT"},
+		{"--json send", "", ExitUsage, `"reason":"USAGE"`},
+		{"mesages", "", ExitUsage, `there is no command "mesages"; did you mean messages?`},
 		{"status --json", "", 0, `,"voter":true}`},
 		{"logout", "", 0, "logged out"},
 		{"list", "", 1, "log in first"},
@@ -340,7 +340,7 @@ func TestRun_Flags(t *testing.T) {
 		"frobnicate":              "--servers localhost:1 frobnicate",
 	} {
 		code, _, errs := runOnce(t, "", strings.Fields(args)...)
-		if code != exitUsage || !strings.Contains(errs, want) {
+		if code != ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%s: got %d, %q", args, code, errs)
 		}
 	}

@@ -87,7 +87,7 @@ func TestCompletion(t *testing.T) {
 	if code := Run(t.Context(), "standalone client", []string{"completion", "bash"}, nil, &out, io.Discard); code != 0 || !strings.HasPrefix(out.String(), "complete -W 'client register ") || !strings.HasSuffix(out.String(), "' standalone\n") {
 		t.Errorf("a name of two words: %d, %q", code, out.String())
 	}
-	if code := Run(t.Context(), "cli", []string{"completion", "tcsh"}, nil, io.Discard, io.Discard); code != exitUsage {
+	if code := Run(t.Context(), "cli", []string{"completion", "tcsh"}, nil, io.Discard, io.Discard); code != ExitUsage {
 		t.Errorf("tcsh: %d", code)
 	}
 }

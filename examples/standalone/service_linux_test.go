@@ -1,0 +1,82 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// findInFile returns the first group of the first match in a file of deploy.
+func findInFile(t *testing.T, name, pattern string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("deploy", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	match := regexp.MustCompile(pattern).FindSubmatch(text)
+	if match == nil {
+		t.Fatalf("%s does not contain %s", name, pattern)
+	}
+	return string(match[1])
+}
+
+// TestService runs the command of chat.service with the node.json of the guide.
+// The node must survive SIGHUP, and systemd must start the node again after a
+// crash, but not after wrong usage.
+func TestService(t *testing.T) {
+	t.Parallel()
+	ports, err := freePorts(randomPort(), 3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	pairs := []string{"/etc/chat", dir, "%S", dir, "%d", dir}
+	for i, port := range ports {
+		pairs = append(pairs, fmt.Sprintf("n%d.example:8443", i+1), fmt.Sprintf("localhost:%d", port))
+	}
+	local := strings.NewReplacer(pairs...)
+	args := strings.Fields(local.Replace(findInFile(t, "chat.service", `ExecStart=\S+ (.*)`)))
+	noRestart := findInFile(t, "chat.service", `RestartPreventExitStatus=(.*)`)
+	if code, out := runProgram(t, append(args, "--prot=1")...); strconv.Itoa(code) != noRestart {
+		t.Errorf("wrong usage: exit code %d, want %s: %s", code, noRestart, out)
+	}
+
+	nodeJSON := local.Replace(findInFile(t, "README.md", `(?m)^({"id".*)`))
+	if err := os.WriteFile(filepath.Join(dir, "node.json"), []byte(nodeJSON), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := createSecret(filepath.Join(dir, findInFile(t, "chat.service", `LoadCredential=(\w+):`))); err != nil {
+		t.Fatal(err)
+	}
+	listens, ready := make(chan struct{}), make(chan struct{})
+	node := startNodeProcess(t, io.MultiWriter(
+		&wordTrigger{word: "listens on", do: func() { close(listens) }},
+		&wordTrigger{word: "n1 is ready", do: func() { close(ready) }},
+	), args...)
+	exited := make(chan *os.ProcessState, 1)
+	go func() { state, _ := node.Process.Wait(); exited <- state }()
+	waitFor := func(event chan struct{}) {
+		t.Helper()
+		select {
+		case <-event:
+		case state := <-exited:
+			t.Fatalf("the node has ended: %v", state)
+		}
+	}
+	waitFor(listens)
+	_ = node.Process.Signal(syscall.SIGHUP) // waitFor notices if the node has ended
+	for _, id := range []string{"n2", "n3"} {
+		startNodeProcess(t, t.Output(), append(args, "--id", id, "--data-dir", filepath.Join(dir, id))...)
+	}
+	waitFor(ready)
+	_ = node.Process.Signal(syscall.SIGABRT) // the Go runtime ends as after a panic
+	if state := <-exited; strconv.Itoa(state.ExitCode()) == noRestart {
+		t.Errorf("systemd does not start the node again after a crash: %v", state)
+	}
+}
