@@ -201,6 +201,10 @@ type Options struct {
 	// Heartbeat is the time without a heartbeat from the leader after which the other nodes elect a new leader. The
 	// election takes about the same time. 0 means 300 ms; at least 50 ms. Slow disks do not delay heartbeats. All
 	// nodes should agree; it may change at a restart.
+	//
+	// A leader steps down if no majority has answered within this time, so choose
+	// at least three times the longest round trip between the nodes. The default
+	// is right for round trips of up to 100 ms.
 	Heartbeat time.Duration
 
 	// DiskTimeout is the longest time that one disk operation may take. After that, the node fails, so that the other

@@ -33,7 +33,7 @@ var advice = []struct {
 var flagNames = strings.NewReplacer(
 	"in Seeds and without BootstrapExpect", "in --join", "in Seeds", "in --join", "set Advertise", "set --host",
 	"set Options.ClientAddress", "set --proxies", "with Retention", "with admin update-settings --retention",
-	"RestoreOptions.ResetTime", "--reset-time",
+	"RestoreOptions.ResetTime", "--reset-time", "higher Heartbeat", "higher --heartbeat",
 )
 
 // withAdvice adds advice to an error if there is some for its cause.

@@ -43,12 +43,15 @@ func unknownCommandError(word string) error {
 
 // nodeOptions converts the flags to the options of a node.
 func (f flags) nodeOptions() (chat.Options, error) {
-	o := chat.Options{NodeID: f.id, DataDir: f.dataDir, ReadReplica: f.readReplica, PublicDirectory: true}
+	o := chat.Options{NodeID: f.id, DataDir: f.dataDir, ReadReplica: f.readReplica, Heartbeat: f.heartbeat, PublicDirectory: true}
 	if o.DataDir == "" {
 		o.DataDir = filepath.Join("data", f.id)
 	}
 	if f.port < 0 || f.port > 65535 {
 		return o, usageError{fmt.Errorf("--port %d is not between 1 and 65535", f.port)}
+	}
+	if _, _, err := net.SplitHostPort(f.listen); err != nil && f.listen != "" {
+		return o, usageError{fmt.Errorf("--listen %q is not of the form host:port or :port", f.listen)}
 	}
 	var err error
 	if o.PeerTLS, err = f.tls.Config(); err != nil {

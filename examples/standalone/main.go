@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/term"
 
@@ -64,7 +65,8 @@ type usageError struct{ error }
 // flags contains the flags of the command line, without those of subcommands.
 type flags struct {
 	id, host, dataDir, join, configFile, secretFile, origins, proxies, metrics string
-	push                                                                       string
+	push, listen                                                               string
+	heartbeat                                                                  time.Duration
 	port, expect, nodes                                                        int
 	smoke, verbose, stopWithStdin, json                                        bool
 	leave, readReplica                                                         bool
@@ -125,6 +127,8 @@ func (f *flags) addNodeFlags(s *flag.FlagSet) {
 	s.StringVar(&f.id, "id", "", "run one node with this `name`, which is unique in the cluster")
 	s.IntVar(&f.port, "port", 0, "the `port` for clients and other nodes")
 	s.StringVar(&f.host, "host", "", "the `host` name or IP address that clients and other nodes connect to\n(default localhost); with a name, the node listens on all addresses\nof this machine")
+	s.StringVar(&f.listen, "listen", "", "listen on this `address`, such as :8443, if NAT or a container leads\n--host and --port to another address")
+	s.DurationVar(&f.heartbeat, "heartbeat", 0, "replace a leader that is silent for this `time` (default 300ms); at least\nthree round trips between the nodes, and the same on all nodes")
 	s.StringVar(&f.dataDir, "data-dir", "", "the data `directory` of the node (default ./data/ID);\nwithout --id, a directory that keeps the data of the demo cluster")
 	s.StringVar(&f.join, "join", "", "join the cluster of the node with this `address`, host:port;\n"+
 		"separate several addresses with commas; without --expect, the node\nnever forms a cluster")

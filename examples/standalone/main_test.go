@@ -205,6 +205,9 @@ func TestRun_Refuses(t *testing.T) {
 		"smoke with an id":          {[]string{"--smoke", "--id", "a"}, "--smoke", true},
 		"a name of a proxy":         {[]string{"--id", "a", "--port", port, "--proxies", "ingress"}, "neither an IP address", true},
 		"a path in an origin":       {[]string{"--id", "a", "--port", port, "--origins", "https://x/y"}, "write it as https://app.example", true},
+		"no port to listen on":      {[]string{"--id", "a", "--port", port, "--listen", "8001"}, "host:port", true},
+		"a public address":          {[]string{"--id", "a", "--port", port, "--host", "203.0.113.1"}, "behind NAT, --listen", false},
+		"a short heartbeat":         {[]string{"--id", "a", "--port", port, "--data-dir", newDir, "--heartbeat", "1ms"}, "want 50ms or more", false},
 		"no port":                   {[]string{"--id", "a"}, "--port", true},
 		"a port out of range":       {[]string{"--id", "a", "--port", "70000"}, "70000", true},
 		"a typo in the file":        {[]string{"--id", "a", "--config-file", write(`{"severs":{"a":"localhost:1"}}`)}, `did you mean "servers"?`, true},
@@ -244,6 +247,27 @@ func TestRun_Refuses(t *testing.T) {
 	}
 	if _, err := os.Stat(newDir); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("something was stored: %v", err)
+	}
+}
+
+// TestRunNode_Listen checks that a node behind NAT works, although it can
+// neither listen on its public address nor connect to it.
+func TestRunNode_Listen(t *testing.T) {
+	t.Parallel()
+	ports, err := freePorts(randomPort(), 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	local, ready := fmt.Sprintf("localhost:%d", ports[0]), make(chan struct{})
+	startNodeProcess(t, &wordTrigger{word: "is ready", do: func() { close(ready) }},
+		"--id", "a", "--host", "203.0.113.1", "--port", "443", "--listen", local, "--data-dir", filepath.Join(t.TempDir(), "a"))
+	select {
+	case <-ready:
+	case <-time.After(time.Minute):
+		t.Fatal("the node is not ready")
+	}
+	if _, text, _ := request(t, "GET", "http://"+local+"/session.json", "", "Host: 203.0.113.1:443"); !strings.Contains(text, "203.0.113.1:443/chat") {
+		t.Errorf("the node does not advertise its public address: %s", text)
 	}
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,13 +48,13 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 		return usageError{err}
 	}
 	o.Logger = logger
-	listener, err := net.Listen("tcp", listenAddress(o.Advertise))
+	listener, err := net.Listen("tcp", cmp.Or(f.listen, listenAddress(o.Advertise)))
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("%s is in use by another program; choose another --port, or stop that program", o.Advertise)
+		return fmt.Errorf("%s is in use by another program; choose another --port, or stop that program", cmp.Or(f.listen, o.Advertise))
 	}
 	if err != nil {
 		// Not %w, because withAdvice would add advice about files if the permission is denied.
-		return fmt.Errorf("%v; --host must be an address of this machine, and --port one that this user may use", err)
+		return fmt.Errorf("%v; --host or, behind NAT, --listen must be an address of this machine, with a port that this user may use", err)
 	}
 	defer func() { _ = listener.Close() }() // Serve closes it, too; this is for earlier errors
 	secrets, err := f.nodeSecret(o.DataDir, out)
@@ -112,7 +113,7 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	_, _ = fmt.Fprintf(out, "%s listens on %s and stores its data in %s; Ctrl-C stops it\n", o.NodeID, o.Advertise, o.DataDir)
+	_, _ = fmt.Fprintf(out, "%s listens on %s and stores its data in %s; Ctrl-C stops it\n", o.NodeID, cmp.Or(f.listen, o.Advertise), o.DataDir)
 	_, _ = fmt.Fprintf(out, "chat in the browser: %s://%s\n", scheme, o.Advertise)
 	reported := make(chan struct{})
 	go func() {
