@@ -4,7 +4,6 @@ package diagnosis
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"math"
 	"slices"
@@ -56,7 +55,7 @@ type process struct {
 	freeDisk, totalDisk uint64 // bytes
 	lowDisk             bool
 	openFiles, maxFiles int
-	certificateEnd      time.Time
+	certificate         certificateEnd
 	read                time.Time
 }
 
@@ -104,32 +103,10 @@ func (m *Monitor) Update(leader string, term uint64, now time.Time) {
 
 func (m *Monitor) readProcess(now time.Time) {
 	defer m.reading.Store(false)
-	p := process{read: now, lowDisk: m.lowDisk(), certificateEnd: certificateEnd(m.tls)}
+	p := process{read: now, lowDisk: m.lowDisk(), certificate: findCertificateEnd(m.tls, now)}
 	p.openFiles, p.maxFiles = files.CountOpen()
 	p.freeDisk, p.totalDisk = m.diskSpace()
 	m.process.Store(&p)
-}
-
-// certificateEnd returns the end of the certificate that a node presents to other nodes, or zero.
-func certificateEnd(config *tls.Config) time.Time {
-	if config == nil {
-		return time.Time{}
-	}
-	var certificate *tls.Certificate
-	if len(config.Certificates) > 0 {
-		certificate = &config.Certificates[0]
-	}
-	if config.GetClientCertificate != nil {
-		certificate, _ = config.GetClientCertificate(&tls.CertificateRequestInfo{Version: tls.VersionTLS13}) // an error shows when the node connects
-	}
-	if certificate == nil || len(certificate.Certificate) == 0 {
-		return time.Time{}
-	}
-	leaf, err := x509.ParseCertificate(certificate.Certificate[0])
-	if err != nil {
-		return time.Time{}
-	}
-	return leaf.NotAfter
 }
 
 // LeaderChanges returns how many new leaders the node has seen.
@@ -143,6 +120,15 @@ func (m *Monitor) LeaderChanges() int {
 func (m *Monitor) FreeDisk() float64 {
 	if p := m.process.Load(); p.totalDisk > 0 {
 		return float64(p.freeDisk)
+	}
+	return math.NaN()
+}
+
+// CertificateExpiry returns the time at which other nodes stop accepting the
+// certificate of the node, in seconds since 1970, or NaN if it is unknown.
+func (m *Monitor) CertificateExpiry() float64 {
+	if end := m.process.Load().certificate.time; !end.IsZero() {
+		return float64(end.Unix())
 	}
 	return math.NaN()
 }
@@ -167,12 +153,18 @@ func (m *Monitor) Findings() (findings []node.Finding) {
 		add("FEW_DESCRIPTORS", false, "raise the limit, for example with LimitNOFILE=65536 in a systemd unit",
 			"the process of %s may open %d files, and %d are open", m.nodeID, p.maxFiles, p.openFiles)
 	}
-	if left := p.certificateEnd.Sub(m.now); !p.certificateEnd.IsZero() && left < certificateNotice {
+	if left := p.certificate.time.Sub(m.now); !p.certificate.time.IsZero() && left < certificateNotice {
 		text := fmt.Sprintf("expires in %d days", left/(24*time.Hour))
 		if left <= 0 {
-			text = "has expired, and other nodes refuse it"
+			text = "has expired, and other nodes refuse new connections"
 		}
-		add("CERTIFICATE_EXPIRES", left <= 0, "install a new certificate; restart the node if this finding remains", "the certificate of %s %s", m.nodeID, text)
+		if p.certificate.authority == "" {
+			add("CERTIFICATE_EXPIRES", left <= 0, "install a new certificate; restart the node if this finding remains", "the certificate of %s %s", m.nodeID, text)
+		} else {
+			add("CERTIFICATE_EXPIRES", left <= 0, "renew the authority; if it is a root, add the new one to the trusted authorities and restart "+
+				"one node after the other; then install certificates with the new chain",
+				"the authority %s, on which the certificate of %s depends, %s", p.certificate.authority, m.nodeID, text)
+		}
 	}
 	if n := len(m.elections); n > maxLeaderChanges {
 		findings = append(findings, node.Finding{

@@ -22,6 +22,7 @@ type State struct {
 	SnapshotIndex                    uint64
 	SnapshotBytes                    int64
 	FreeDisk                         float64           // bytes; NaN if it is unknown
+	CertificateExpiry                float64           // seconds since 1970; NaN if it is unknown
 	Lag                              map[string]uint64 // entries by node ID; only on the leader
 	Findings                         []node.Finding
 }
@@ -88,6 +89,7 @@ func New(nodeID string, state func() State) *Metrics {
 	add(prometheus.GaugeValue, "chat_subscribe_streams", "Number of open event streams.", func(s State) float64 { return float64(s.SubscribeStreams) })
 	add(prometheus.GaugeValue, "chat_connect_streams", "Number of open streams on which clients send messages.", func(s State) float64 { return float64(s.ConnectStreams) })
 	add(prometheus.GaugeValue, "chat_disk_free_bytes", "Free space of the file system with the data directory; NaN if it is unknown.", func(s State) float64 { return s.FreeDisk })
+	add(prometheus.GaugeValue, "chat_certificate_expiry_timestamp_seconds", "Earliest end of the node's certificate and of its authorities; NaN without a certificate.", func(s State) float64 { return s.CertificateExpiry })
 	add(prometheus.GaugeValue, "chat_snapshot_index", "Index of the last log entry in the newest snapshot.", func(s State) float64 { return float64(s.SnapshotIndex) })
 	add(prometheus.GaugeValue, "chat_snapshot_bytes", "Size of the newest snapshot, which is that of the state at its time.", func(s State) float64 { return float64(s.SnapshotBytes) })
 	add(prometheus.CounterValue, "chat_backups_total", "Number of complete backups that the node has written.", func(s State) float64 { return float64(s.Backups) })
