@@ -36,7 +36,7 @@ func Append(b []byte, m proto.Message) ([]byte, error) {
 func Unmarshal(b []byte, m proto.Message) error {
 	if vt, ok := m.(vtMessage); ok {
 		vt.Reset()
-		if vt.UnmarshalVT(b) == nil {
+		if vt.UnmarshalVT(b) == nil && !hasUnknownFields(m) {
 			return nil
 		}
 	}
@@ -46,12 +46,30 @@ func Unmarshal(b []byte, m proto.Message) error {
 // UnmarshalEntry is Unmarshal for an entry. It reuses the memory of e, its commands and their payloads.
 func UnmarshalEntry(b []byte, e *Entry) error {
 	e.ResetVT()
-	if e.UnmarshalVT(b) == nil && !e.hasUnknownFields() {
+	if e.UnmarshalVT(b) == nil && !hasUnknownFields(e) {
 		return nil
 	}
-	return proto.Unmarshal(b, e) // UnmarshalVT takes some damaged bytes for unknown fields
+	return proto.Unmarshal(b, e)
 }
 
-func (e *Entry) hasUnknownFields() bool {
-	return len(e.unknownFields) > 0 || slices.ContainsFunc(e.Commands, func(c *Command) bool { return len(c.unknownFields) > 0 })
+// hasUnknownFields reports whether UnmarshalVT has found unknown fields, also in
+// nested messages. Its result is then not that of proto.Unmarshal: it takes some
+// damaged bytes for unknown fields, and does not shorten padded tags.
+func hasUnknownFields[M proto.Message](m M) bool {
+	var nested bool
+	switch m := any(m).(type) {
+	case *Entry:
+		nested = slices.ContainsFunc(m.Commands, hasUnknownFields)
+	case *Room:
+		nested = m.Rules != nil && hasUnknownFields(m.Rules)
+	case *Member:
+		nested = m.Settings != nil && hasUnknownFields(m.Settings)
+	case *Message:
+		nested = slices.ContainsFunc(m.Attachments, hasUnknownFields) || slices.ContainsFunc(m.Reactions, hasUnknownFields)
+	case *Operation:
+		nested = m.Result != nil && hasUnknownFields(m.Result)
+	case *SinkEvents:
+		nested = slices.ContainsFunc(m.Events, hasUnknownFields)
+	}
+	return nested || len(m.ProtoReflect().GetUnknown()) > 0
 }

@@ -14,7 +14,7 @@ import (
 
 // generatedTypes are the types with generated code, as listed in .buf/buf.gen.yaml, and the types of their fields.
 var generatedTypes = []proto.Message{
-	new(Account), new(Room), new(Member), new(Message), new(Operation), new(Result), new(Command), new(Entry),
+	new(Account), new(Room), new(Member), new(Message), new(Operation), new(Result), new(Command), new(Entry), new(SinkEvents),
 }
 
 // randomMessage sets the fields of a message to random values, most of them limits of their type.
@@ -171,6 +171,16 @@ func FuzzUnmarshal(f *testing.F) {
 			randomMessage(r, m.ProtoReflect())
 			if b, err := proto.Marshal(m); err == nil && len(b) < 2000 {
 				f.Add(uint8(i), b)
+			}
+		}
+	}
+	paddedTag := []byte{0xf2, 0xff, 0, 0} // of an unknown field, at the top and in each nested message
+	for i, kind := range generatedTypes {
+		f.Add(uint8(i), paddedTag)
+		fields := kind.ProtoReflect().Descriptor().Fields()
+		for j := range fields.Len() {
+			if field := fields.Get(j); field.Message() != nil {
+				f.Add(uint8(i), protowire.AppendBytes(protowire.AppendTag(nil, field.Number(), protowire.BytesType), paddedTag))
 			}
 		}
 	}
