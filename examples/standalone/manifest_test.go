@@ -158,6 +158,30 @@ func (c *podCluster) checkAlerts(pod int) {
 	}
 }
 
+// TestManifest_Variables checks that each variable in the deployment files and
+// their guide, also in comments, reaches a node or the tools.
+func TestManifest_Variables(t *testing.T) {
+	files, _ := filepath.Glob(filepath.Join("deploy", "*")) // the pattern is valid
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, variable := range regexp.MustCompile(`CHAT_[A-Z_]+`).FindAllString(string(text), -1) {
+			t.Run(variable, func(t *testing.T) {
+				parse := func() string {
+					f, err := parseFlags([]string{"node"}, io.Discard)
+					return fmt.Sprint(f, err, newToolFlags(tools()[0]).parse(nil))
+				}
+				without := parse()
+				if t.Setenv(variable, "1"); parse() == without {
+					t.Errorf("%s of %s has no effect", variable, file)
+				}
+			})
+		}
+	}
+}
+
 // TestManifest_Starts starts the pods of the manifest in several orders. They must form one cluster. A pod with an empty
 // volume, new or replaced, must join this cluster.
 func TestManifest_Starts(t *testing.T) {

@@ -1,23 +1,28 @@
 # Rules for Prometheus. Each node serves its metrics at --metrics, in chat.yaml on port 9100.
+# One Prometheus can read several clusters if their targets differ in one of the labels cluster, namespace and job.
 groups:
   - name: chat
     rules:
       - alert: ChatNoLeader
-        expr: absent(chat_leader == 1)
+        # A cluster of which no node answers has no metrics, so the rule looks for the clusters of the last day.
+        expr: |
+          group by (cluster, namespace, job) (last_over_time(chat_leader[1d]))
+            unless group by (cluster, namespace, job) (chat_leader == 1)
+          or absent_over_time(chat_leader[1d])
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The chat accepts no messages, or Prometheus reaches no node
           description: Run "standalone status" to see which nodes to start.
       - alert: ChatCriticalProblem
-        expr: max by (code) (chat_findings{severity="critical"}) > 0
+        expr: max by (cluster, namespace, job, code) (chat_findings{severity="critical"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.code }}"
           description: Run "standalone diagnose" to see the reason and the next step.
       - alert: ChatProblem
-        expr: max by (code) (chat_findings{severity="warning"}) > 0
+        expr: max by (cluster, namespace, job, code) (chat_findings{severity="warning"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -31,7 +36,7 @@ groups:
           summary: The node {{ $labels.node_id }} cannot serve clients
           description: The log of the node, and /readyz on its port, have the reason.
       - alert: ChatSlow
-        expr: histogram_quantile(0.99, sum by (le) (rate(chat_propose_seconds_bucket[5m]))) > 1
+        expr: histogram_quantile(0.99, sum by (cluster, namespace, job, le) (rate(chat_propose_seconds_bucket[5m]))) > 1
         for: 10m
         labels: {severity: warning}
         annotations:

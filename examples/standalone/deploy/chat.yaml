@@ -33,6 +33,7 @@ spec:
     metadata: {labels: {app: chat}}
     spec:
       automountServiceAccountToken: false
+      enableServiceLinks: false # the Service chat would set CHAT_PORT to a URL
       securityContext:
         {runAsNonRoot: true, runAsUser: 65532, fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
       affinity: # never two nodes on one machine

@@ -1,9 +1,12 @@
-// Package deploytest checks the manifest for Kubernetes with the types of its API. It is a module of its own, so that programs
-// that import the library do not depend on them.
+// Package deploytest checks the deployment files with the types of the API of
+// Kubernetes, with systemd-analyze and with promtool. It is a module of its own,
+// so that programs that import the library do not depend on Kubernetes.
 //
 //	go test -C internal/dev/deploytest -count=1 .
 //
-// Without -count=1, go test does not notice changes of the manifest, because the file is in another module.
+// Without -count=1, go test does not notice changes of the files, because they
+// are in another module. A test is skipped if its tool is missing, unless the
+// variable CHAT_DEPLOY has the value required.
 package deploytest
 
 import (
@@ -20,12 +23,12 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-const manifest = "../../../examples/standalone/deploy/chat.yaml"
+const deployDir = "../../../examples/standalone/deploy/"
 
 // TestManifest decodes the manifest without unknown fields, and checks that its objects refer to each other, and that the
 // probes and services use the port of the node.
 func TestManifest(t *testing.T) {
-	text, err := os.ReadFile(manifest)
+	text, err := os.ReadFile(deployDir + "chat.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
