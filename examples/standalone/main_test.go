@@ -102,7 +102,7 @@ func TestRunDemo_ParentKilled(t *testing.T) {
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		alive := 0
 		for _, pid := range pids {
-			if syscall.Kill(pid, 0) == nil && !isZombie(pid) {
+			if p, err := os.FindProcess(pid); err == nil && p.Signal(syscall.Signal(0)) == nil && !isZombie(pid) {
 				alive++
 			}
 		}

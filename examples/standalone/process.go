@@ -246,7 +246,7 @@ func (n *nodeProcess) start() error {
 		host, port, _ := net.SplitHostPort(n.addr) // newProcess has joined them
 		cmd.Args = append(cmd.Args, "--host", host, "--port", port, "--join", n.seeds)
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C goes to this program only, which stops the nodes
+	cmd.SysProcAttr = newProcessGroup() // Ctrl-C goes to this program only, which stops the nodes
 	cmd.Stdout, cmd.Stderr = log, log
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
@@ -299,15 +299,6 @@ func (n *nodeProcess) kill() {
 	}
 	_ = cmd.Process.Kill() // fails if it has exited already
 	<-ended
-}
-
-// pause stops the process with SIGSTOP, and resume continues it.
-func (n *nodeProcess) pause() error  { return n.sendSignal(syscall.SIGSTOP) }
-func (n *nodeProcess) resume() error { return n.sendSignal(syscall.SIGCONT) }
-
-func (n *nodeProcess) sendSignal(s os.Signal) error {
-	cmd, _, _ := n.handles()
-	return cmd.Process.Signal(s)
 }
 
 // stop shuts the process down, and kills it after stopTimeout.

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"unicode/utf8"
 )
 
@@ -87,7 +88,9 @@ func readSecret(name string) (s clusterSecrets, err error) {
 	if err != nil {
 		return s, err
 	}
-	if info.Mode().Perm()&0o007 != 0 { // group access is allowed, because some service managers need it
+	// Group access is allowed, because some service managers need it. On Windows,
+	// the mode says nothing about other users.
+	if info.Mode().Perm()&0o007 != 0 && runtime.GOOS != "windows" {
 		return s, fmt.Errorf("%s is accessible to all users of this machine, who could join the cluster; run chmod 600 on it", name)
 	}
 	text, err := os.ReadFile(name)

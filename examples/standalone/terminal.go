@@ -27,7 +27,7 @@ type display struct {
 func openDisplay(ctx context.Context, d *demo, f flags, in io.Reader, out io.Writer) (*display, error) {
 	keyboard, isInFile := in.(*os.File)
 	screen, isOutFile := out.(*os.File)
-	if f.json || !isInFile || !isOutFile || !term.IsTerminal(int(keyboard.Fd())) || !term.IsTerminal(int(screen.Fd())) || os.Getenv("TERM") == "dumb" {
+	if f.json || !isInFile || !isOutFile || !term.IsTerminal(int(keyboard.Fd())) || !term.IsTerminal(int(screen.Fd())) || !enableEscapes(screen) {
 		d.onEvent = printEvents(out, f.json)
 		return &display{keys: readLineKeys(ctx, in)}, nil
 	}

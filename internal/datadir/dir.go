@@ -45,7 +45,7 @@ type Dir struct {
 	closing sync.Mutex // held while the log is saved; guards closed
 	closed  bool
 
-	writing sync.Mutex // held while node.json is replaced
+	writing sync.Mutex // held while node.json is replaced or read, because Windows cannot replace an open file
 	mu      sync.Mutex // guards id
 	id      identity
 }
@@ -226,8 +226,11 @@ func (d *Dir) SaveDeletedSegment() (path string, err error) {
 	if !d.onDisk || d.closed {
 		return "", nil
 	}
+	d.writing.Lock()
+	id, _, _ := readIdentity(files.FS{FS: files.Disk}, d.path)
+	d.writing.Unlock()
 	// The path must not lead to the files of another node.
-	if id, _, _ := readIdentity(files.FS{FS: files.Disk}, d.path); id.Instance != d.Instance() || diskLocation(d.path).MissingFile() != "" {
+	if id.Instance != d.Instance() || diskLocation(d.path).MissingFile() != "" {
 		return "", nil
 	}
 	return d.log.SaveDeletedSegment()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"syscall"
 
@@ -97,4 +98,16 @@ func (fs FS) CopyFile(from, to string) error {
 }
 
 // Disk is the file system of the machine.
-var Disk = vfs.Default
+var Disk = func() vfs.FS {
+	if runtime.GOOS == "windows" {
+		return withoutLinks{vfs.Default}
+	}
+	return vfs.Default
+}()
+
+// withoutLinks makes its callers copy files instead of linking them. Snapshots
+// are links to the tables of the state, and Windows can refuse to delete a link
+// to a file that is open.
+type withoutLinks struct{ vfs.FS }
+
+func (withoutLinks) Link(_, _ string) error { return errors.ErrUnsupported }

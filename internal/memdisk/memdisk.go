@@ -35,7 +35,7 @@ func (d *Disk) Crash() {
 func (d *Disk) Files() vfs.FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.files
+	return slashFS{d.files}
 }
 
 // Lock returns the values of raft and locks the disk until the log is closed. It fails with

@@ -1,3 +1,5 @@
+//go:build unix
+
 // Command loadgen measures the performance of a cluster. By default it starts three nodes on loopback, which use gRPC,
 // sync each message to a majority of disks before its receipt, and have all features enabled. It prints a JSON line
 // for each result, and shows its progress if standard error is a terminal.

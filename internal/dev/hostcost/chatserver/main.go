@@ -1,3 +1,5 @@
+//go:build unix
+
 // Command chatserver is plainserver with a chat node. It measures the idle node for the duration -idle, prints a JSON line
 // with the result, and runs until it receives a line on standard input.
 package main
