@@ -30,12 +30,13 @@ const (
 
 // flags contains the flags of the command line and the command after them.
 type flags struct {
-	servers []string
-	tls     *tls.Config // nil without TLS
-	program string      // the name of the program in messages
-	session string      // the file that stores the session between calls
-	json    bool
-	command []string
+	servers     []string
+	tls         *tls.Config // nil without TLS
+	program     string      // the name of the program in messages
+	session     string      // the file that stores the session between calls
+	json        bool
+	noDiscovery bool
+	command     []string
 }
 
 func parseFlags(program string, args []string, output io.Writer) (flags, error) {
@@ -47,6 +48,7 @@ func parseFlags(program string, args []string, output io.Writer) (flags, error) 
 	connection.AddFlags(s)
 	s.StringVar(&file, "config", "", "a JSON `file` with more addresses, {\"servers\":{\"ID\":\"host:port\"}}")
 	s.StringVar(&f.session, "session", "", "the `file` that stores the session between calls with a command\n(default chat/session.json in the user's configuration directory)")
+	s.BoolVar(&f.noDiscovery, "no-discovery", false, "use only the given addresses, such as that of a proxy, and not those\nthat the cluster reports")
 	err := s.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {
 		_, _ = fmt.Fprintf(output, "%[1]s [flags]            chat in this terminal\n%[1]s [flags] COMMAND    execute one command\n\nFlags:\n", program)

@@ -30,7 +30,10 @@ func withClient(ctx context.Context, s *session, f flags, token string, do func(
 		return fmt.Errorf("%w: %w", errNotConnected, err)
 	}
 	s.dialOptions = []client.Option{client.WithTLS(f.tls)}
-	if s.client, err = client.Dial(dialCtx, f.servers, client.WithToken(token), client.WithTLS(f.tls)); err != nil {
+	if f.noDiscovery {
+		s.dialOptions = append(s.dialOptions, client.WithoutDiscovery())
+	}
+	if s.client, err = client.Dial(dialCtx, f.servers, append([]client.Option{client.WithToken(token)}, s.dialOptions...)...); err != nil {
 		return fmt.Errorf("%w: %w", errNotConnected, err)
 	}
 	return errors.Join(do(), s.client.Close())

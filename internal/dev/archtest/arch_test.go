@@ -77,6 +77,7 @@ var allowedImports = map[string][]string{
 	"internal/dev/hostcost/chatclient":  {"rpc/client"},
 	"internal/dev/faulttest":            {},
 	"internal/dev/heavy":                {},
+	"internal/dev/proxytest":            {},
 	"internal/dev/readmetest":           {},
 	"internal/dev/retest":               {},
 	"internal/dev/simnet":               {},

@@ -1,0 +1,182 @@
+//go:build linux
+
+package proxytest
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+const (
+	deployDir = "../../../examples/standalone/deploy"
+	// waitTimeout limits each wait. It is no assertion on speed.
+	waitTimeout = time.Minute
+)
+
+// deployment is three node processes behind a proxy, as the guide describes.
+type deployment struct {
+	t            *testing.T
+	program, dir string
+	addr         string      // of the proxy
+	tls          *tls.Config // for clients of the proxy
+	nodeAddrs    [3]string
+	nodes        [3]*exec.Cmd
+	proxy        *exec.Cmd
+	localize     *strings.Replacer // replaces the addresses and paths of the guide
+}
+
+func buildProgram(t *testing.T) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "standalone")
+	if out, err := exec.Command("go", "build", "-o", program, "example.com/chat/examples/standalone").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return program
+}
+
+// deploy starts the nodes and the proxy, and waits until the proxy serves them.
+func deploy(t *testing.T, program string, p proxy) *deployment {
+	t.Helper()
+	port := freePort(t)
+	d := &deployment{t: t, program: program, dir: t.TempDir(), addr: "localhost:" + port}
+	pairs := []string{
+		"/etc/chat/", d.dir + "/", "/etc/ssl/certs/ca-certificates.crt", "proxy.pem", "10.0.0.1", "127.0.0.1",
+		"https://chat.example", "https://" + d.addr, "chat.example:443", d.addr, "chat.example", "localhost",
+		":443", "127.0.0.1:" + port, " 443", " 127.0.0.1:" + port,
+	}
+	for i := range d.nodeAddrs {
+		d.nodeAddrs[i] = "127.0.0.1:" + freePort(t)
+		pairs = append(pairs, fmt.Sprintf("n%d.example:8443", i+1), d.nodeAddrs[i])
+	}
+	d.localize = strings.NewReplacer(pairs...)
+	var settings map[string]any
+	must(t, json.Unmarshal([]byte(d.findInGuide(`(?m)^({"id".*)`)), &settings))
+	must(t, json.Unmarshal([]byte(d.findInGuide(`(?m)^({"origins".*)`)), &settings))
+	nodeJSON, err := json.Marshal(settings)
+	must(t, err)
+	d.writeFile("node.json", string(nodeJSON))
+	d.writeFile("main.conf", nginxMain)
+	d.writeFile(p.file, d.readExample(p.file))
+	d.createCertificate()
+	for i := range d.nodes {
+		d.startNode(i)
+	}
+	for i := range d.nodes {
+		d.waitForNode(i)
+	}
+	d.proxy = d.command(p.program, strings.Fields(d.localize.Replace(p.args))...)
+	d.start(d.proxy)
+	d.get("https://" + d.addr + "/readyz")
+	if page := d.get("https://" + d.addr); !strings.Contains(page, "<html") {
+		t.Errorf("the page is %.200q", page)
+	}
+	return d
+}
+
+// freePort returns a port below those of outgoing connections, so that no
+// connection takes the port while its node is down.
+func freePort(t *testing.T) string {
+	t.Helper()
+	for {
+		port := fmt.Sprint(10_000 + rand.IntN(20_000))
+		if l, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
+			must(t, l.Close())
+			return port
+		}
+	}
+}
+
+func (d *deployment) readExample(name string) string {
+	text, err := os.ReadFile(filepath.Join(deployDir, name))
+	must(d.t, err)
+	return d.localize.Replace(string(text))
+}
+
+// findInGuide returns the first group of a pattern.
+func (d *deployment) findInGuide(pattern string) string {
+	match := regexp.MustCompile(pattern).FindStringSubmatch(d.readExample("README.md"))
+	if match == nil {
+		d.t.Fatalf("the guide does not contain %s", pattern)
+	}
+	return match[1]
+}
+
+func (d *deployment) writeFile(name, text string) {
+	must(d.t, os.WriteFile(filepath.Join(d.dir, name), []byte(text), 0o600))
+}
+
+// createCertificate writes proxy.pem with the command for tests in the guide of
+// examples/standalone.
+func (d *deployment) createCertificate() {
+	cmd := exec.Command("sh", "-c", regexp.MustCompile("openssl req [^`]+").FindString(d.readExample("../README.md"))+" && cat cert.pem key.pem")
+	cmd.Dir = d.dir
+	pem, err := cmd.Output()
+	must(d.t, err)
+	d.writeFile("proxy.pem", string(pem))
+	d.tls = &tls.Config{RootCAs: x509.NewCertPool()}
+	d.tls.RootCAs.AppendCertsFromPEM(pem)
+}
+
+// command returns a command with a process group of its own, because proxies
+// start further processes.
+func (d *deployment) command(program string, args ...string) *exec.Cmd {
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Stderr = d.dir, d.t.Output()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
+	return cmd
+}
+
+// start starts a command, and kills it at the end of the test.
+func (d *deployment) start(cmd *exec.Cmd) {
+	must(d.t, cmd.Start())
+	d.t.Cleanup(func() { kill(cmd) })
+}
+
+func kill(cmd *exec.Cmd) {
+	if cmd.ProcessState == nil {
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // the process may have ended
+		_ = cmd.Wait()                                      // it was killed
+	}
+}
+
+func (d *deployment) startNode(i int) {
+	d.nodes[i] = d.command(d.program, "node", "--config-file", "node.json", "--id", fmt.Sprintf("n%d", i+1))
+	d.start(d.nodes[i])
+}
+
+func (d *deployment) killNode(i int) { kill(d.nodes[i]) }
+
+func (d *deployment) waitForNode(i int) { d.get("http://" + d.nodeAddrs[i] + "/readyz") }
+
+// get repeats a request until it has the status 200, and returns the body.
+func (d *deployment) get(url string) string {
+	web := &http.Client{Transport: &http.Transport{TLSClientConfig: d.tls.Clone(), ForceAttemptHTTP2: true}, Timeout: waitTimeout}
+	defer web.CloseIdleConnections()
+	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+		var body []byte
+		response, err := web.Get(url)
+		if err == nil {
+			body, err = io.ReadAll(response.Body)
+			if _ = response.Body.Close(); err == nil && response.StatusCode == http.StatusOK {
+				return string(body)
+			}
+		}
+		if time.Since(start) > waitTimeout {
+			d.t.Fatalf("%s: %v, %s", url, err, body)
+		}
+	}
+}

@@ -1,0 +1,189 @@
+//go:build linux
+
+package proxytest
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"example.com/chat/rpc/client"
+)
+
+const password = "correct horse"
+
+// The flows of messages that traffic records.
+const (
+	goSent, goReceived = "Go sent", "Go received"
+	jsSent, jsReceived = "JavaScript sent", "JavaScript received"
+)
+
+var flows = []string{goSent, goReceived, jsSent, jsReceived}
+
+// traffic is a conversation of alice and bob. alice sends with a Go client. bob
+// sends with the JavaScript client, and subscribes with both clients. Each
+// sender sends ten messages a second.
+type traffic struct {
+	t       *testing.T
+	alice   *client.Client
+	events  chan flowEvent
+	stop    chan struct{} // ends the sends of alice
+	jsInput io.Closer     // ends the sends of bob
+
+	// Only the goroutine of the test uses the fields below.
+	texts   map[string][]string  // by flow
+	last    map[string]time.Time // by flow
+	pauses  map[string]time.Duration
+	stopped int // number of senders
+}
+
+// flowEvent is a message in a flow, a failure, or without both the end of a sender.
+type flowEvent struct {
+	flow, text string
+	err        error
+	time       time.Time
+}
+
+func startTraffic(t *testing.T, d *deployment) *traffic {
+	t.Helper()
+	ctx := t.Context()
+	var goroutines sync.WaitGroup
+	t.Cleanup(goroutines.Wait)
+	bob := logIn(t, d, "bob")
+	tr := &traffic{
+		t: t, alice: logIn(t, d, "alice"), events: make(chan flowEvent, 10_000), stop: make(chan struct{}),
+		texts: map[string][]string{}, last: map[string]time.Time{}, pauses: map[string]time.Duration{},
+	}
+	subscription, err := bob.Subscribe(ctx, client.SubscribeOptions{})
+	must(t, err)
+	goroutines.Go(func() { tr.receive(ctx, subscription) })
+
+	script, err := os.ReadFile("testdata/bob.mjs")
+	must(t, err)
+	d.writeFile("bob.mjs", string(script))
+	d.writeFile("client.mjs", d.get("https://"+d.addr+"/chat/client.js"))
+	js := d.command("node", "bob.mjs", "https://"+d.addr+"/chat", password)
+	js.Env = append(os.Environ(), "NODE_EXTRA_CA_CERTS=cert.pem")
+	tr.jsInput, err = js.StdinPipe()
+	must(t, err)
+	output, err := js.StdoutPipe()
+	must(t, err)
+	d.start(js)
+	goroutines.Go(func() { tr.readJavaScript(output) })
+	tr.waitUntil("the JavaScript client has subscribed", func() bool { return len(tr.texts[jsSent]) > 0 })
+	goroutines.Go(func() { tr.send(ctx) })
+	return tr
+}
+
+func logIn(t *testing.T, d *deployment, name string) *client.Client {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	defer cancel()
+	c, err := client.Dial(ctx, []string{d.addr}, client.WithTLS(d.tls), client.WithoutDiscovery())
+	must(t, err)
+	t.Cleanup(func() { _ = c.Close() }) // the test has its result
+	_, err = c.Register(ctx, name, password)
+	must(t, err)
+	_, err = c.Login(ctx, name, password)
+	must(t, err)
+	return c
+}
+
+func (tr *traffic) report(flow, text string, err error) {
+	tr.events <- flowEvent{flow, text, err, time.Now()}
+}
+
+func (tr *traffic) send(ctx context.Context) {
+	for i := 0; ctx.Err() == nil; i++ {
+		text := fmt.Sprintf("go-%d", i)
+		_, err := tr.alice.Send(ctx, client.ToUser("bob"), client.Draft{Text: text})
+		tr.report(goSent, text, err)
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-tr.stop:
+			tr.report(goSent, "", nil)
+			return
+		}
+	}
+}
+
+func (tr *traffic) receive(ctx context.Context, s *client.Subscription) {
+	for event, err := range s.All(ctx) {
+		if err != nil || event.Kind == client.MessageSent {
+			tr.report(goReceived, event.Message.Text, err)
+		}
+	}
+}
+
+func (tr *traffic) readJavaScript(output io.Reader) {
+	for lines := bufio.NewScanner(output); lines.Scan(); {
+		verb, text, _ := strings.Cut(lines.Text(), " ")
+		tr.report("JavaScript "+verb, text, nil)
+	}
+	tr.report(jsReceived, "", io.ErrUnexpectedEOF)
+}
+
+// waitUntil records events until a condition is true.
+func (tr *traffic) waitUntil(what string, isDone func() bool) {
+	tr.t.Helper()
+	for timeout := time.After(waitTimeout); !isDone(); {
+		select {
+		case <-timeout:
+			tr.t.Fatalf("waited in vain until %s; the last events were at %v", what, tr.last)
+		case e := <-tr.events:
+			switch {
+			case e.err != nil:
+				tr.t.Fatalf("while waiting until %s: %s %s: %v", what, e.flow, e.text, e.err)
+			case e.text == "":
+				tr.stopped++
+			default:
+				if last, ok := tr.last[e.flow]; ok {
+					tr.pauses[e.flow] = max(tr.pauses[e.flow], e.time.Sub(last).Round(time.Millisecond))
+				}
+				tr.texts[e.flow], tr.last[e.flow] = append(tr.texts[e.flow], e.text), e.time
+			}
+		}
+	}
+}
+
+// waitForProgress waits until each flow has some more messages, and logs the
+// longest pauses.
+func (tr *traffic) waitForProgress(after string) {
+	tr.t.Helper()
+	tr.waitUntil("all events are recorded", func() bool { return len(tr.events) == 0 })
+	before := maps.Clone(tr.texts)
+	tr.waitUntil("messages flow after "+after, func() bool {
+		return !slices.ContainsFunc(flows, func(flow string) bool { return len(tr.texts[flow]) < len(before[flow])+15 })
+	})
+	tr.t.Logf("the longest pauses after %s: %v", after, tr.pauses)
+	clear(tr.pauses)
+}
+
+// finish stops the senders, and checks that both subscribers have each
+// acknowledged message once, and in the same order.
+func (tr *traffic) finish() {
+	tr.t.Helper()
+	close(tr.stop)
+	must(tr.t, tr.jsInput.Close())
+	tr.waitUntil("the senders have stopped", func() bool { return tr.stopped == 2 })
+	_, err := tr.alice.Send(tr.t.Context(), client.ToUser("bob"), client.Draft{Text: "end"})
+	must(tr.t, err)
+	tr.waitUntil("the last message has arrived", func() bool {
+		return slices.Contains(tr.texts[goReceived], "end") && slices.Contains(tr.texts[jsReceived], "end")
+	})
+	sent := slices.Sorted(slices.Values(slices.Concat(tr.texts[goSent], tr.texts[jsSent], []string{"end"})))
+	if got := slices.Sorted(slices.Values(tr.texts[goReceived])); !slices.Equal(got, sent) {
+		tr.t.Errorf("the Go client has received %v, want %v", got, sent)
+	}
+	if !slices.Equal(tr.texts[jsReceived], tr.texts[goReceived]) {
+		tr.t.Errorf("the JavaScript client has received %v, but the Go client %v", tr.texts[jsReceived], tr.texts[goReceived])
+	}
+}
