@@ -28,7 +28,8 @@ func newWebHandler(node *chat.Node, scheme, addr, pushKey string, origins []stri
 		return slices.Contains(origins, origin) || slices.Contains(nodeURLs(), origin)
 	}
 	mux := http.NewServeMux()
-	mux.Handle("/chat/", http.StripPrefix("/chat", web.NewHandler(node, web.Options{AllowOrigin: allow, RegisterAdmin: node.RegisterAdmin})))
+	api := web.NewHandler(node, web.Options{AllowOrigin: allow, RegisterAdmin: node.RegisterAdmin})
+	mux.Handle("/chat/", http.StripPrefix("/chat", api))
 	mux.HandleFunc("GET /session.json", func(w http.ResponseWriter, r *http.Request) {
 		urls := nodeURLs()
 		if !slices.Contains(urls, scheme+"://"+r.Host) { // a proxy, or another name of this machine: the other nodes refuse the page
@@ -37,6 +38,12 @@ func newWebHandler(node *chat.Node, scheme, addr, pushKey string, origins []stri
 		writeJSON(w, pageSession{Endpoints: chatURLs(urls), PushKey: pushKey})
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		// With TLS, web.Split takes a proxy for a browser if it also offers HTTP/1.1.
+		// The gRPC calls of such a proxy arrive here, and api understands them.
+		if strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
+			api.ServeHTTP(w, r)
+			return
+		}
 		if s := node.Status(); isRemoved(s) {
 			http.Error(w, s.NodeID+" was removed from its cluster. Open the address of another node.", http.StatusServiceUnavailable)
 			return

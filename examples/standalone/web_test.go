@@ -341,3 +341,41 @@ func TestAwaitsVote(t *testing.T) {
 		}
 	}
 }
+
+// TestRunNode_GRPCOfProxy checks that gRPC also works on a TLS connection that
+// offers HTTP/1.1, as those of proxies do, which use it for all their requests.
+func TestRunNode_GRPCOfProxy(t *testing.T) {
+	t.Parallel()
+	ports, err := freePorts(randomPort(), 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	writeCertificate(t, cert, key)
+	port := strconv.Itoa(ports[0])
+	startNodeProcess(t, t.Output(), "--id", "a", "--port", port, "--data-dir", filepath.Join(dir, "a"), "--tls-ca", cert, "--tls-cert", cert, "--tls-key", key)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	check := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	c, err := client.Dial(ctx, []string{"localhost:" + port}, client.WithTLS(&tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2", "http/1.1"}}))
+	check(c, err)
+	defer func() { _ = c.Close() }() // the test has its result
+	check(c.Register(ctx, "bob", "correct horse"))
+	check(c.Register(ctx, "alice", "correct horse"))
+	check(c.Login(ctx, "alice", "correct horse"))
+	events, err := c.Subscribe(ctx, client.SubscribeOptions{})
+	check(events, err)
+	check(c.Send(ctx, client.ToUser("bob"), client.Draft{Text: "hello"}))
+	for event, err := range events.All(ctx) {
+		if check(event, err); event.Message.Text == "hello" {
+			return
+		}
+	}
+	t.Error("the message has not arrived")
+}

@@ -29,6 +29,12 @@ const (
 // Without TLS, the connections of gRPC clients begin with HTTP/2, which browsers only use with TLS. With TLS, gRPC clients
 // offer only HTTP/2 in the handshake (ALPN), and browsers also offer HTTP/1.1. An HTTP client that offers only HTTP/2 reaches
 // the grpc.Server.
+//
+// Split decides once for each connection, but a proxy can send gRPC and other
+// requests over the same one. Without TLS, a proxy therefore needs two routes:
+// HTTP/2 for gRPC, and HTTP/1.1 for the rest. With TLS, a proxy that offers both
+// versions reaches the http.Server, which can pass requests with the Content-Type
+// application/grpc to the handler of [NewHandler], as examples/standalone does.
 func Split(l net.Listener) (forGRPC, forHTTP net.Listener) {
 	s := &splitter{listener: l, open: 2, failed: make(chan struct{})}
 	s.forGRPC, s.forHTTP = s.newHalf(), s.newHalf()
