@@ -22,6 +22,7 @@ type pipe struct {
 	mu          sync.Mutex // guards the fields below
 	chunks      []chunk
 	queuedBytes int
+	busyUntil   time.Time // when the last byte has left the sender
 }
 
 // chunk is the data of one write.
@@ -35,12 +36,14 @@ func newPipe() *pipe {
 }
 
 // write adds the bytes of b for which there is space, and returns their number.
-func (p *pipe) write(b []byte, arrival time.Time) int {
+// They are sent one after the other, each in byteTime, and arrive after delay.
+func (p *pipe) write(b []byte, byteTime, delay time.Duration) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := min(len(b), pipeCapacity-p.queuedBytes)
 	if n > 0 {
-		p.chunks = append(p.chunks, chunk{arrival, append([]byte(nil), b[:n]...)})
+		p.busyUntil = time.Now().Add(max(time.Until(p.busyUntil), 0) + time.Duration(n)*byteTime)
+		p.chunks = append(p.chunks, chunk{p.busyUntil.Add(delay), append([]byte(nil), b[:n]...)})
 		p.queuedBytes += n
 		signal(p.readable)
 	}
@@ -108,6 +111,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		if link == cut || c.blackholed.Load() {
 			peerClosed = nil
 		} else if n, untilArrival := c.in.read(b); n > 0 {
+			c.net.countDelivery(c.remote, c.local, n)
 			return n, nil
 		} else if untilArrival > 0 {
 			peerClosed, wait = nil, untilArrival // io.EOF comes after the data
@@ -160,7 +164,7 @@ func (c *conn) Write(b []byte) (n int, err error) {
 			return n, syscall.EPIPE
 		default:
 		}
-		written := c.out.write(b[n:], time.Now().Add(c.net.delay))
+		written := c.out.write(b[n:], c.net.byteTime(c.local, c.remote), c.net.delay)
 		if n += written; written > 0 {
 			continue
 		}

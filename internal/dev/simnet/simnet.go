@@ -1,5 +1,5 @@
 // Package simnet simulates a network for tests of several nodes in one testing/synctest bubble. Its links have a
-// delay and can be cut, and its connections can be reset.
+// delay and a bandwidth and can be cut, and its connections can be reset.
 package simnet
 
 import (
@@ -20,6 +20,7 @@ type Net struct {
 	linkStates   map[[2]string]linkState // from, to
 	linksChanged chan struct{}           // closed and replaced when linkStates changes
 	conns        map[*conn]struct{}
+	loads        map[[2]Addr]*linkLoad // from, to
 }
 
 // linkState is the state of one direction of a link.
@@ -35,7 +36,7 @@ const (
 func New(delay time.Duration) *Net {
 	return &Net{
 		delay: delay, listeners: map[string]*listener{}, linkStates: map[[2]string]linkState{},
-		linksChanged: make(chan struct{}), conns: map[*conn]struct{}{},
+		linksChanged: make(chan struct{}), conns: map[*conn]struct{}{}, loads: map[[2]Addr]*linkLoad{},
 	}
 }
 
