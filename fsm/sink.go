@@ -129,7 +129,7 @@ func (k *sink) receive(r io.Reader) error {
 	if err := k.snapshots.fs.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	m, err := receiveStream(r, k.snapshots.fs, dir)
+	m, err := k.snapshots.receiveKeeping(r, dir)
 	if err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (k *sink) Close() error {
 			return err
 		}
 	}
-	return k.snapshots.prune(retainedSnapshots)
+	return errors.Join(k.snapshots.prune(retainedSnapshots), k.snapshots.removeKeptFiles())
 }
 
 func (k *sink) makeDurable() error {

@@ -40,6 +40,8 @@ type Snapshots struct {
 	// onFault is called for a snapshot that cannot be sent. Otherwise raft would try again without end,
 	// and the follower would never catch up (hashicorp/raft#522).
 	onFault func(error)
+	// keptSlot has one slot, which is held while the files in keptDir change.
+	keptSlot chan struct{}
 
 	mu          sync.Mutex        // guards the fields below
 	failedSends int               // consecutive failures to send
@@ -84,7 +86,7 @@ func openSnapshots(fs files.FS, dir string, log *zap.Logger, onFault func(error)
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshots{dir: dir, fs: fs, log: log, rate: maxSendRate, onFault: onFault}
+	s := &Snapshots{dir: dir, fs: fs, log: log, rate: maxSendRate, onFault: onFault, keptSlot: make(chan struct{}, 1)}
 	for _, name := range names {
 		path := filepath.Join(dir, name)
 		if strings.HasSuffix(path, tempSuffix) {
@@ -163,7 +165,7 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	for _, snap := range s.list {
 		if filepath.Base(snap.dir) == id {
 			snap.readers++
-			return snap.meta(), &snapshotReader{snapshots: s, snapshot: snap}, nil
+			return snap.meta(), &snapshotReader{snapshots: s, snapshot: snap, head: snap.streamHead, files: snap.manifest.Files}, nil
 		}
 	}
 	return nil, nil, fmt.Errorf("no snapshot %q", id)
@@ -210,6 +212,8 @@ func (s *storedSnapshot) remove() error {
 type snapshotReader struct {
 	snapshots *Snapshots
 	snapshot  *storedSnapshot
+	head      []byte                 // start of the stream, up to the files
+	files     []*fsmpb.Snapshot_File // in the stream; see OmitFiles
 	once      sync.Once
 	pipe      *io.PipeReader
 	sendDone  chan struct{} // closed when the goroutine of Read has ended
@@ -286,10 +290,10 @@ func (s *storedSnapshot) verify(log *zap.Logger) error {
 }
 
 func (r *snapshotReader) writeStream(w io.Writer) error {
-	if _, err := w.Write(r.snapshot.streamHead); err != nil {
+	if _, err := w.Write(r.head); err != nil {
 		return err
 	}
-	for _, f := range r.snapshot.manifest.Files {
+	for _, f := range r.files {
 		path := filepath.Join(r.snapshot.stateDir(), f.Name)
 		if err := sendFile(w, r.snapshot.fs, path, f.Size, newFileHash(r.snapshot.manifest)); err != nil {
 			return err

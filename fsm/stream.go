@@ -197,11 +197,29 @@ func copyBuffered(w io.Writer, r io.Reader) (int64, error) {
 
 // receiveStream reads a whole snapshot or backup and writes the files to dir. The returned manifest describes these files.
 func receiveStream(r io.Reader, fs files.FS, dir string) (*fsmpb.Snapshot, error) {
+	return receiveStreamWith(r, fs, dir, func(m *fsmpb.Snapshot) error {
+		for _, f := range m.Files {
+			if err := receiveFile(r, fs, filepath.Join(dir, f.Name), f.Size, newFileHash(m)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// receiveStreamWith is receiveStream with a function that reads the files of a
+// snapshot. It is not called for a backup, which has records.
+func receiveStreamWith(r io.Reader, fs files.FS, dir string, receiveFiles func(*fsmpb.Snapshot) error) (*fsmpb.Snapshot, error) {
 	m, err := readManifest(r)
 	if err != nil {
 		return nil, err
 	}
-	if err := receiveState(r, fs, dir, m); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	if m.Format == backupFormat {
+		err = receiveBackupState(r, fs, dir, m)
+	} else {
+		err = receiveFiles(m)
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, fmt.Errorf("%w: the snapshot ends early: %w", chaterr.ErrCorrupt, err)
 	} else if err != nil {
 		return nil, err
@@ -212,19 +230,11 @@ func receiveStream(r io.Reader, fs files.FS, dir string) (*fsmpb.Snapshot, error
 	return m, fs.SyncDir(dir)
 }
 
-// receiveState reads the part of a stream after its manifest. It converts the manifest of a backup to that of a snapshot.
-func receiveState(r io.Reader, fs files.FS, dir string, m *fsmpb.Snapshot) (err error) {
-	if m.Format == backupFormat {
-		if err = receiveRecords(r, fs, dir); err == nil {
-			m.Format = streamFormat
-			m.Files, err = listFiles(fs, dir)
-		}
-		return err
+// receiveBackupState reads the part of a backup after its manifest. It converts the manifest to that of a snapshot.
+func receiveBackupState(r io.Reader, fs files.FS, dir string, m *fsmpb.Snapshot) (err error) {
+	if err = receiveRecords(r, fs, dir); err == nil {
+		m.Format = streamFormat
+		m.Files, err = listFiles(fs, dir)
 	}
-	for _, f := range m.Files {
-		if err := receiveFile(r, fs, filepath.Join(dir, f.Name), f.Size, newFileHash(m)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
