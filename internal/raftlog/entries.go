@@ -57,23 +57,46 @@ func openEntryStore(fs files.FS, dir string, create, readOnly bool) (*entryStore
 	return s, nil
 }
 
-// readRange returns the first and the last index, or 0 if there are no entries. It fails if an entry between them is missing.
-func (s *entryStore) readRange() (first, last uint64, err error) {
+// maxScannedBytes limits the entries that are read when the log is opened. The
+// log of a large state can have many gigabytes, but only followers need its old
+// part. If an entry is missing there, they receive a snapshot.
+const maxScannedBytes = 256 << 20
+
+// Extent describes the entries of a log. It is zero if there are none.
+type Extent struct {
+	First, Last uint64 // indexes
+	// Bytes is the size of the entries. Beyond the newest 256 MiB, it is an
+	// estimate.
+	Bytes uint64
+}
+
+// readExtent reads the newest entries, up to maxBytes. It fails if an entry
+// between them is missing.
+func (s *entryStore) readExtent(maxBytes uint64) (e Extent, err error) {
 	it, err := s.db.NewIter(nil)
 	if err != nil {
-		return 0, 0, err
+		return e, err
 	}
-	for ok := it.First(); ok && err == nil; ok = it.Next() {
-		key := it.Key()
-		if len(key) != 8 || first != 0 && binary.BigEndian.Uint64(key) != last+1 {
-			err = fmt.Errorf("the log has %x after entry %d: %w", key, last, chaterr.ErrCorrupt)
-			break
+	defer func() { err = errors.Join(err, it.Error(), it.Close()) }()
+	ok := it.Last()
+	for ; ok && e.Bytes < maxBytes; ok = it.Prev() {
+		key, value := it.Key(), it.LazyValue()
+		if len(key) != 8 || e.Last != 0 && binary.BigEndian.Uint64(key) != e.First-1 {
+			return e, fmt.Errorf("the log has %x before entry %d: %w", key, e.First, chaterr.ErrCorrupt)
 		}
-		if last = binary.BigEndian.Uint64(key); first == 0 {
-			first = last
-		}
+		e.First = binary.BigEndian.Uint64(key)
+		e.Last, e.Bytes = max(e.Last, e.First), e.Bytes+uint64(value.Len())
 	}
-	return first, last, errors.Join(err, it.Error(), it.Close())
+	if !ok {
+		return e, nil
+	}
+	older, err := s.db.EstimateDiskUsage(entryKey(0), entryKey(e.First-1))
+	if err != nil {
+		return e, err
+	}
+	e.Bytes += older
+	e.First, err = s.FirstIndex()
+	return e, err
 }
 
 func entryKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/files"
 )
 
@@ -33,8 +35,8 @@ func TestEntryStore_Reopened(t *testing.T) {
 	if s, err = openEntryStore(on, "log", false, true); err != nil {
 		t.Fatal(err)
 	}
-	if first, last, err := s.readRange(); first != 301 || last != 1000 || err != nil {
-		t.Errorf("entries %d to %d, %v", first, last, err)
+	if e, err := s.readExtent(maxScannedBytes); e != (Extent{301, 1000, 700 * (entryHeaderSize + 3 + 2)}) || err != nil {
+		t.Errorf("got %+v, %v", e, err)
 	}
 	for _, w := range want[300:] {
 		var got raft.Log
@@ -48,6 +50,31 @@ func TestEntryStore_Reopened(t *testing.T) {
 	}
 	if err := s.Close(); err != nil {
 		t.Error(err)
+	}
+}
+
+// Only the newest entries of a long log are read. The size of the others is estimated.
+func TestEntryStore_LongLog(t *testing.T) {
+	const entries, size = 1000, 1000
+	s, err := openEntryStore(files.FS{FS: vfs.NewMem()}, "log", true, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	random := rand.NewChaCha8([32]byte{})
+	for i := range uint64(entries) {
+		l := &raft.Log{Index: 1 + i, Data: make([]byte, size)}
+		_, _ = random.Read(l.Data) // never fails
+		err = errors.Join(err, s.StoreLog(l))
+	}
+	if err := errors.Join(err, s.DeleteRange(500, 500), s.db.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	if e, err := s.readExtent(100 * size); err != nil || e.First != 1 || e.Last != entries || e.Bytes < entries*size || e.Bytes > entries*size*11/10 {
+		t.Errorf("got %+v, %v", e, err)
+	}
+	if _, err := s.readExtent(entries * size); !errors.Is(err, chaterr.ErrCorrupt) {
+		t.Errorf("got %v for a gap between the entries that are read", err)
 	}
 }
 

@@ -100,6 +100,14 @@ func (l Location) openFiles(create bool) (*Log, error) {
 	return newLog(s, s), nil
 }
 
+// ExtentAtOpen describes the entries that the log had when it was opened.
+func (l *Log) ExtentAtOpen() Extent {
+	if l.files == nil {
+		return Extent{}
+	}
+	return l.files.extentAtOpen
+}
+
 // Flush writes the entries of the current Pebble segment to a table, as Pebble does when the segment is full. It does not
 // wait.
 func (l *Log) Flush() error {

@@ -32,10 +32,11 @@ import (
 // contain, never more. Only before a change removes something that it promises, it is updated and synced. summarizedStore is
 // safe for concurrent use.
 type summarizedStore struct {
-	Store   // the entries and values; tests wrap them
-	entries *entryStore
-	values  valueStore
-	summary vfs.File // nil if the log is only read
+	Store        // the entries and values; tests wrap them
+	entries      *entryStore
+	values       valueStore
+	summary      vfs.File // nil if the log is only read
+	extentAtOpen Extent
 
 	writeLock sync.Mutex // held during a change
 
@@ -205,9 +206,10 @@ func (l Location) openValues(readOnly bool) (valueStore, error) {
 
 func (s *summarizedStore) readContents() (c contents, err error) {
 	c = contents{Format: summaryFormat, Values: map[string][]byte{}}
-	if c.First, c.Last, err = s.entries.readRange(); err != nil {
+	if s.extentAtOpen, err = s.entries.readExtent(maxScannedBytes); err != nil {
 		return c, fmt.Errorf("%s: %w", entriesDir, err)
 	}
+	c.First, c.Last = s.extentAtOpen.First, s.extentAtOpen.Last
 	for _, k := range summarizedKeys {
 		if v, err := s.values.Get([]byte(k)); err == nil {
 			c.Values[k] = v
