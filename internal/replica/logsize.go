@@ -1,10 +1,13 @@
 package replica
 
 import (
+	"fmt"
+
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm"
+	"example.com/chat/internal/node"
 )
 
 const (
@@ -28,12 +31,12 @@ func (r *Replica) limitLog(run *raftRun, lastRequest uint64) uint64 {
 	if ok {
 		size := uint64(newest.Size)
 		bytes = max(bytes, size/stateSizeDivisor)
-		if run.replication.InstallingSnapshot() { // keep the log until another snapshot would be smaller
+		if run.replication.CatchingUp() { // keep the log until another snapshot would be smaller
 			bytes += max(r.options.SnapshotBytes, size)
 		}
 		lastRequest = max(lastRequest, newest.Index)
 	}
-	if keep := r.logSize.TrailingLogs(bytes, r.raftConfig.TrailingLogs); keep != c.TrailingLogs {
+	if keep := min(r.logSize.TrailingLogs(bytes), r.raftConfig.TrailingLogs); keep != c.TrailingLogs {
 		c.TrailingLogs = keep
 		if err := run.ReloadConfig(c); err != nil {
 			r.log.Error("cannot limit the size of the log", zap.Error(err))
@@ -44,6 +47,22 @@ func (r *Replica) limitLog(run *raftRun, lastRequest uint64) uint64 {
 	}
 	r.spawn(func() { _ = r.awaitFuture(run, run.Snapshot()) }) // raft logs an error and tries again itself
 	return run.LastIndex()
+}
+
+// CatchUpFindings reports the followers to which this leader sends one snapshot
+// after the other.
+func (r *Replica) CatchUpFindings() (findings []node.Finding) {
+	run := r.raft.Load()
+	if run == nil || !r.Leading() {
+		return nil
+	}
+	for _, server := range run.replication.RepeatedSnapshots() {
+		id := node.IDOfServer(string(server))
+		findings = append(findings, node.Warning("CATCH_UP_REPEATS", id,
+			fmt.Sprintf("%s needs another snapshot: the leader could not keep all log entries that were written while the node received the last one", id),
+			"give the node a faster network link or disk, or lower the rate of messages until it has caught up"))
+	}
+	return findings
 }
 
 // recentSnapshots is the snapshot store for raft. raft sends the newest snapshot to followers, and refresh replaces it

@@ -65,6 +65,24 @@ func TestReplica_LogBytes(t *testing.T) {
 	})
 }
 
+// The entries that a node has at its start count for the limit. Otherwise the log
+// of a node that often restarts would grow without end.
+func TestReplica_LogBytesAfterRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := prepareSimulation(t, 1, 0, bugs{})
+		m := s.machines[0]
+		m.faultyDisk = newFaultyDisk() // has no fault, but keeps the log in files
+		s.configure = func(o *Options) { o.TrailingEntries = 0 }
+		s.run()
+		startLoad(s, 0).sendLarge(m, 10)
+		m.stop()
+		m.start()
+		if n := m.node().replica.logSize.BytesAfter(0); n < 10*testMessageBytes {
+			t.Errorf("the log counts as %d bytes", n)
+		}
+	})
+}
+
 // While a follower installs a snapshot, the log behind the snapshot stays, so that the follower needs no other one. Then
 // the log is truncated again.
 func TestReplica_LogBehindSnapshot(t *testing.T) {
@@ -90,7 +108,6 @@ func TestReplica_LogBehindSnapshot(t *testing.T) {
 			t.Error("no follower received a snapshot")
 		}
 		s.mu.Unlock()
-		time.Sleep(19 * time.Second) // the time that the follower has to catch up
 		l.sendLarge(leader, 2*testLogBytes/testMessageBytes)
 		if n := leader.logBytes(); n > 5*testLogBytes/2 {
 			t.Errorf("the log has %d bytes after the follower has caught up", n)

@@ -11,8 +11,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// maxBatch and maxBatchBytes limit the state.Cost and the size of the commands in one log entry. Followers receive up to 128
-// entries in one message, so these constants also limit their use of memory.
+// maxBatch and maxBatchBytes limit the state.Cost and the size of the commands in one log entry. raft reads up to 128 entries
+// at once for a follower, so these constants also limit the leader's use of memory.
 const (
 	maxBatch      = 512
 	maxBatchBytes = 256 << 10

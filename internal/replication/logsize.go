@@ -1,24 +1,47 @@
 package replication
 
 import (
+	"math"
+	"sort"
 	"sync"
 
 	"github.com/hashicorp/raft"
 )
 
-// MaxTrailingLogs is the number of newest entries whose sizes a LogSize contains, and the largest value for
-// raft.Config.TrailingLogs.
-const MaxTrailingLogs = 1 << 16
+const (
+	// entryOverhead is the size of an entry in the log on disk, without its data.
+	entryOverhead = 22
+	// markPrecision determines how many marks a LogSize keeps. The entries
+	// between two marks are a single one, or have at most the size of all later
+	// entries, divided by markPrecision. A log of a terabyte needs fewer than
+	// 12,000 marks.
+	markPrecision = 256
+)
 
-// entryOverhead is the size of an entry in the log on disk, without its data.
-const entryOverhead = 22
+func entrySize(l *raft.Log) uint64 { return uint64(entryOverhead + len(l.Data) + len(l.Extensions)) }
 
-// LogSize contains the sizes of the newest log entries. raft limits the log by the number of entries, but one entry has
-// between a hundred bytes and 256 KiB. The zero value is ready to use. A LogSize is safe for concurrent use.
+// LogSize knows the size of each suffix of the log, with an error of less than
+// one percent. raft limits the log by the number of entries, but one entry has
+// between a hundred bytes and 256 KiB. The zero value is an empty log. A LogSize
+// is safe for concurrent use.
 type LogSize struct {
-	mu          sync.Mutex              // guards the fields below
-	sizes       [MaxTrailingLogs]uint32 // by index modulo MaxTrailingLogs
-	first, last uint64                  // range of the entries with a known size; 0 if there is none
+	mu      sync.Mutex // guards the fields below
+	marks   []sizeMark // sorted; the first one is before the first entry, and the last one at the last entry
+	thinned int        // length of marks after the last call of thinLocked
+}
+
+// sizeMark has the total size of all entries up to an index. The entries between
+// two marks count as equally large.
+type sizeMark struct{ index, total uint64 }
+
+// Reset records the entries that the log has at the start of the node: those
+// from first to last, with a total size in bytes. first is 0 if there are none.
+func (s *LogSize) Reset(first, last, bytes uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.marks = nil; first > 0 {
+		s.marks = []sizeMark{{first - 1, 0}, {last, bytes}}
+	}
 }
 
 // add records the sizes of new entries. They may replace entries with the same indexes.
@@ -26,37 +49,74 @@ func (s *LogSize) add(logs []*raft.Log) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range logs {
-		if l.Index > s.last+1 || l.Index < s.first || s.first == 0 {
-			s.first = l.Index
+		previous := l.Index - 1
+		if len(s.marks) == 0 || previous < s.marks[0].index || previous > s.lastLocked().index {
+			s.marks = []sizeMark{{previous, 0}}
+		} else if previous < s.lastLocked().index {
+			end := sizeMark{previous, s.totalLocked(previous)}
+			s.marks = append(s.marks[:s.searchLocked(previous)], end)
 		}
-		s.last = l.Index
-		s.first = max(s.first, s.last-min(s.last, MaxTrailingLogs)+1)
-		s.sizes[l.Index%MaxTrailingLogs] = uint32(entryOverhead + len(l.Data) + len(l.Extensions))
+		s.marks = append(s.marks, sizeMark{l.Index, s.lastLocked().total + entrySize(l)})
+	}
+	if len(s.marks) > 2*max(s.thinned, markPrecision) {
+		s.thinLocked()
 	}
 }
 
-// BytesAfter returns the total size of the entries after index. Entries of unknown size are not counted.
-func (s *LogSize) BytesAfter(index uint64) (bytes uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for i := max(index+1, s.first); i <= s.last && s.first > 0; i++ {
-		bytes += uint64(s.sizes[i%MaxTrailingLogs])
+// thinLocked removes the marks that markPrecision does not need.
+func (s *LogSize) thinLocked() {
+	last := s.lastLocked()
+	kept := s.marks[:1]
+	for i := 1; i < len(s.marks)-1; i++ {
+		if next := s.marks[i+1]; next.total-kept[len(kept)-1].total > (last.total-next.total)/markPrecision {
+			kept = append(kept, s.marks[i])
+		}
 	}
-	return bytes
+	s.marks = append(kept, last)
+	s.thinned = len(s.marks)
 }
 
-// TrailingLogs returns how many of the newest entries have at most maxBytes together, and at most maxEntries. Entries of
-// unknown size count as empty: they were written before the node started, and were within the limits then.
-func (s *LogSize) TrailingLogs(maxBytes, maxEntries uint64) (n uint64) {
+// BytesAfter returns the total size of the entries after index.
+func (s *LogSize) BytesAfter(index uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i := s.last; i >= s.first && i > 0 && n < maxEntries; i-- {
-		size := uint64(s.sizes[i%MaxTrailingLogs])
-		if size > maxBytes {
-			return n
-		}
-		maxBytes -= size
-		n++
+	if len(s.marks) == 0 {
+		return 0
 	}
-	return maxEntries
+	return s.lastLocked().total - s.totalLocked(index)
 }
+
+// TrailingLogs returns how many of the newest entries have at most maxBytes
+// together. It returns math.MaxUint64 if all entries do.
+func (s *LogSize) TrailingLogs(maxBytes uint64) uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.marks) == 0 || s.lastLocked().total <= maxBytes {
+		return math.MaxUint64
+	}
+	last := s.lastLocked()
+	return uint64(sort.Search(int(last.index-s.marks[0].index), func(n int) bool {
+		return last.total-s.totalLocked(last.index-uint64(n)-1) > maxBytes
+	}))
+}
+
+// totalLocked returns the total size of the entries up to an index.
+func (s *LogSize) totalLocked(index uint64) uint64 {
+	i := s.searchLocked(index)
+	switch i {
+	case 0:
+		return 0
+	case len(s.marks):
+		return s.lastLocked().total
+	}
+	before, after := s.marks[i-1], s.marks[i]
+	share := float64(after.index-index) / float64(after.index-before.index)
+	return after.total - uint64(share*float64(after.total-before.total))
+}
+
+// searchLocked returns the position of the first mark at or behind an index.
+func (s *LogSize) searchLocked(index uint64) int {
+	return sort.Search(len(s.marks), func(i int) bool { return s.marks[i].index >= index })
+}
+
+func (s *LogSize) lastLocked() sizeMark { return s.marks[len(s.marks)-1] }

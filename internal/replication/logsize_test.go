@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -16,8 +17,8 @@ func TestLogSize(t *testing.T) {
 		if got := size.BytesAfter(after); got != wantBytes {
 			t.Errorf("BytesAfter(%d) = %d, want %d", after, got, wantBytes)
 		}
-		if got := size.TrailingLogs(maxBytes, 1000); got != wantTrailing {
-			t.Errorf("TrailingLogs(%d, 1000) = %d, want %d", maxBytes, got, wantTrailing)
+		if got := min(size.TrailingLogs(maxBytes), 1000); got != wantTrailing {
+			t.Errorf("TrailingLogs(%d) = %d, want %d", maxBytes, got, wantTrailing)
 		}
 	}
 	check(0, 0, 0, 1000)
@@ -34,9 +35,33 @@ func TestLogSize(t *testing.T) {
 	check(0, 70, 69, 0)
 	add(900, 80) // first entry after an installed snapshot
 	check(0, 80, 80, 1000)
-	for i := range uint64(3 * MaxTrailingLogs) {
-		add(901+i, 100)
+	size.Reset(101, 200, 10_000) // the node has restarted
+	add(201, 500)
+	check(150, 5500, 1000, 6)
+	add(191, 500)
+	check(0, 9500, 1000, 6)
+}
+
+// The sizes of all suffixes of a long log are known, with little memory.
+func TestLogSize_LongLog(t *testing.T) {
+	const entries = 300_000
+	size, totals := &LogSize{}, make([]uint64, entries+1)
+	data, random := make([]byte, 256<<10), rand.New(rand.NewPCG(1, 2))
+	for i := uint64(1); i <= entries; i++ {
+		l := &raft.Log{Index: i, Data: data[:random.IntN(1<<(i/10_000%19))]}
+		size.add([]*raft.Log{l})
+		totals[i] = totals[i-1] + entrySize(l)
 	}
-	check(0, 100*MaxTrailingLogs, 100*MaxTrailingLogs, 1000)
-	check(900+3*MaxTrailingLogs-2, 200, 100*10, 10)
+	for n := uint64(1); n < entries; n += 1 + n/10 {
+		want := totals[entries] - totals[entries-n]
+		kept := min(size.TrailingLogs(want), entries)
+		for _, got := range []uint64{size.BytesAfter(entries - n), totals[entries] - totals[entries-kept]} {
+			if got < want*99/100 || got > want*101/100 {
+				t.Fatalf("got %d bytes for the last %d entries, want %d", got, n, want)
+			}
+		}
+	}
+	if len(size.marks) > 12_000 {
+		t.Errorf("%d marks", len(size.marks))
+	}
 }

@@ -132,14 +132,14 @@ func (t *Transport) sendQueueLocked(id raft.ServerID, p *followerProgress) {
 	if p.call != nil || len(p.queue) == 0 {
 		return
 	}
-	n := min(len(p.queue), MaxAppendEntries)
+	entries := entriesForMessage(p.queue)
 	req := &raft.AppendEntriesRequest{
-		RPCHeader: p.header, Leader: p.leader, Term: p.term, PrevLogEntry: p.match.index, PrevLogTerm: p.match.term, Entries: p.queue[:n:n],
+		RPCHeader: p.header, Leader: p.leader, Term: p.term, PrevLogEntry: p.match.index, PrevLogTerm: p.match.term, Entries: entries,
 		// The message proves that the logs are equal up to PrevLogEntry, so it commits no later entry.
 		LeaderCommitIndex: min(t.lastCommitted.index, p.match.index),
 	}
 	call := &appendCall{last: lastEntry(req), done: make(chan struct{})}
-	p.queue, p.call = p.queue[n:], call
+	p.queue, p.call = p.queue[len(entries):], call
 	send := func() {
 		var resp raft.AppendEntriesResponse
 		err := t.RaftTransport.AppendEntries(id, p.address, req, &resp)

@@ -4,7 +4,7 @@
 //   - A leader sends new entries to its followers while it writes them to its own disk.
 //   - Followers learn of a commit immediately.
 //   - Messages without news are delayed, so that an idle cluster costs little.
-//   - The size of the log is known in bytes, so that it can be limited.
+//   - Messages are limited in bytes, and the size of the log is known in bytes, so that it can be limited.
 //
 // DESIGN.md explains why this is safe.
 package replication
@@ -47,7 +47,7 @@ type Transport struct {
 	lastCommitted    entryID       // last entry that this node has applied
 	emptyRelease     chan struct{} // closed to send the delayed empty messages
 	heartbeatRelease chan struct{} // closed to send the delayed heartbeats; nil if there are none
-	snapshotInstalls snapshotInstalls
+	catchUps         map[raft.ServerID]*catchUp
 	openResponses    map[raft.ServerID]uint64 // by follower; see beginResponse
 	addressChange    *addressChange           // nil if no address is being changed
 }
@@ -64,6 +64,7 @@ func NewTransport(inner RaftTransport, heartbeatTimeout time.Duration, spawn fun
 	return &Transport{
 		RaftTransport: inner, spawn: spawn, heartbeatDelay: heartbeatTimeout / heartbeatDelayDivisor, closed: make(chan struct{}),
 		followers: map[raft.ServerID]*followerProgress{}, emptyRelease: make(chan struct{}), openResponses: map[raft.ServerID]uint64{},
+		catchUps: map[raft.ServerID]*catchUp{},
 	}
 }
 
@@ -74,13 +75,16 @@ func (t *Transport) Close() error {
 }
 
 // AppendEntries sends a message of raft to a follower. If the follower has confirmed all entries of the message already, it
-// returns without sending them again.
+// returns without sending them again. It may shorten req.Entries to those that the follower has confirmed.
 func (t *Transport) AppendEntries(id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if len(req.Entries) == 0 && req.PrevLogEntry == 0 {
 		return t.sendHeartbeat(id, address, req, resp)
 	}
 	t.finishResponse(id, req.Term)
-	err := t.replicate(id, address, req, resp)
+	err := t.replicateInParts(id, address, req, resp)
+	if err == nil && resp.Success {
+		t.recordProgress(id, req)
+	}
 	if err == nil {
 		t.beginResponse(id, req.Term)
 	}
