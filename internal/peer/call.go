@@ -74,6 +74,7 @@ type Calls struct {
 	tunnels    *Tunnels
 	server     *grpc.Server
 	accepted   chan net.Conn
+	backups    resumableConns
 	closed     chan struct{}
 	closeOnce  sync.Once
 	goroutines sync.WaitGroup
@@ -101,19 +102,27 @@ func Caller(ctx context.Context) (name, address string) {
 // Serve answers calls from other nodes until Stop. It must be called at most once.
 func (c *Calls) Serve(r Replica, m Membership, status StatusFunc, diagnose DiagnoseFunc, signals SignalsFunc) {
 	peerpb.RegisterPeerServiceServer(c.server, &service{serverID: c.tunnels.options.ServerID, replica: r, membership: m, status: status, diagnose: diagnose, signals: signals, audit: c.tunnels.options.Audit})
-	c.tunnels.Handle(Call, func(conn *Conn) {
-		select {
-		case c.accepted <- callConn{conn, callerAddr{conn.remote, remoteAddr(conn.ctx).String()}}:
-		case <-c.closed:
-			_ = conn.Close() // never fails
+	c.tunnels.Handle(Call, func(tunnel *Conn) { c.serveConn(tunnel, tunnel) })
+	c.tunnels.Handle(Backup, func(tunnel *Conn) {
+		if conn := c.backups.accept(tunnel); conn != nil {
+			c.serveConn(conn, tunnel)
 		}
 	})
 	c.goroutines.Go(func() { _ = c.server.Serve(c) }) // returns the error of Accept after Stop
 }
 
+// serveConn passes a connection to the gRPC server. tunnel identifies the caller.
+func (c *Calls) serveConn(conn net.Conn, tunnel *Conn) {
+	select {
+	case c.accepted <- callConn{conn, callerAddr{tunnel.remote, remoteAddr(tunnel.ctx).String()}}:
+	case <-c.closed:
+		_ = conn.Close() // never fails
+	}
+}
+
 // callConn is an accepted tunnel for calls. It also tells the handlers from which network address the caller has opened it.
 type callConn struct {
-	*Conn
+	net.Conn
 	caller callerAddr
 }
 
@@ -162,7 +171,8 @@ func (c *Calls) Close() error { return nil }
 // Stop ends all calls in both directions. It can be called more than once.
 func (c *Calls) Stop() error {
 	c.closeOnce.Do(func() { close(c.closed) })
-	c.tunnels.Disable(Call)
+	c.backups.close()
+	c.tunnels.Disable(Call, Backup)
 	c.server.Stop()
 	c.goroutines.Wait()
 	c.mu.Lock()
@@ -300,33 +310,6 @@ func (c *Calls) ReadIndex(ctx context.Context, id, addr string) (uint64, error) 
 func (c *Calls) Mark(ctx context.Context, s node.Server, index uint64) (hash uint64, err error) {
 	resp, err := callNode(ctx, c, s.ID, s.Address, peerpb.PeerServiceClient.Mark, &peerpb.MarkRequest{Index: index, ServerId: s.ServerID})
 	return resp.GetHash(), err
-}
-
-// Backup writes a snapshot of a node's state to w. The snapshot is complete if there is no error.
-// It contains checksums.
-func (c *Calls) Backup(ctx context.Context, id, addr string, w io.Writer) error {
-	return c.receiveBackup(ctx, id, addr, &peerpb.BackupRequest{}, w)
-}
-
-func (c *Calls) receiveBackup(ctx context.Context, id, addr string, req *peerpb.BackupRequest, w io.Writer) error {
-	pooled, err := c.acquireConn(id, addr)
-	if err != nil {
-		return err
-	}
-	defer c.releaseConn(pooled)
-	ctx, cancel := context.WithCancel(ctx) // ends the stream if w fails
-	defer cancel()
-	stream, err := peerpb.NewPeerServiceClient(pooled.conn).Backup(ctx, req)
-	for err == nil {
-		var part *peerpb.BackupResponse
-		if part, err = stream.Recv(); err == nil {
-			_, err = w.Write(part.Data)
-		}
-	}
-	if errors.Is(err, io.EOF) {
-		return nil
-	}
-	return grpcerr.FromStatus(err)
 }
 
 // CurrentTerm asks a server for its current raft term.

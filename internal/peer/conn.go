@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/peer/peerpb"
 )
@@ -47,6 +49,10 @@ const (
 // errKeepaliveTimeout ends a tunnel on which nothing was received for keepaliveTimeout.
 var errKeepaliveTimeout = fmt.Errorf("tunnel: received nothing for %v", keepaliveTimeout)
 
+// errPeerStalled reports errKeepaliveTimeout to the dialling node. If only its
+// own frames are lost, that node still receives keepalives.
+var errPeerStalled = status.Error(codes.Aborted, errKeepaliveTimeout.Error())
+
 // Conn is a net.Conn over a bidirectional gRPC stream of frames. It passes nettest.TestConn. A
 // Write of up to frameSize bytes is one frame, which ReadFrame returns as a whole.
 //
@@ -56,14 +62,17 @@ var errKeepaliveTimeout = fmt.Errorf("tunnel: received nothing for %v", keepaliv
 // stand still.
 type Conn struct {
 	stream        frameStream
-	ctx           context.Context // ends with the stream
-	closeSend     func()          // ends this side of the stream after the frames that were sent
-	abort         func()          // ends the stream at once
+	ctx           context.Context  // ends with the stream
+	closeSend     func()           // ends this side of the stream after the frames that were sent
+	abort         func()           // ends the stream at once
+	clientConn    *grpc.ClientConn // carries the stream; nil on the accepting node
 	local         Addr
 	remote        Addr
-	incoming      chan []byte // closed by receiveLoop
-	receiveErr    error       // why incoming was closed; valid only after that
-	outgoing      chan []byte // read by sendLoop
+	incoming      chan []byte   // closed by receiveLoop
+	receiveErr    error         // why incoming was closed; valid only after that
+	receiveDone   chan struct{} // closed by receiveLoop
+	stalled       atomic.Bool   // one of the ends has received nothing for keepaliveTimeout
+	outgoing      chan []byte   // read by sendLoop
 	sendDone      chan struct{}
 	sendErr       error         // why sendDone was closed; valid only after that
 	readLock      chan struct{} // holds one token while Read runs; guards unread
@@ -139,7 +148,7 @@ func newConn(stream frameStream, closeSend, abort func()) *Conn {
 	c := &Conn{
 		stream: stream, ctx: stream.context(), closeSend: closeSend, abort: abort,
 		incoming: make(chan []byte, bufferedFrames), outgoing: make(chan []byte, bufferedFrames), sendDone: make(chan struct{}), closed: make(chan struct{}),
-		readLock: make(chan struct{}, 1), writeLock: make(chan struct{}, 1),
+		readLock: make(chan struct{}, 1), writeLock: make(chan struct{}, 1), receiveDone: make(chan struct{}),
 		readDeadline: newDeadline(), writeDeadline: newDeadline(),
 	}
 	go c.receiveLoop()
@@ -150,12 +159,17 @@ func newConn(stream frameStream, closeSend, abort func()) *Conn {
 // receiveLoop receives up to bufferedFrames frames before they are read; beyond that, HTTP/2 flow
 // control stops the sender. After Close it discards frames until the other side ends the stream.
 func (c *Conn) receiveLoop() {
+	defer close(c.receiveDone)
 	defer close(c.incoming)
-	timer := time.AfterFunc(keepaliveTimeout, c.abort)
+	timer := time.AfterFunc(keepaliveTimeout, func() {
+		c.stalled.Store(true)
+		c.abort()
+	})
 	for {
 		timer.Reset(keepaliveTimeout)
 		frame, err := c.stream.receive()
-		if !timer.Stop() && err != nil {
+		if !timer.Stop() && err != nil || errors.Is(err, errPeerStalled) {
+			c.stalled.Store(true)
 			err = errKeepaliveTimeout
 		}
 		if err == nil && len(frame) == 0 {

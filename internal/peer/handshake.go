@@ -232,7 +232,7 @@ func (t *Tunnels) checkHello(hello *peerpb.Hello) error {
 		return status.Errorf(codes.FailedPrecondition, "node %q cannot accept a caller with the ID %q", t.options.ID, hello.From)
 	case clusterID != hello.ClusterId && clusterID != "" && hello.ClusterId != "":
 		return status.Errorf(codes.FailedPrecondition, "node %q %s %q, not %q", t.options.ID, node.BelongsToCluster, clusterID, hello.ClusterId)
-	case hello.To != t.localID(p) && (hello.To != "" || p != GossipStream && p != Call):
+	case hello.To != t.localID(p) && (hello.To != "" || p != GossipStream && p != Call && p != Backup):
 		return status.Errorf(codes.FailedPrecondition, "this is node %q, not %q", t.localID(p), hello.To)
 	case p.isRaft() && (clusterID == "" || hello.ClusterId == ""):
 		return errNotInCluster

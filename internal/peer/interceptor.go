@@ -35,12 +35,17 @@ type rpcInterceptor struct {
 	forwardingHeartbeat atomic.Bool               // a copy of a heartbeat is waiting for raft
 	leaderTimeout       time.Duration             // time without contact after which followers may elect another leader
 	lastLeaderContact   time.Time                 // time of the last call from a leader; used only by run
+	endBrokenTransfers  func()                    // see newRPCInterceptor
 }
 
 // newRPCInterceptor starts the goroutine that processes calls. close ends it, and refuses the calls
 // that still wait for raft. heartbeat is raft's HeartbeatTimeout.
-func newRPCInterceptor(in <-chan raft.RPC, heartbeat time.Duration) *rpcInterceptor {
-	i := &rpcInterceptor{in: in, out: make(chan raft.RPC), closed: make(chan struct{}), leaderTimeout: heartbeat * 2 / 3}
+//
+// raft reads a snapshot on its main goroutine, and cannot vote while it waits for
+// a dead leader to resume the transfer. So the interceptor calls
+// endBrokenTransfers when the leader is silent and another server seeks votes.
+func newRPCInterceptor(in <-chan raft.RPC, heartbeat time.Duration, endBrokenTransfers func()) *rpcInterceptor {
+	i := &rpcInterceptor{in: in, out: make(chan raft.RPC), closed: make(chan struct{}), leaderTimeout: heartbeat * 2 / 3, endBrokenTransfers: endBrokenTransfers}
 	go i.run()
 	return i
 }
@@ -69,6 +74,12 @@ func (i *rpcInterceptor) handle(rpc raft.RPC) {
 	if err != nil {
 		rpc.Respond(nil, err)
 		return
+	}
+	switch rpc.Command.(type) {
+	case *raft.RequestPreVoteRequest, *raft.RequestVoteRequest:
+		if r := i.raft.Load(); r != nil && i.hasLostLeader(r) {
+			i.endBrokenTransfers()
+		}
 	}
 	rpc.Command = i.overrideCandidateCheck(i.overrideLeaderCheck(rpc.Command))
 	resp := i.answerHeartbeat(rpc)

@@ -78,7 +78,7 @@ func newMembers(t *testing.T, withInterceptor bool) []*member {
 		_, in := raft.NewInmemTransport(raft.ServerAddress(id))
 		m := &member{id: id, trans: &interceptedTransport{InmemTransport: in}, logs: raft.NewInmemStore()}
 		if withInterceptor {
-			m.trans.interceptor = newRPCInterceptor(in.Consumer(), 300*time.Millisecond)
+			m.trans.interceptor = newRPCInterceptor(in.Consumer(), 300*time.Millisecond, func() {})
 			t.Cleanup(m.trans.interceptor.close)
 		}
 		conf := raft.DefaultConfig()

@@ -39,7 +39,9 @@ func NewOperator(options Options, addresses []string) *Operator {
 		return o.clusterID
 	}
 	o.tunnels = NewTunnels(options)
-	o.tunnels.Handle(Call, func(c *Conn) { _ = c.Close() }) // Dial requires a handler, but no node calls back
+	for _, p := range []Purpose{Call, Backup} {
+		o.tunnels.Handle(p, func(c *Conn) { _ = c.Close() }) // Dial requires a handler, but no node calls back
+	}
 	o.calls = NewCalls(o.tunnels)
 	return o
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -27,6 +26,7 @@ import (
 type RaftTransport struct {
 	*raft.NetworkTransport
 	bulk        *raft.NetworkTransport
+	bulkLayer   bulkStreamLayer
 	interceptor *rpcInterceptor
 	mutedUntil  atomic.Int64 // no calls to followers until then, in nanoseconds since 1970
 
@@ -47,7 +47,7 @@ const (
 	failureLogDelay = 10 * time.Second
 	// maxFailureGap is the longest time between two failures of one period. After a longer one, the server did not answer
 	// heartbeats in between.
-	maxFailureGap = 2 * bulkTimeout
+	maxFailureGap = 2 * keepaliveTimeout
 )
 
 var (
@@ -56,27 +56,30 @@ var (
 	_ raft.WithClose   = (*RaftTransport)(nil)
 )
 
-// bulkTimeout limits one AppendEntries call, whose entries can have tens of megabytes.
-const bulkTimeout = 10 * time.Second
-
 // NewRaftTransport sets the handlers for raft's tunnels. localAddr is the address of this node for
 // the others. lookupAddr returns the current address of a node, which may differ from the one in
 // raft's configuration; it must not block. heartbeat is raft's HeartbeatTimeout. Votes and
 // heartbeats time out after twice that time.
 func NewRaftTransport(t *Tunnels, localAddr string, lookupAddr func(node string) (string, bool), heartbeat time.Duration, log hclog.Logger) *RaftTransport {
-	control := &raftStreamLayer{tunnels: t, localAddr: localAddr, lookupAddr: lookupAddr, purpose: RaftControl, accepted: make(chan *Conn), closed: make(chan struct{})}
+	control := &raftStreamLayer{tunnels: t, localAddr: localAddr, lookupAddr: lookupAddr, purpose: RaftControl, accepted: make(chan net.Conn), closed: make(chan struct{})}
 	bulk := &raftStreamLayer{tunnels: t, localAddr: localAddr, lookupAddr: lookupAddr, purpose: RaftBulk, accepted: nil, closed: make(chan struct{})}
-	t.Handle(RaftControl, control.handleTunnel)
-	t.Handle(RaftBulk, control.handleTunnel)
-	newTransport := func(l *raftStreamLayer, timeout time.Duration) *raft.NetworkTransport {
+	bulkLayer := bulkStreamLayer{bulk, &resumableConns{}}
+	t.Handle(RaftControl, func(tunnel *Conn) { control.handleConn(tunnel) })
+	t.Handle(RaftBulk, func(tunnel *Conn) {
+		if c := bulkLayer.conns.accept(tunnel); c != nil {
+			control.handleConn(c)
+		}
+	})
+	newTransport := func(l raft.StreamLayer, timeout time.Duration) *raft.NetworkTransport {
 		return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: l, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: timeout, Logger: log,
 			MsgpackUseNewTimeFormat: true,
 		})
 	}
-	controlTransport := newTransport(control, 2*heartbeat)
+	controlTransport := newTransport(controlStreamLayer{control}, 2*heartbeat)
 	return &RaftTransport{
-		NetworkTransport: controlTransport, bulk: newTransport(bulk, bulkTimeout), interceptor: newRPCInterceptor(controlTransport.Consumer(), heartbeat),
+		NetworkTransport: controlTransport, bulk: newTransport(bulkLayer, 0), bulkLayer: bulkLayer,
+		interceptor: newRPCInterceptor(controlTransport.Consumer(), heartbeat, bulkLayer.conns.endBroken),
 		unreachable: map[raft.ServerID]chan struct{}{}, failures: map[raft.ServerID]*failurePeriod{}, logger: t.options.Logger,
 	}
 }
@@ -101,6 +104,8 @@ func (r *RaftTransport) Bind(running *raft.Raft) { r.interceptor.raft.Store(runn
 // that.
 func (r *RaftTransport) Mute(d time.Duration) { r.mutedUntil.Store(time.Now().Add(d).UnixNano()) }
 
+func (r *RaftTransport) isMuted() bool { return time.Now().UnixNano() < r.mutedUntil.Load() }
+
 // errMuted is returned for calls to followers after Mute.
 var errMuted = errors.New("this node steps down")
 
@@ -123,7 +128,7 @@ func (r *RaftTransport) DecodePeer(b []byte) raft.ServerAddress {
 
 // RequestPreVote asks whether the server would grant a vote (raft thesis, section 9.6).
 func (r *RaftTransport) RequestPreVote(id raft.ServerID, a raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if time.Now().UnixNano() < r.mutedUntil.Load() { // with the longest log, this node would be elected again
+	if r.isMuted() { // with the longest log, this node would be elected again
 		return errMuted
 	}
 	return r.NetworkTransport.RequestPreVote(id, dialTarget(id, a), req, resp)
@@ -136,26 +141,35 @@ func (r *RaftTransport) TimeoutNow(id raft.ServerID, a raft.ServerAddress, req *
 
 // AppendEntries sends heartbeats immediately, and other calls when the server is reachable.
 func (r *RaftTransport) AppendEntries(id raft.ServerID, a raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if time.Now().UnixNano() < r.mutedUntil.Load() {
+	if r.isMuted() {
 		return errMuted
 	}
 	if isHeartbeat(req) {
 		return r.recordResult(id, r.NetworkTransport.AppendEntries(id, dialTarget(id, a), req, resp))
 	}
 	r.waitReachable(id, req.Term)
-	transport := r.NetworkTransport
 	if len(req.Entries) > 0 {
-		transport = r.bulk
+		return r.sendEntries(id, a, req, resp)
 	}
-	err := transport.AppendEntries(id, dialTarget(id, a), req, resp)
+	err := r.NetworkTransport.AppendEntries(id, dialTarget(id, a), req, resp)
 	r.logFailures(id, err)
 	return r.recordResult(id, err)
 }
 
+// maxSnapshotWait is the longest wait for a server after which the same snapshot
+// is still sent. After a longer wait, the log behind the snapshot may be gone,
+// and errOldSnapshot makes raft open the newest snapshot.
+const maxSnapshotWait = time.Minute
+
+var errOldSnapshot = errors.New("the server is reachable again, and receives the newest snapshot instead")
+
 // InstallSnapshot sends a snapshot when the server is reachable.
 func (r *RaftTransport) InstallSnapshot(id raft.ServerID, a raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	r.waitReachable(id, req.Term)
-	err := r.bulk.InstallSnapshot(id, dialTarget(id, a), req, resp, data)
+	start := time.Now()
+	if r.waitReachable(id, req.Term); time.Since(start) > maxSnapshotWait {
+		return errOldSnapshot
+	}
+	err := r.sendSnapshot(id, a, req, resp, data)
 	r.logFailures(id, err)
 	return r.recordResult(id, err)
 }
@@ -217,11 +231,14 @@ func (r *RaftTransport) recordResult(id raft.ServerID, err error) error {
 func (r *RaftTransport) waitReachable(id raft.ServerID, term uint64) {
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
-	for s := r.interceptor.raft.Load(); s != nil && s.State() == raft.Leader && s.CurrentTerm() == term && isServer(s, id); {
+	for {
 		r.mu.Lock()
 		reachable := r.unreachable[id]
 		r.mu.Unlock()
 		if reachable == nil {
+			return
+		}
+		if _, ok := r.followerAddress(id, term); !ok {
 			return
 		}
 		select {
@@ -231,9 +248,19 @@ func (r *RaftTransport) waitReachable(id raft.ServerID, term uint64) {
 	}
 }
 
-func isServer(r *raft.Raft, id raft.ServerID) bool {
-	servers := r.GetConfiguration().Configuration().Servers
-	return slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == id })
+// followerAddress returns the address of a server in raft's configuration. ok is
+// false if there is no such server, or if this node is not the leader in the term.
+func (r *RaftTransport) followerAddress(id raft.ServerID, term uint64) (address raft.ServerAddress, ok bool) {
+	running := r.interceptor.raft.Load()
+	if running == nil || running.State() != raft.Leader || running.CurrentTerm() != term {
+		return "", false
+	}
+	for _, s := range running.GetConfiguration().Configuration().Servers {
+		if s.ID == id {
+			return s.Address, true
+		}
+	}
+	return "", false
 }
 
 // Close closes all tunnels of raft. No calls are sent or received afterwards.
@@ -258,18 +285,17 @@ type raftStreamLayer struct {
 	localAddr  string
 	lookupAddr func(node string) (string, bool)
 	purpose    Purpose
-	accepted   chan *Conn // nil for RaftBulk, which only dials
+	accepted   chan net.Conn // nil for RaftBulk, which only dials
 	closed     chan struct{}
 }
 
 var _ raft.StreamLayer = (*raftStreamLayer)(nil)
 
-func (l *raftStreamLayer) handleTunnel(c *Conn) {
+func (l *raftStreamLayer) handleConn(c net.Conn) {
 	select {
 	case l.accepted <- c:
 	case <-l.closed:
 		_ = c.Close() // never fails
-	case <-c.closed:
 	}
 }
 

@@ -30,14 +30,16 @@ import (
 type Purpose string
 
 const (
-	RaftControl   Purpose = "raft-control" // votes, heartbeats
-	RaftBulk      Purpose = "raft-bulk"    // log entries, snapshots
+	RaftControl   Purpose = "raft-control"    // votes, heartbeats
+	RaftBulk      Purpose = "raft-bulk"       // log entries, snapshots
+	RaftKeptFiles Purpose = "raft-kept-files" // the files that a follower has of a snapshot
 	GossipPackets Purpose = "gossip-packets"
 	GossipStream  Purpose = "gossip-stream"
-	Call          Purpose = "call" // PeerService
+	Call          Purpose = "call"   // PeerService
+	Backup        Purpose = "backup" // one call of PeerService.Backup
 )
 
-func (p Purpose) isRaft() bool { return p == RaftControl || p == RaftBulk }
+func (p Purpose) isRaft() bool { return p == RaftControl || p == RaftBulk || p == RaftKeptFiles }
 
 // ServiceName is the only service that Register adds to the host's server.
 const ServiceName = "chat.peer.v1.TunnelService"
@@ -157,6 +159,9 @@ func (t *Tunnels) Tunnel(stream grpc.BidiStreamingServer[peerpb.TunnelRequest, p
 	go handler(c)
 	select {
 	case err := <-result:
+		if c.stalled.Load() {
+			return errPeerStalled
+		}
 		return err
 	case <-stream.Context().Done():
 		return stream.Context().Err()
@@ -210,11 +215,26 @@ func (t *Tunnels) Dial(ctx context.Context, p Purpose, node, addr string) (*Conn
 		t.releaseConn(pooled)
 		return nil, fmt.Errorf("open a tunnel for %s to node %q at %s: %w", p, node, addr, err)
 	}
+	c.clientConn = pooled.conn
 	context.AfterFunc(c.ctx, func() {
 		cancel()
 		t.releaseConn(pooled)
+		if <-c.receiveDone; c.stalled.Load() {
+			t.removeStalledConn(key, pooled)
+		}
 	})
 	return c, nil
+}
+
+// removeStalledConn removes a connection on which a tunnel has stalled. The next
+// tunnel would wait behind the data that TCP cannot deliver, and TCP pauses for
+// up to two minutes between its attempts.
+func (t *Tunnels) removeStalledConn(key poolKey, pooled *pooledConn) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.pool[key] == pooled {
+		t.removeConnLocked(key)
+	}
 }
 
 // openTunnel runs the handshake on a new stream. It takes at most
@@ -279,7 +299,7 @@ func (t *Tunnels) Close() error {
 	t.pool = nil
 	t.mu.Unlock()
 	t.pending.close()
-	t.Disable(RaftControl, RaftBulk, GossipPackets, GossipStream, Call)
+	t.Disable(RaftControl, RaftBulk, RaftKeptFiles, GossipPackets, GossipStream, Call, Backup)
 	var err error
 	for _, pooled := range pool {
 		err = errors.Join(err, pooled.conn.Close())

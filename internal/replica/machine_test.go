@@ -2,8 +2,10 @@ package replica
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
+	"net"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -255,7 +257,7 @@ func (m *machine) tryStart() error {
 	}
 	n.tunnels = peer.NewTunnels(peer.Options{
 		ID: m.id, Cluster: "sim", ClusterID: func() string { return "sim" }, Secret: bytes.Repeat([]byte("s"), 32),
-		Dial: m.sim.net.Dialer(m.addr), Logger: zap.NewNop(),
+		Dial: m.dial, Logger: zap.NewNop(),
 	})
 	n.calls = peer.NewCalls(n.tunnels)
 	const heartbeat = 300 * time.Millisecond
@@ -275,7 +277,7 @@ func (m *machine) tryStart() error {
 		m.sim.configure(&o)
 	}
 	n.replica = New(o)
-	n.server = grpc.NewServer()
+	n.server = grpc.NewServer(m.sim.serverOptions...)
 	n.tunnels.Register(n.server)
 	lis, server := m.sim.net.Listen(m.addr), n.server
 	go func() { _ = server.Serve(lis) }()
@@ -290,6 +292,14 @@ func (m *machine) tryStart() error {
 		m.crash()
 	}
 	return nil
+}
+
+func (m *machine) dial(ctx context.Context, addr string) (net.Conn, error) {
+	c, err := m.sim.net.Dialer(m.addr)(ctx, addr)
+	if err == nil && m.sim.wrapConn != nil {
+		c = m.sim.wrapConn(c)
+	}
+	return c, err
 }
 
 // wrapStore adds simulated power cuts or disk faults to the store of the raft log.

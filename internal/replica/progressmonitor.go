@@ -121,6 +121,25 @@ func (r *Replica) HasFailedAsLeader() bool {
 	return time.Since(f.end) < 2*r.options.StallTimeout
 }
 
+// recordTransfer counts it as progress that a voter has received a part of a
+// message at a certain time. On a slow link, one entry can need more than the
+// timeout, and another leader would only start again.
+func (monitor *progressMonitor) recordTransfer(at time.Time) {
+	if at.After(monitor.since) {
+		monitor.since = at
+	}
+}
+
+// lastTransferToVoter returns when a voter has last confirmed a part of a message.
+func lastTransferToVoter(run *raftRun) (last time.Time) {
+	for _, s := range run.GetConfiguration().Configuration().Servers {
+		if at := run.transport.LastProgress(s.ID); s.Suffrage == raft.Voter && at.After(last) {
+			last = at
+		}
+	}
+	return last
+}
+
 // superviseLoop checks regularly whether this node can work as the leader. It also records that there is a leader,
 // limits the size of the log, and reports a wrong wall clock.
 func (r *Replica) superviseLoop() {
@@ -150,6 +169,7 @@ func (r *Replica) superviseLoop() {
 			r.spawn(func() { r.correctClock(run) })
 		}
 		monitor.raft = run
+		monitor.recordTransfer(lastTransferToVoter(run))
 		if d := monitor.stuckFor(time.Now(), r.logWriteStart.Load() != nil); d > 0 {
 			r.stepDown(run, d)
 		}

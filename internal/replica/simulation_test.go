@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+	"google.golang.org/grpc"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/dev/simnet"
@@ -25,16 +27,18 @@ import (
 // simulation is a cluster of replicas in one synctest bubble. It consists of real rafts and real tunnels on a simulated
 // network, with states on disks in memory. It checks permanently that the nodes do not contradict each other.
 type simulation struct {
-	t            *testing.T
-	seed         uint64
-	net          *simnet.Net
-	machines     []*machine
-	bugs         bugs
-	damaged      bool       // the test has corrupted a state, so states may differ
-	rng          *rand.Rand // decides which unsynced data survives a crash
-	compareEvery time.Duration
-	configure    func(*Options) // changes the options of each replica; may be nil
-	adoptLater   bool           // the test calls Adopt and Bootstrap after the start
+	t             *testing.T
+	seed          uint64
+	net           *simnet.Net
+	machines      []*machine
+	bugs          bugs
+	damaged       bool       // the test has corrupted a state, so states may differ
+	rng           *rand.Rand // decides which unsynced data survives a crash
+	compareEvery  time.Duration
+	configure     func(*Options)          // changes the options of each replica; may be nil
+	serverOptions []grpc.ServerOption     // of the server of each node
+	wrapConn      func(net.Conn) net.Conn // wraps each dialled connection; may be nil
+	adoptLater    bool                    // the test calls Adopt and Bootstrap after the start
 
 	mu         sync.Mutex               // guards the fields below
 	leaders    map[uint64]string        // by term

@@ -1,0 +1,52 @@
+package peer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net"
+
+	"example.com/chat/internal/grpcdial"
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/peer/peerpb"
+)
+
+// Backup writes a snapshot of a node's state to w. The snapshot is complete if there is no error.
+// It contains checksums.
+func (c *Calls) Backup(ctx context.Context, id, addr string, w io.Writer) error {
+	return c.receiveBackup(ctx, id, addr, &peerpb.BackupRequest{}, w)
+}
+
+// receiveBackup makes the call on a [resumableConn] of its own. A backup can
+// last longer than a network connection, and must not delay other calls.
+func (c *Calls) receiveBackup(ctx context.Context, id, addr string, req *peerpb.BackupRequest, w io.Writer) error {
+	ctx, cancel := context.WithCancel(ctx) // ends the stream if w fails
+	defer cancel()
+	conn, err := grpcdial.New(id+"@"+addr, nil, func(context.Context, string) (net.Conn, error) { // the tunnel uses TLS
+		conn, err := c.backups.dial(func(node string) (*Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, resumeTimeout)
+			defer cancel()
+			return c.tunnels.Dial(ctx, Backup, cmp.Or(node, id), addr)
+		})
+		if err != nil {
+			return nil, errors.New(err.Error()) // without the status in err, which gRPC would misinterpret
+		}
+		return conn, nil
+	}, 0)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }() // fails only if it is closed already
+	stream, err := peerpb.NewPeerServiceClient(conn).Backup(ctx, req)
+	for err == nil {
+		var part *peerpb.BackupResponse
+		if part, err = stream.Recv(); err == nil {
+			_, err = w.Write(part.Data)
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return grpcerr.FromStatus(err)
+}

@@ -1,0 +1,89 @@
+package peer
+
+import (
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/grpc/connectivity"
+)
+
+// controlStreamLayer opens the connections for votes and heartbeats.
+type controlStreamLayer struct{ *raftStreamLayer }
+
+var _ raft.StreamLayer = controlStreamLayer{}
+
+// Dial returns a [controlConn].
+func (l controlStreamLayer) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	tunnel, err := l.dialTunnel(target, timeout)
+	if err != nil {
+		return nil, err
+	}
+	c := &controlConn{Conn: tunnel}
+	go c.prepareSuccessors(tunnel, func() (*Conn, error) { return l.dialTunnel(target, bulkDialTimeout) })
+	return c, nil
+}
+
+// controlConn is a tunnel for votes and heartbeats that leaves its HTTP/2
+// connection before the connection ends.
+//
+// A server announces the end with GOAWAY, for example after MaxConnectionAge.
+// After the grace period, a gRPC server stays silent for a second before it
+// closes the connection. The followers would elect another leader each time, and
+// the new leader would begin all transfers again. So controlConn opens a
+// successor after GOAWAY, and changes to it between two calls.
+//
+// raft uses a connection on one goroutine at a time.
+type controlConn struct {
+	*Conn
+	successor atomic.Pointer[Conn]
+	released  atomic.Bool // Close was called
+}
+
+// prepareSuccessors opens another tunnel whenever the connection of the newest
+// tunnel accepts no more streams. It returns when that tunnel has ended.
+func (c *controlConn) prepareSuccessors(newest *Conn, open func() (*Conn, error)) {
+	for newest.clientConn.WaitForStateChange(newest.ctx, connectivity.Ready) && !c.released.Load() {
+		var err error
+		if newest, err = open(); err != nil {
+			return // raft dials again when a call fails
+		}
+		if unused := c.successor.Swap(newest); unused != nil {
+			_ = unused.Close() // never fails
+		}
+		if c.released.Load() {
+			c.closeSuccessor()
+		}
+	}
+}
+
+// SetDeadline also changes to the successor, because raft calls it at the start
+// of each call.
+func (c *controlConn) SetDeadline(t time.Time) error {
+	if next := c.successor.Swap(nil); next != nil {
+		_ = c.Conn.Close() // never fails
+		c.Conn = next
+	}
+	return c.Conn.SetDeadline(t)
+}
+
+// Close closes the tunnel and its successor.
+func (c *controlConn) Close() error {
+	c.released.Store(true)
+	c.closeSuccessor()
+	return c.Conn.Close()
+}
+
+func (c *controlConn) closeSuccessor() {
+	if next := c.successor.Swap(nil); next != nil {
+		_ = next.Close() // never fails
+	}
+}
+
+// dialTunnel is Dial with the concrete type.
+func (l *raftStreamLayer) dialTunnel(target raft.ServerAddress, timeout time.Duration) (*Conn, error) {
+	c, err := l.Dial(target, timeout)
+	tunnel, _ := c.(*Conn) // nil after an error
+	return tunnel, err
+}
