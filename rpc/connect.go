@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -202,13 +203,14 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 	if len(frame.Sends) == 0 { // no other rate applies to it
 		c.failedCalls.Count(c.caller.Account)
 	}
-	if err := c.checkStall(c.ctx); err != nil {
-		c.startClosing(err)
+	stall := c.checkStall(c.ctx)
+	if stall != nil {
+		defer c.startClosing(stall) // after the sends are counted, so that the caller learns their outcomes
 	}
 	commands, numbers := make([]*state.Command, 0, len(frame.Sends)), make([]uint64, 0, len(frame.Sends))
 	for _, r := range frame.Sends {
 		c.lastNumber++
-		err := c.countSend()
+		err := cmp.Or(c.countSend(), stall)
 		if err == nil && c.needsHost(r) {
 			go c.sendAlone(c.lastNumber, r)
 			continue
