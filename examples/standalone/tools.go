@@ -24,8 +24,9 @@ import (
 )
 
 const (
-	// connectTimeout limits the time until a node has answered.
-	connectTimeout = 10 * time.Second
+	// connectTimeout limits the time until a node has answered. That takes two
+	// connections, and a slow name server delays each of them.
+	connectTimeout = 30 * time.Second
 	// electionTime is longer than the usual election of a leader.
 	electionTime = time.Second
 	// answerTimeout limits the time for the answers of single nodes.

@@ -13,8 +13,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// dialTimeout limits the time until the first connection.
-const dialTimeout = 10 * time.Second
+// dialTimeout limits the time until the first answer. That takes two
+// connections, and a slow name server delays each of them.
+const dialTimeout = 30 * time.Second
 
 // errNotConnected is returned if the client could not connect to any server.
 var errNotConnected = errors.New("no node answers")
