@@ -11,7 +11,7 @@ GO  ?= go
 BIN := $(CURDIR)/.bin
 BUF := $(BIN)/buf-$(BUF_VERSION)
 
-.PHONY: all check format vet test bench race generate lint-proto checkgenerate client checkclient picture smoke clean
+.PHONY: all check format vet test systems bench race long long-test long-race fuzz generate lint-proto checkgenerate client checkclient picture smoke clean
 
 all: check test
 
@@ -31,11 +31,35 @@ test:
 bench:
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./...
 
-# race uses the small forms of the tests, because the race detector makes them several times slower.
-# With more than one processor, the race detector of Go 1.26 crashes when two timers of a synctest bubble fire at the
-# same time (golang/go#78156).
+# systems builds all packages for the other supported systems.
+systems:
+	GOOS=darwin GOARCH=arm64 $(GO) build ./...
+	GOOS=windows GOARCH=amd64 $(GO) build ./...
+
+# The race detector makes tests several times slower. So race runs the tests of the packages that share the most between
+# goroutines, and long-race runs all. With more than one processor, the race detector of Go 1.26 crashes when two timers of
+# a synctest bubble fire at the same time (golang/go#78156).
+RACE = $(GO) run ./internal/dev/retest $(GO) test -race -cpu 1 -timeout 30m
 race:
-	$(GO) run ./internal/dev/retest $(GO) test -race -cpu 1 -timeout 20m ./...
+	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/limit ./internal/grpcdial
+
+# long has the tests that seldom find a defect, or take too long for the gate. A workflow runs it every night.
+long: long-test long-race bench fuzz
+
+long-test:
+	$(GO) test -tags long -timeout 30m ./...
+	$(GO) test ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs
+
+long-race:
+	$(RACE) ./...
+
+# fuzz runs each fuzz target for FUZZTIME. An input that fails is written to testdata/fuzz of its package; commit it with the mend.
+FUZZTIME ?= 30s
+fuzz:
+	@git grep -o '^func Fuzz[A-Za-z_]*' -- '*_test.go' | while IFS=': ' read -r file _ name; do \
+		echo "== $$name"; \
+		$(GO) test "./$$(dirname $$file)" -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) || exit; \
+	done
 
 # generate makes the code of the schemas and the OpenAPI document anew.
 generate: $(BUF) $(BIN)/protoc-gen-go $(BIN)/protoc-gen-go-grpc $(BIN)/protoc-gen-go-vtproto $(BIN)/protoc-gen-openapiv2

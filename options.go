@@ -398,7 +398,9 @@ type Status struct {
 	Leader    string // node ID; empty if the node knows no leader
 	Role      Role
 	// Ready is true if the node belongs to the cluster, knows a leader, and has all data that was acknowledged before
-	// its start. Otherwise Detail is the reason, as a text for people.
+	// its start. A follower must also keep up with the log and be able to call the
+	// leader; after about 3 s without that, it sends its clients to other nodes.
+	// If Ready is false, Detail is the reason, as a text for people.
 	Ready  bool
 	Detail string
 	// Term is the term of raft. Committed and Applied are the indexes of the last log entries that the node knows to be
@@ -411,7 +413,8 @@ type Status struct {
 	Level uint32
 	// Voters is the number of voters. FailuresTolerated is how many more of them may fail before the cluster stops
 	// accepting changes. It is -1 if the cluster accepts none now. The leader counts voters with little free disk space as failed,
-	// because new messages need a majority without them.
+	// because new messages need a majority without them. It also counts voters
+	// that do not keep up with the log as failed.
 	Voters, FailuresTolerated int
 	// Servers are the nodes in the newest raft configuration that this node knows, itself included.
 	Servers []Server

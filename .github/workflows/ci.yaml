@@ -7,7 +7,7 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 45 # the gate takes 20 at most, and an empty build cache adds some
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5

@@ -97,7 +97,7 @@ func (l *clientLoad) sendSteadily(d time.Duration, perSecond int) (took []time.D
 func TestFailover(t *testing.T) {
 	heavy.OrRace(t)
 	sizes, failovers := []int{3, 5}, min(*seeds, 16)
-	if !heavy.Enabled && failovers < 8 {
+	if failovers < 8 {
 		sizes, failovers = sizes[:1], 8 // fewer have no useful median
 	}
 	for _, nodes := range sizes {

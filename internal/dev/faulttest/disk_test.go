@@ -141,7 +141,7 @@ func findNode(t *testing.T, members []*clusterNode, isLeader bool) *clusterNode 
 	return nil
 }
 
-// TestDisk fills the disk of a leader while a client sends. With the build tag heavy, it breaks the disk of a leader or follower in
+// TestDisk fills the disk of a leader while a client sends. With the build tag long, it breaks the disk of a leader or follower in
 // four ways. The node fails and reports why, its streams end, the other nodes continue, and all acknowledged messages exist once.
 func TestDisk(t *testing.T) {
 	type breakFunc = func(*testing.T, *volume) (repair func())

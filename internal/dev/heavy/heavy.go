@@ -1,7 +1,9 @@
-// Package heavy selects the size of expensive tests. By default they run in a small form, with fewer random schedules and
-// shorter loads. With the build tag heavy they run in full, as in .ci/run:
+// Package heavy selects which expensive tests run, and their size. There are
+// three levels:
 //
-//	go test -tags heavy ./...
+//	go test ./...             skips the slowest tests
+//	go test -tags heavy ./... runs them, too, as .ci/run does
+//	go test -tags long ./...  uses more random schedules and longer loads, as make long does
 //
 // An environment variable would not do: go test reuses the result of an earlier run if it does not notice that a variable
 // has changed, and it does not notice variables that decide the default of a flag.
@@ -9,19 +11,30 @@ package heavy
 
 import "testing"
 
-// Choose returns the size of a test: small by default, and full with the build tag heavy.
+// Choose returns the size of a test: full with the build tag long, and otherwise
+// small.
 func Choose[T any](small, full T) T {
-	if Enabled {
+	if isLong {
 		return full
 	}
 	return small
 }
 
-// Only skips a test without the build tag heavy. It is for tests that take many seconds and have no useful small form.
+// Only skips a test without the build tag heavy or long. It is for tests that
+// take many seconds and have no useful small form.
 func Only(t testing.TB) {
 	t.Helper()
 	if !Enabled {
 		t.Skip("this test needs -tags heavy")
+	}
+}
+
+// OnlyLong skips a test without the build tag long. It is for tests that take a
+// minute, and whose subject a faster test covers, too.
+func OnlyLong(t testing.TB) {
+	t.Helper()
+	if !isLong {
+		t.Skip("this test needs -tags long")
 	}
 }
 

@@ -92,7 +92,7 @@ func checkHost(t *testing.T, out string) {
 // TestGoGet serves the tree as a module. An empty module gets it, builds the programs of the README and runs them, and runs a
 // test with package chattest. The demo runs from the module, too. All this compiles the library once more.
 func TestGoGet(t *testing.T) {
-	heavy.Only(t) // TestReadme_Program is the small form
+	heavy.OnlyLong(t) // TestReadme_Program is the small form
 	files := tree(t)
 	version := publish(t, files)
 	cache := strings.TrimSpace(goRun(t, "", nil, "env", "GOMODCACHE"))

@@ -1,0 +1,8 @@
+//go:build heavy && !long
+
+package heavy
+
+// Enabled reports whether the slowest tests run.
+const Enabled = true
+
+const isLong = false
