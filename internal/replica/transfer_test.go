@@ -230,6 +230,26 @@ func TestTransfer_LeaderDies(t *testing.T) {
 	})
 }
 
+// The leader does not keep a longer log for a follower that has died during the
+// transfer of a snapshot.
+func TestTransfer_FollowerDies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, l := newTransferSim(t, nil)
+		leader, follower := leaveBehind(s, l, 1, true)
+		s.net.SetBandwidth(leader.addr, follower.addr, 400_000)
+		follower.start()
+		time.Sleep(3 * time.Second)
+		follower.crash()
+		transport := leader.node().replica.raft.Load().replication
+		if time.Sleep(time.Minute); !transport.CatchingUp() {
+			t.Error("the log does not stay for a minute")
+		}
+		if time.Sleep(90 * time.Second); transport.CatchingUp() {
+			t.Error("the log stays for a dead follower")
+		}
+	})
+}
+
 // smallPacketLink drops large packets on the way to a host.
 type smallPacketLink struct {
 	to       atomic.Value // the address of the host; empty while the link works

@@ -19,7 +19,7 @@ const catchUpTimeout = 2 * time.Minute
 // again. A follower with a slow connection would never catch up.
 type catchUp struct {
 	installing   int       // number of calls of InstallSnapshot in progress
-	lastProgress time.Time // when the follower last confirmed entries, or a transfer of a snapshot ended
+	lastProgress time.Time // when the follower last confirmed entries, or a transfer of a snapshot began or ended
 	installed    bool      // the follower has installed a snapshot
 	repeats      bool      // the follower has needed another snapshot after that
 }
@@ -30,7 +30,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, address raft.ServerAddress
 	t.mu.Lock()
 	c := t.catchUpLocked(id)
 	c.installing++
-	c.repeats = c.installed
+	c.repeats, c.lastProgress = c.installed, time.Now()
 	t.mu.Unlock()
 	err := t.RaftTransport.InstallSnapshot(id, address, req, resp, data)
 	t.mu.Lock()
@@ -62,9 +62,23 @@ func (t *Transport) catchUpLocked(id raft.ServerID) *catchUp {
 }
 
 func (t *Transport) expireCatchUpsLocked() {
-	maps.DeleteFunc(t.catchUps, func(_ raft.ServerID, c *catchUp) bool {
-		return c.installing == 0 && time.Since(c.lastProgress) >= catchUpTimeout
+	maps.DeleteFunc(t.catchUps, func(id raft.ServerID, c *catchUp) bool {
+		// InstallSnapshot waits for a dead follower without end.
+		since, silent := t.silentSince[id]
+		isDead := silent && time.Since(since) >= catchUpTimeout
+		return (c.installing == 0 || isDead) && time.Since(c.lastProgress) >= catchUpTimeout
 	})
+}
+
+// recordHeartbeat updates silentSince with the result of a heartbeat.
+func (t *Transport) recordHeartbeat(id raft.ServerID, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err == nil {
+		delete(t.silentSince, id)
+	} else if _, silent := t.silentSince[id]; !silent {
+		t.silentSince[id] = time.Now()
+	}
 }
 
 // CatchingUp reports whether a follower receives a snapshot, or is behind and

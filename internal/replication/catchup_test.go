@@ -57,3 +57,18 @@ func (*slowInstaller) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, _ *ra
 	resp.Success = true
 	return nil
 }
+
+// Heartbeats that failed in an earlier term do not end a transfer that begins
+// before the next heartbeat.
+func TestCatchingUp_EarlierSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := NewTransport(&slowInstaller{duration: time.Minute}, testHeartbeatTimeout, nil)
+		leader.recordHeartbeat("b", io.EOF)
+		time.Sleep(time.Hour)
+		go leader.InstallSnapshot("b", "b:1", &raft.InstallSnapshotRequest{}, new(raft.InstallSnapshotResponse), nil)
+		if synctest.Wait(); !leader.CatchingUp() {
+			t.Error("the transfer does not count")
+		}
+		time.Sleep(time.Minute)
+	})
+}

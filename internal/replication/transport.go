@@ -48,8 +48,9 @@ type Transport struct {
 	emptyRelease     chan struct{} // closed to send the delayed empty messages
 	heartbeatRelease chan struct{} // closed to send the delayed heartbeats; nil if there are none
 	catchUps         map[raft.ServerID]*catchUp
-	openResponses    map[raft.ServerID]uint64 // by follower; see beginResponse
-	addressChange    *addressChange           // nil if no address is being changed
+	silentSince      map[raft.ServerID]time.Time // followers whose last heartbeat failed
+	openResponses    map[raft.ServerID]uint64    // by follower; see beginResponse
+	addressChange    *addressChange              // nil if no address is being changed
 }
 
 var (
@@ -64,7 +65,7 @@ func NewTransport(inner RaftTransport, heartbeatTimeout time.Duration, spawn fun
 	return &Transport{
 		RaftTransport: inner, spawn: spawn, heartbeatDelay: heartbeatTimeout / heartbeatDelayDivisor, closed: make(chan struct{}),
 		followers: map[raft.ServerID]*followerProgress{}, emptyRelease: make(chan struct{}), openResponses: map[raft.ServerID]uint64{},
-		catchUps: map[raft.ServerID]*catchUp{},
+		catchUps: map[raft.ServerID]*catchUp{}, silentSince: map[raft.ServerID]time.Time{},
 	}
 }
 
