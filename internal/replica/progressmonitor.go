@@ -130,12 +130,27 @@ func (monitor *progressMonitor) recordTransfer(at time.Time) {
 	}
 }
 
-// lastTransferToVoter returns when a voter has last confirmed a part of a message.
-func lastTransferToVoter(run *raftRun) (last time.Time) {
+// lastNeededTransfer returns when a voter has last confirmed a part of a message.
+// A voter that catches up for hours must not hide that the leader cannot commit
+// with the others. So the result is zero if a majority of the voters answers
+// heartbeats and has no transfer.
+func (r *Replica) lastNeededTransfer(run *raftRun) (last time.Time) {
+	voters, idle := 0, 0
 	for _, s := range run.GetConfiguration().Configuration().Servers {
-		if at := run.transport.LastProgress(s.ID); s.Suffrage == raft.Voter && at.After(last) {
+		if s.Suffrage != raft.Voter {
+			continue
+		}
+		voters++
+		at := run.transport.LastProgress(s.ID)
+		if at.After(last) {
 			last = at
 		}
+		if time.Since(at) >= r.options.StallTimeout && !run.replication.IsSilent(s.ID) {
+			idle++
+		}
+	}
+	if idle > voters/2 {
+		return time.Time{}
 	}
 	return last
 }
@@ -169,7 +184,7 @@ func (r *Replica) superviseLoop() {
 			r.spawn(func() { r.correctClock(run) })
 		}
 		monitor.raft = run
-		monitor.recordTransfer(lastTransferToVoter(run))
+		monitor.recordTransfer(r.lastNeededTransfer(run))
 		if d := monitor.stuckFor(time.Now(), r.logWriteStart.Load() != nil); d > 0 {
 			r.stepDown(run, d)
 		}

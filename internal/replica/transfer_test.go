@@ -301,6 +301,35 @@ func TestTransfer_NoProgress(t *testing.T) {
 	})
 }
 
+// A follower that catches up does not hide that the leader cannot commit with the
+// other follower. If that one is down, the leader waits for the transfer.
+func TestTransfer_StuckLeader(t *testing.T) {
+	for name, otherIsDown := range map[string]bool{"the other follower receives no entries": false, "the other follower is down": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				link := &smallPacketLink{}
+				s, l := newTransferSim(t, func(s *simulation) {
+					s.wrapConn = func(c net.Conn) net.Conn { return &smallPacketConn{Conn: c, link: link} }
+				})
+				other := s.followers()[1]
+				leader, follower := leaveBehind(s, l, 1<<20, true)
+				s.net.SetBandwidth(leader.addr, follower.addr, 400_000)
+				follower.start()
+				if time.Sleep(3 * time.Second); otherIsDown {
+					other.crash()
+				} else {
+					link.to.Store(other.addr)
+				}
+				_ = l.sendBytes(leader, 1) // the commands cannot be committed
+				time.Sleep(3 * time.Second)
+				if gaveWay := leader.node().replica.failedLeadership.Load() != nil; gaveWay == otherIsDown {
+					t.Errorf("the leader has stepped down: %v", gaveWay)
+				}
+			})
+		})
+	}
+}
+
 // The log behind a snapshot stays during the transfer, whatever the number of its
 // entries. All limits have their defaults.
 func TestTransfer_ManyEntries(t *testing.T) {

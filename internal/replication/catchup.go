@@ -81,6 +81,14 @@ func (t *Transport) recordHeartbeat(id raft.ServerID, err error) {
 	}
 }
 
+// IsSilent reports whether the last heartbeat to a follower has failed.
+func (t *Transport) IsSilent(id raft.ServerID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_, silent := t.silentSince[id]
+	return silent
+}
+
 // CatchingUp reports whether a follower receives a snapshot, or is behind and
 // receives entries. Old entries should then stay in the log.
 func (t *Transport) CatchingUp() bool {
