@@ -121,6 +121,7 @@ func (s *Snapshots) receiveKeeping(r io.Reader, dir string) (*fsmpb.Snapshot, er
 		return nil, err
 	}
 	return receiveStreamWith(r, s.fs, dir, func(m *fsmpb.Snapshot) error {
+		s.keptIndex = m.Index
 		if err := s.removeKeptExcept(omitted); err != nil {
 			return err
 		}
@@ -204,12 +205,16 @@ func (s *Snapshots) verifyKeptFile(name string, m *fsmpb.Snapshot, f *fsmpb.Snap
 }
 
 // removeKeptFiles removes keptDir, unless a stream is being received. It is
-// called for each new snapshot, because the node may have caught up without
-// these files.
-func (s *Snapshots) removeKeptFiles() error {
+// called with the index of each new snapshot, because the node may have caught
+// up without these files. An older snapshot does not show that: raft delays the
+// node's own snapshot during a transfer, and completes it when the transfer fails.
+func (s *Snapshots) removeKeptFiles(index uint64) error {
 	select {
 	case s.keptSlot <- struct{}{}:
 		defer func() { <-s.keptSlot }()
+		if index < s.keptIndex {
+			return nil
+		}
 		return s.fs.RemoveAll(s.keptDir())
 	default:
 		return nil

@@ -120,7 +120,12 @@ func TestKeptFiles_Removed(t *testing.T) {
 		t.Errorf("kept %q, want only the files of the last stream: %q", got, kept)
 	}
 	logs := makeLog(t, 40)
-	receiver.applyAll(logs, 10)
+	receiver.applyAll(logs[:20], 10)
+	receiver.takeSnapshot(logs[19])
+	if got := receiver.Snapshots().KeptFiles(); !bytes.Equal(got, kept) {
+		t.Errorf("kept %q after a snapshot of an older state, want %q", got, kept)
+	}
+	receiver.applyAll(logs[20:], 10)
 	receiver.takeSnapshot(logs[39])
 	receiver.checkNothingKept()
 }

@@ -171,7 +171,7 @@ func (k *sink) Close() error {
 			return err
 		}
 	}
-	return errors.Join(k.snapshots.prune(retainedSnapshots), k.snapshots.removeKeptFiles())
+	return errors.Join(k.snapshots.prune(retainedSnapshots), k.snapshots.removeKeptFiles(k.manifest.Index))
 }
 
 func (k *sink) makeDurable() error {

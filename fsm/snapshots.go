@@ -42,6 +42,8 @@ type Snapshots struct {
 	onFault func(error)
 	// keptSlot has one slot, which is held while the files in keptDir change.
 	keptSlot chan struct{}
+	// keptIndex is the index of the last stream since the start. keptSlot guards it.
+	keptIndex uint64
 
 	mu          sync.Mutex        // guards the fields below
 	failedSends int               // consecutive failures to send
