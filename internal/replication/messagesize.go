@@ -36,7 +36,7 @@ func (t *Transport) replicateInParts(id raft.ServerID, address raft.ServerAddres
 		return t.replicate(id, address, req, resp)
 	}
 	confirmed, previous := 0, entryID{req.PrevLogEntry, req.PrevLogTerm}
-	for start := time.Now(); confirmed < len(req.Entries) && time.Since(start) < 2*CommitTimeout; {
+	for start := time.Now(); confirmed == 0 || confirmed < len(req.Entries) && time.Since(start) < 2*CommitTimeout; {
 		part := *req
 		part.PrevLogEntry, part.PrevLogTerm, part.Entries = previous.index, previous.term, entriesForMessage(req.Entries[confirmed:])
 		previous = lastEntry(&part)
