@@ -129,6 +129,8 @@ const (
 //     retry.
 //   - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A change may have been
 //     made.
+//   - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path, HTTP method or
+//     Content-Type. The message says how to call it.
 //   - HOST_REFUSED (the code of the host program): an interceptor or another function of the host
 //     program has refused the call with a status of its own. After an earlier attempt with an unknown
 //     outcome, the outcome remains unknown. The refusal of a stream interceptor of gRPC lacks this
@@ -522,6 +524,8 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //     retry.
 //   - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A change may have been
 //     made.
+//   - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path, HTTP method or
+//     Content-Type. The message says how to call it.
 //   - HOST_REFUSED (the code of the host program): an interceptor or another function of the host
 //     program has refused the call with a status of its own. After an earlier attempt with an unknown
 //     outcome, the outcome remains unknown. The refusal of a stream interceptor of gRPC lacks this

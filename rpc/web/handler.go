@@ -244,7 +244,7 @@ func refuseUnknownPath(w http.ResponseWriter, r *http.Request) {
 
 // writeError writes an error of the handler itself, in the format of all other errors. Its text says how to use the handler.
 func writeError(w http.ResponseWriter, status int, format string, args ...any) {
-	code, reason := connect.CodeUnimplemented, "INVALID"
+	code, reason := connect.CodeUnimplemented, "UNIMPLEMENTED"
 	if status == http.StatusForbidden {
 		code, reason = connect.CodePermissionDenied, "NOT_ALLOWED"
 	}
