@@ -138,6 +138,14 @@ func (s *simulation) createConflict(m *machine, l *clientLoad, r *rand.Rand) {
 			_ = n.replica.raft.Load().Snapshot().Error() // fails if there is nothing new
 		}
 	}
+	// The leader still repeats its first message to m, which would replace the
+	// conflicting entries. Its successor has only the snapshot.
+	for _, o := range s.machines {
+		if n := o.node(); n != nil && o != m && n.replica.Leading() {
+			_ = n.replica.TransferLeadership(s.t.Context(), "") // fails if the others are down
+			break
+		}
+	}
 	if m.node() != nil {
 		m.crash()
 	}
