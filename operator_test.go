@@ -84,6 +84,7 @@ func TestOperator_AddressOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		other := c.Others(c.Leader())[0]
+		time.Sleep(5 * time.Second) // until gossip knows the cluster; news reaches a node with a wrong address up to a minute late
 		wrong := c.Add(func(o *chat.Options) { o.Advertise = other.Addr })
 		expectNotReady(t, c, wrong, "correct the address of one of them")
 		if s := findServer(t, c.Leader(), other.Name); s.Address != other.Addr || !other.Status().Ready {
