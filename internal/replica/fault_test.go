@@ -186,8 +186,10 @@ func simulateAndCount(t *testing.T, nodes int, seed uint64, b bugs, script func(
 		if !s.hasViolations() {
 			s.compareStates()
 		}
+		s.mu.Lock() // watchNodes still runs
 		faults, reads = s.violations, l.readCount
 		t.Logf("seed %d: %d terms, %d acknowledged, %d reads", seed, len(s.leaders), len(l.acknowledgedSeqs), l.readCount)
+		s.mu.Unlock()
 		if len(l.acknowledgedSeqs) == 0 {
 			t.Error("nothing was acknowledged")
 		}
