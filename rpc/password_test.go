@@ -17,8 +17,8 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"example.com/chat/internal/auth"
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/testenv"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -63,7 +63,7 @@ func login(ctx context.Context, conn *grpc.ClientConn, name, password string) er
 // TestHashing_Fair: somebody makes 300 login attempts at a time from one address, to which no rate applies. Logins from another
 // address succeed in less than a second.
 func TestHashing_Fair(t *testing.T) {
-	auth.UseCheapHashes()
+	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
 		h, checks := newPasswordHost(t)
 		attacker, user := h.connectFrom("10.0.0.1:1"), h.connectFrom("10.0.0.2:1")
@@ -95,7 +95,7 @@ func TestHashing_Fair(t *testing.T) {
 
 // TestLogin_FailuresOfAccount: after five wrong passwords for an account, an address has to wait. Others need not.
 func TestLogin_FailuresOfAccount(t *testing.T) {
-	auth.UseCheapHashes()
+	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
 		h, checks := newPasswordHost(t)
 		conn := h.connectFrom("203.0.113.1:1")
@@ -124,7 +124,7 @@ func TestLogin_FailuresOfAccount(t *testing.T) {
 // TestLogin_FailuresOfAddress: an address can try 20 passwords a minute, with a burst of three minutes. Successful logins do not
 // count, however many there are at a time.
 func TestLogin_FailuresOfAddress(t *testing.T) {
-	auth.UseCheapHashes()
+	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
 		h, _ := newPasswordHost(t)
 		conn := h.connectFrom("[2001:db8::1]:1")
@@ -151,7 +151,7 @@ func TestLogin_FailuresOfAddress(t *testing.T) {
 
 // TestRegister_Rate: an address can create 20 accounts an hour. Attempts that create none do not count.
 func TestRegister_Rate(t *testing.T) {
-	auth.UseCheapHashes()
+	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
 		h, _ := newPasswordHost(t)
 		conn := h.connectFrom("203.0.113.1:1")
@@ -168,7 +168,7 @@ func TestRegister_Rate(t *testing.T) {
 
 // TestPasswords_NeedTLS: a node refuses passwords that others could read on the way.
 func TestPasswords_NeedTLS(t *testing.T) {
-	auth.UseCheapHashes()
+	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		local, remote := h.connectFrom("127.0.0.1:1"), h.connectFrom("192.168.1.2:1")

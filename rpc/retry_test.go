@@ -7,7 +7,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 
-	"example.com/chat/internal/auth"
+	"example.com/chat/internal/testenv"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -42,7 +42,7 @@ func TestRetry_LeftRoom(t *testing.T) {
 // TestRetry_Password: a retry of Register or ChangePassword succeeds only with the same password. A retry of
 // DeleteAccount fails, because the session has ended.
 func TestRetry_Password(t *testing.T) {
-	auth.UseCheapHashes()
+	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		accounts := chatpb.NewAccountServiceClient(h.conn)

@@ -10,12 +10,9 @@ import (
 // argonParams are OWASP's minimum for argon2id: 19 MiB, two iterations, parallelism 1.
 var argonParams = &argon2id.Params{Memory: 19 << 10, Iterations: 2, Parallelism: 1, SaltLength: 16, KeyLength: 32}
 
-// cheap makes new hashes cost microseconds instead of tens of milliseconds.
-var cheap atomic.Bool
-
-// UseCheapHashes reduces the cost of new hashes in this process, for tests that register many accounts. Such hashes do not
-// protect passwords.
-func UseCheapHashes() { cheap.Store(true) }
+// Cheap makes new hashes cost microseconds instead of tens of milliseconds.
+// Such hashes do not protect passwords, so only package testenv sets Cheap.
+var Cheap atomic.Bool
 
 // dummyHash has the same parameters and belongs to an unknown password. VerifyPassword compares with it if
 // there is no hash, so that the response time does not reveal whether an account exists.
@@ -28,7 +25,7 @@ const NoPassword = "!"
 // 19 MiB.
 func HashPassword(password string) (phc string, err error) {
 	params := *argonParams
-	if cheap.Load() {
+	if Cheap.Load() {
 		params.Memory, params.Iterations = 64, 1
 	}
 	return argon2id.CreateHash(password, &params)

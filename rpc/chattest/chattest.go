@@ -64,9 +64,9 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat"
-	"example.com/chat/internal/auth"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/memdisk"
+	"example.com/chat/internal/testenv"
 	"example.com/chat/rpc/client"
 )
 
@@ -162,7 +162,7 @@ func New(t testing.TB, n int, opts ...Option) *Cluster {
 // Start starts a cluster like New, but does not wait.
 func Start(t testing.TB, n int, opts ...Option) *Cluster {
 	t.Helper()
-	auth.UseCheapHashes()
+	testenv.UseCheapHashes()
 	c := &Cluster{
 		t: t, options: options{newServer: func(*chat.Node) *grpc.Server { return grpc.NewServer() }}, net: simnet.New(200 * time.Microsecond), dir: t.TempDir(),
 		startTime: time.Now(), goroutineTimeout: 30 * time.Second,
@@ -208,8 +208,8 @@ func (c *Cluster) Add(change func(*chat.Options)) *Node {
 		change(&n.Options)
 	}
 	if !c.options.onDisk && n.Options.DataDir == dir {
-		n.disk = memdisk.Mount(dir)
-		c.t.Cleanup(func() { memdisk.Unmount(dir) })
+		n.disk = testenv.MountDisk(dir)
+		c.t.Cleanup(func() { testenv.UnmountDisk(dir) })
 	}
 	c.Nodes = append(c.Nodes, n)
 	n.Restart()
@@ -269,7 +269,7 @@ func (n *Node) Kill() {
 func (n *Node) Wipe() {
 	n.cluster.t.Helper()
 	if n.disk != nil {
-		n.disk = memdisk.Mount(n.Options.DataDir)
+		n.disk = testenv.MountDisk(n.Options.DataDir)
 	} else if err := os.RemoveAll(n.Options.DataDir); err != nil {
 		n.cluster.t.Fatal(err)
 	}

@@ -21,9 +21,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"example.com/chat"
-	"example.com/chat/internal/auth"
 	"example.com/chat/internal/dev/simnet"
-	"example.com/chat/internal/memdisk"
+	"example.com/chat/internal/testenv"
 	"example.com/chat/rpc/web"
 )
 
@@ -61,7 +60,7 @@ type testNode struct {
 // of the test.
 func startHost(t *testing.T, o testOptions) *testHost {
 	t.Helper()
-	auth.UseCheapHashes()
+	testenv.UseCheapHashes()
 	core, errors := observer.New(zap.ErrorLevel)
 	h := &testHost{t: t, options: o, network: simnet.New(0), errors: errors}
 	t.Cleanup(h.cleanUp)
@@ -85,8 +84,8 @@ func (h *testHost) startNode(addr string, o chat.Options) {
 	t := h.t
 	t.Helper()
 	o.DataDir = t.TempDir() + "/data"
-	memdisk.Mount(o.DataDir)
-	t.Cleanup(func() { memdisk.Unmount(o.DataDir) })
+	testenv.MountDisk(o.DataDir)
+	t.Cleanup(func() { testenv.UnmountDisk(o.DataDir) })
 	o.Advertise, o.Dial, o.ClusterSecret = addr, h.network.Dialer(addr), bytes.Repeat([]byte("s"), 32)
 	o.Limits = chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1} // tests send without pauses
 	var serverOptions []grpc.ServerOption

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat"
-	"example.com/chat/internal/auth"
+	"example.com/chat/internal/testenv"
 )
 
 // startNode starts a cluster with one node, and returns its address.
@@ -40,7 +40,7 @@ func listenLocally(t *testing.T) net.Listener {
 // startNodeAt starts a cluster with one node that advertises an address, and waits until it is ready.
 func startNodeAt(t *testing.T, lis net.Listener, advertise string) {
 	t.Helper()
-	auth.UseCheapHashes()
+	testenv.UseCheapHashes()
 	node, err := chat.New(chat.Options{NodeID: "server1", DataDir: t.TempDir(), Advertise: advertise, BootstrapExpect: 1, PublicDirectory: true})
 	if err != nil {
 		t.Fatal(err)

@@ -19,7 +19,7 @@ var allowedImports = map[string][]string{
 	"": {
 		"rpc", "internal/peer", "membership", "internal/replica", "internal/datadir", "internal/fanout", "internal/signals", "internal/sink",
 		"internal/zaplog", "internal/node", "internal/limit", "internal/metrics", "internal/diagnosis", "fsm", "fsm/state", "rpc/client",
-		"internal/memdisk", // for rpc/chattest
+		"internal/testenv", // for rpc/chattest
 		"rpc/chatpb",       // for the status of a node
 		"rpc/adminpb",
 	},
@@ -45,6 +45,7 @@ var allowedImports = map[string][]string{
 	"internal/metrics":     {"internal/node"},
 	"internal/diagnosis":   {"internal/files", "internal/node"},
 	"internal/auth":        {},
+	"internal/testenv":     {"internal/auth", "internal/memdisk"},
 	"internal/chaterr":     {},
 	"internal/limit":       {},
 	"internal/files":       {"internal/zaplog"},
@@ -75,6 +76,7 @@ var allowedImports = map[string][]string{
 	"internal/dev/hostcost/chatserver":  {""},
 	"internal/dev/hostcost/plainclient": {},
 	"internal/dev/hostcost/chatclient":  {"rpc/client"},
+	"internal/e2e":                      {},
 	"internal/dev/faulttest":            {},
 	"internal/dev/heavy":                {},
 	"internal/dev/proxytest":            {},
@@ -83,7 +85,7 @@ var allowedImports = map[string][]string{
 	"internal/dev/simnet":               {},
 	"fsm/state/statetest":               {"fsm/fsmpb"},
 	"internal/dev/simtest":              {},
-	"rpc/chattest":                      {"", "rpc/client", "internal/auth", "internal/memdisk", "internal/dev/simnet"}, // for the tests of host programs
+	"rpc/chattest":                      {"", "rpc/client", "internal/testenv", "internal/memdisk", "internal/dev/simnet"}, // for the tests of host programs
 }
 
 const (
@@ -164,9 +166,12 @@ func TestImports(t *testing.T) {
 	}
 }
 
-// TestRootPackage_Files expects that the root package stays small. Further code belongs to the packages below it.
+// TestRootPackage_Files expects that the root package stays small. Further code
+// belongs to the packages below it, and further tests to internal/e2e.
 func TestRootPackage_Files(t *testing.T) {
-	if got, want := strings.TrimSpace(goList(t, "-f", `{{join .GoFiles " "}}`, module)), "chat.go options.go"; got != want {
+	const files = `{{join .GoFiles " "}} {{join .TestGoFiles " "}} {{join .XTestGoFiles " "}}`
+	got, want := strings.TrimSpace(goList(t, "-f", files, module)), "chat.go options.go options_test.go example_test.go"
+	if got != want {
 		t.Errorf("the root package has the files %s, want %s", got, want)
 	}
 }

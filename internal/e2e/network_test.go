@@ -1,0 +1,337 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
+
+// networkFaults are faults of the connections between nodes that chattest does
+// not have. Each field holds the address of the node with that fault.
+type networkFaults struct {
+	closedPort   atomic.Value // other nodes cannot connect to it
+	cannotDial   atomic.Value // it cannot connect to other nodes
+	smallInbound atomic.Value // it receives no large packets
+	smallReturn  atomic.Value // it sends no large packets
+	dialDelay    atomic.Int64 // of all connections, like that of a slow name server
+}
+
+func (f *networkFaults) option() chattest.Option {
+	return chattest.WithOptions(func(_ int, o *chat.Options) { o.Dial = f.wrap(o.Advertise, o.Dial) })
+}
+
+func (f *networkFaults) wrap(from string, dial dialFunc) dialFunc {
+	return func(ctx context.Context, to string) (net.Conn, error) {
+		select {
+		case <-time.After(time.Duration(f.dialDelay.Load())):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		if f.closedPort.Load() == to || f.cannotDial.Load() == from { // a firewall drops the packets
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		conn, err := dial(ctx, to)
+		if err != nil {
+			return nil, err
+		}
+		return &mtuConn{Conn: conn, faults: f, local: from, remote: to}, nil
+	}
+}
+
+// mtuConn is a TCP connection on a path with a wrong MTU. A large packet blocks
+// its direction until the fault ends.
+type mtuConn struct {
+	net.Conn
+	faults        *networkFaults
+	local, remote string
+	closed        atomic.Bool
+}
+
+func (c *mtuConn) awaitPath(size int, from, to string) {
+	for size > 1400 && (c.faults.smallInbound.Load() == to || c.faults.smallReturn.Load() == from) && !c.closed.Load() {
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+func (c *mtuConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.awaitPath(n, c.remote, c.local)
+	return n, err
+}
+
+func (c *mtuConn) Write(b []byte) (int, error) {
+	c.awaitPath(len(b), c.local, c.remote)
+	return c.Conn.Write(b)
+}
+
+func (c *mtuConn) Close() error {
+	c.closed.Store(true)
+	return c.Conn.Close()
+}
+
+// checkTraffic sends two messages of 3,000 bytes a second, and calls fault after
+// the first one. Each message must arrive once, within limit after it was sent.
+func checkTraffic(t *testing.T, sender, reader *client.Client, limit time.Duration, fault func()) {
+	t.Helper()
+	const messages, pause = 24, 500 * time.Millisecond
+	events := mustGet(reader.Subscribe(t.Context(), client.SubscribeOptions{}))
+	defer func() { _ = events.Close() }() // never fails
+	var reading sync.WaitGroup
+	var arrived []time.Time
+	reading.Go(func() {
+		for e, err := range events.All(within(t, 2*time.Minute)) {
+			if err != nil {
+				t.Errorf("the subscription has ended: %v", err)
+			} else if e.Kind == client.MessageSent {
+				if arrived = append(arrived, time.Now()); !strings.HasPrefix(e.Message.Text, fmt.Sprint(len(arrived), " ")) {
+					t.Errorf("message %d is %.10q", len(arrived), e.Message.Text)
+				}
+			}
+			if len(arrived) == messages {
+				return
+			}
+		}
+		t.Errorf("%d of %d messages have arrived", len(arrived), messages)
+	})
+	var began []time.Time
+	var longestSend, longestDelivery time.Duration
+	for i := 1; i <= messages; i++ {
+		began = append(began, time.Now())
+		if _, err := sender.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: fmt.Sprint(i, " ", strings.Repeat("x", 3000))}); err != nil {
+			t.Errorf("send %d: %v", i, err)
+			break
+		}
+		longestSend = max(longestSend, time.Since(began[i-1]))
+		time.Sleep(pause)
+		if i == 1 {
+			fault()
+		}
+	}
+	reading.Wait()
+	for i := range arrived {
+		longestDelivery = max(longestDelivery, arrived[i].Sub(began[i]))
+	}
+	t.Logf("longest send %v, longest delivery %v", longestSend, longestDelivery)
+	if max(longestSend, longestDelivery) > limit {
+		t.Errorf("a send took %v and a delivery %v, want at most %v", longestSend, longestDelivery, limit)
+	}
+}
+
+// clientAt returns a client whose first connection leads to a node. With a
+// shared address, its further connections reach the nodes in turn, beginning
+// with the same node, as behind a TCP load balancer without health checks.
+func clientAt(t *testing.T, c *chattest.Cluster, user string, n *chattest.Node, shared bool) *client.Client {
+	t.Helper()
+	login := c.Client(user)
+	must(login.Close())
+	c.WaitStable()
+	dial, addr := c.Dialer("client.sim:8443"), n.Addr
+	options := []client.Option{client.WithToken(login.Token()), client.WithDialer(dial)}
+	if shared {
+		var dials atomic.Int32
+		order := append([]*chattest.Node{n}, c.Others(n)...)
+		addr, options = "proxy:8443", append(options, client.WithoutDiscovery(), client.WithDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+			return dial(ctx, order[max(int(dials.Add(1))-2, 0)%len(order)].Addr)
+		}))
+	}
+	cl := mustGet(client.Dial(t.Context(), []string{addr}, options...))
+	t.Cleanup(func() { must(cl.Close()) })
+	return cl
+}
+
+// TestSingleFault: whatever fault hits the node of two clients or its leader,
+// sends and deliveries continue within 8 s, and within 15 s if all nodes share
+// an address.
+func TestSingleFault(t *testing.T) {
+	resetPeers := func(c *chattest.Cluster, n *chattest.Node) {
+		for _, other := range c.Others(n) {
+			c.Reset(n.Name, other.Name)
+		}
+	}
+	faults := map[string]func(*chattest.Cluster, *chattest.Node, *networkFaults){
+		"killed":  func(_ *chattest.Cluster, n *chattest.Node, _ *networkFaults) { n.Kill() },
+		"cut off": func(c *chattest.Cluster, n *chattest.Node, _ *networkFaults) { c.Isolate(n) },
+		"frozen": func(c *chattest.Cluster, n *chattest.Node, _ *networkFaults) {
+			c.Isolate(n)
+			c.Cut("client", n.Name)
+		},
+		"receives nothing": func(c *chattest.Cluster, n *chattest.Node, _ *networkFaults) {
+			for _, other := range c.Others(n) {
+				c.CutOneWay(other.Name, n.Name)
+			}
+		},
+		"accepts no connections": func(c *chattest.Cluster, n *chattest.Node, f *networkFaults) {
+			f.closedPort.Store(n.Addr)
+			resetPeers(c, n)
+		},
+		"opens no connections": func(c *chattest.Cluster, n *chattest.Node, f *networkFaults) {
+			f.cannotDial.Store(n.Addr)
+			resetPeers(c, n)
+		},
+		"receives no large packets": func(_ *chattest.Cluster, n *chattest.Node, f *networkFaults) { f.smallInbound.Store(n.Addr) },
+		"sends no large packets":    func(_ *chattest.Cluster, n *chattest.Node, f *networkFaults) { f.smallReturn.Store(n.Addr) },
+		"killed, with a slow name server": func(_ *chattest.Cluster, n *chattest.Node, f *networkFaults) {
+			f.dialDelay.Store(int64(5 * time.Second))
+			n.Kill()
+		},
+	}
+	quick := []string{"leader frozen", "their leader accepts no connections", "leader sends no large packets", "follower cut off, shared address"}
+	for name, fault := range faults {
+		for _, role := range []string{"leader", "follower", "their leader"} {
+			for suffix, limit := range map[string]time.Duration{"": 8 * time.Second, ", shared address": 15 * time.Second} {
+				name := role + " " + name + suffix
+				t.Run(name, func(t *testing.T) {
+					if !slices.Contains(quick, name) {
+						heavy.Only(t)
+					}
+					synctest.Test(t, func(t *testing.T) {
+						var f networkFaults
+						c := chattest.New(t, 3, f.option())
+						leader, follower := c.Leader(), c.Others(c.Leader())[0]
+						n := map[string]*chattest.Node{"leader": leader, "follower": follower, "their leader": leader}[role]
+						home := map[string]*chattest.Node{"leader": leader, "follower": follower, "their leader": follower}[role]
+						alice, bob := clientAt(t, c, "alice", home, suffix != ""), clientAt(t, c, "bob", home, suffix != "")
+						time.Sleep(time.Second)
+						checkTraffic(t, alice, bob, limit, func() { fault(c, n, &f) })
+					})
+				})
+			}
+		}
+	}
+}
+
+func hasFinding(s chat.Status, code, node string) bool {
+	return slices.ContainsFunc(s.Findings, func(f chat.Finding) bool { return f.Code == code && f.Node == node })
+}
+
+// TestReady_OnlyHeartbeats: a follower that answers, but receives no entries or
+// cannot pass changes on, is not ready. The leader names it.
+func TestReady_OnlyHeartbeats(t *testing.T) {
+	for code, tolerated := range map[string]int{"SERVER_LAGS": 0, "LEADER_UNREACHABLE": 1} {
+		t.Run(code, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var f networkFaults
+				c := chattest.New(t, 3, f.option())
+				leader := c.Leader()
+				n, alice := c.Others(leader)[0], c.Client("alice", leader)
+				fault := &f.smallInbound
+				if code == "LEADER_UNREACHABLE" {
+					fault = &f.cannotDial
+					c.Reset(n.Name, leader.Name)
+				}
+				fault.Store(n.Addr)
+				mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: strings.Repeat("x", 3000)}))
+				time.Sleep(10 * time.Second)
+				if s := n.Status(); s.Ready || !hasFinding(s, code, n.Name) || !strings.Contains(s.Detail, n.Name) {
+					t.Errorf("the follower has %+v", s)
+				}
+				if err := n.Ready(within(t, time.Second)); !errors.Is(err, client.ErrNoLeader) {
+					t.Errorf("Ready returns %v", err)
+				}
+				s := leader.Status()
+				if !s.Ready || !hasFinding(s, code, n.Name) || s.FailuresTolerated != tolerated || hasFinding(s, "NO_FAILURE_TOLERATED", "") != (tolerated == 0) {
+					t.Errorf("the leader has %+v", s)
+				}
+				fault.Store("")
+				c.Until("the findings have ended", func() bool {
+					return n.Status().Ready && len(n.Status().Findings)+len(leader.Status().Findings) == 0 && leader.Status().FailuresTolerated == 1
+				})
+			})
+		})
+	}
+}
+
+// TestCluster_SlowConnections: nodes and tools work if each connection takes
+// seconds to open.
+func TestCluster_SlowConnections(t *testing.T) {
+	for _, delay := range heavy.Choose([]time.Duration{6 * time.Second}, []time.Duration{1500 * time.Millisecond, 6 * time.Second}) {
+		synctest.Test(t, func(t *testing.T) {
+			var f networkFaults
+			f.dialDelay.Store(int64(delay))
+			start := time.Now()
+			c := chattest.New(t, 3, f.option())
+			t.Logf("with a delay of %v, the cluster formed in %v", delay, time.Since(start))
+			if time.Since(start) > max(30*time.Second, 10*delay) {
+				t.Error("that is too long")
+			}
+			n := c.Nodes[0]
+			cluster := mustGet(chat.DialCluster(t.Context(), chat.DialOptions{
+				Addresses: []string{n.Addr}, ClusterSecret: n.Options.ClusterSecret, Dial: f.wrap("tool", c.Dialer("tool")),
+			}))
+			must(cluster.Close())
+		})
+	}
+}
+
+// TestSharedAddress_Reads: a node that is cut off still serves reads. They must
+// not keep a client on its connection.
+func TestSharedAddress_Reads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		n := c.Others(c.Leader())[0]
+		alice := clientAt(t, c, "alice", n, true)
+		c.Isolate(n)
+		time.Sleep(4 * time.Second)
+		ctx := within(t, 15*time.Second)
+		var reading sync.WaitGroup
+		defer reading.Wait()
+		reading.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(300 * time.Millisecond) {
+				_ = firstError(alice.Rooms(ctx)) // fails at the end
+			}
+		})
+		if _, err := alice.Send(ctx, client.ToUser("alice"), client.Draft{Text: "hello"}); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// TestSubscribe_HostInterceptor: a subscription ends when the interceptors of the
+// host program begin to refuse its user.
+func TestSubscribe_HostInterceptor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var revoked atomic.Bool
+		refusal := status.Error(codes.Unauthenticated, "revoked")
+		c := chattest.New(t, 1, chattest.WithServer(func(*chat.Node) *grpc.Server {
+			return grpc.NewServer(
+				grpc.UnaryInterceptor(func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+					if revoked.Load() {
+						return nil, refusal
+					}
+					return handle(ctx, req)
+				}),
+				grpc.StreamInterceptor(func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+					if revoked.Load() {
+						return refusal
+					}
+					return handle(srv, s)
+				}))
+		}))
+		events := mustGet(c.Client("alice").Subscribe(t.Context(), client.SubscribeOptions{}))
+		revoked.Store(true)
+		must(events.WatchPresence("bob")) // opens a new stream
+		if _, err := events.Next(within(t, 10*time.Second)); status.Code(err) != codes.Unauthenticated || client.Reason(err) != "HOST_REFUSED" {
+			t.Errorf("got %v", err)
+		}
+	})
+}
