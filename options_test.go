@@ -15,6 +15,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -183,11 +184,11 @@ func TestNew_CopiesOptions(t *testing.T) {
 
 // TestStatus_ToProto: the status in the client API is complete, and Role has the numbers and names of the schema.
 func TestStatus_ToProto(t *testing.T) {
-	status := Status{
-		NodeID: "n1", ClusterID: "c", Role: Leader, Term: 2, Leader: "n1", Applied: 3, Ready: true, Detail: "d",
-		Servers: []Server{{ID: "n1", Address: "n1:1", Role: Voter, Alive: true}},
+	status := cluster.Status{
+		NodeID: "n1", ClusterID: "c", Role: cluster.Leader, Term: 2, Leader: "n1", Applied: 3, Ready: true, Detail: "d",
+		Servers: []cluster.Server{{ID: "n1", Address: "n1:1", Role: cluster.Voter, Alive: true}},
 	}
-	response := status.toProto()
+	response := toClientStatus(status)
 	for _, m := range []protoreflect.Message{response.ProtoReflect(), response.Servers[0].ProtoReflect()} {
 		fields := m.Descriptor().Fields()
 		for i := range fields.Len() {
@@ -197,11 +198,11 @@ func TestStatus_ToProto(t *testing.T) {
 		}
 	}
 	for n, name := range chatpb.Role_name {
-		if got := "ROLE_" + strings.ToUpper(Role(n).String()); n != 0 && got != name {
+		if got := "ROLE_" + strings.ToUpper(cluster.Role(n).String()); n != 0 && got != name {
 			t.Errorf("role %d is %q, in the schema %q", n, got, name)
 		}
 	}
-	if got := Role(len(chatpb.Role_name)).String(); got != "" {
+	if got := cluster.Role(len(chatpb.Role_name)).String(); got != "" {
 		t.Errorf("role %q is not in the schema", got)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"example.com/chat/internal/node"
+	"example.com/chat/membership/cluster"
 )
 
 func TestLacksSpace(t *testing.T) {
@@ -35,7 +36,7 @@ func TestLacksSpace(t *testing.T) {
 // TestCheckSpaceAfter: a change is refused only if it causes the lack of space.
 func TestCheckSpaceAfter(t *testing.T) {
 	servers := []node.Server{{ID: "a", ServerID: "a", Voter: true}, {ID: "b", ServerID: "b"}}
-	steps := []node.Step{{Action: node.BecomeVoter, NodeID: "b"}, {Action: node.LeaveCluster, NodeID: "a"}}
+	steps := []cluster.Step{{Action: cluster.BecomeVoter, Server: "b"}, {Action: cluster.LeaveCluster, Server: "a"}}
 	for low, refused := range map[string]bool{"": false, "a": false, "b": true, "ab": false} {
 		contacts := map[string]contact{}
 		for _, id := range low {

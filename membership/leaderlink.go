@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/node"
+	"example.com/chat/membership/cluster"
 )
 
 // leaderLink is what a follower knows about its link to the leader. Heartbeats
@@ -49,7 +50,7 @@ func (l *leaderLink) isUnreachable(leader string) bool {
 
 // Stall returns a finding if this node is a follower that cannot pass changes on
 // to the leader, or does not keep up with the log. It does not block.
-func (m *Membership) Stall() (finding node.Finding, stalled bool) {
+func (m *Membership) Stall() (finding cluster.Finding, stalled bool) {
 	self, leader := m.options.Self.ID, m.options.Raft.Leader()
 	if leader == "" || leader == self {
 		return finding, false
@@ -63,14 +64,14 @@ func (m *Membership) Stall() (finding node.Finding, stalled bool) {
 	return finding, false
 }
 
-func newUnreachableFinding(id, leader string) node.Finding {
-	return node.Warning("LEADER_UNREACHABLE", id,
+func newUnreachableFinding(id, leader string) cluster.Finding {
+	return node.Warning(cluster.LeaderUnreachable, id,
 		fmt.Sprintf("%s hears the leader %s, but cannot call it, and sends its clients away", id, leader),
 		fmt.Sprintf("check that connections from %s reach %s: its firewall, address and certificate, and the MTU of the path", id, leader))
 }
 
-func newLagFinding(id string, lag uint64) node.Finding {
-	return node.Warning("SERVER_LAGS", id,
+func newLagFinding(id string, lag uint64) cluster.Finding {
+	return node.Warning(cluster.ServerLags, id,
 		fmt.Sprintf("%s is %d log entries behind the leader, and sends its clients away", id, lag),
 		fmt.Sprintf("if the number does not fall, check the processor, the disk and the network of %s; a wrong MTU lets only small packets pass", id))
 }

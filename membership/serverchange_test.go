@@ -149,7 +149,7 @@ func TestPlanSteps_OtherRemovalWaits(t *testing.T) {
 		{Server: server("a"), Answers: true}, {Server: server("b"), Silence: time.Second}, {Server: server("c"), Answers: true, Leaving: true},
 		{Server: server("d"), Silence: time.Hour, Leaving: true}, {Server: server("e"), Silence: time.Hour, ReadReplica: true},
 	}
-	if steps, err := planSteps(servers, "a", 5, []string{"d"}); err != nil || len(steps) != 1 || steps[0].NodeID != "d" {
+	if steps, err := planSteps(servers, "a", 5, []string{"d"}); err != nil || len(steps) != 1 || steps[0].Server != "d" {
 		t.Errorf("remove d: %v, %v", steps, err)
 	}
 	if _, err := planSteps(servers, "a", 5, []string{"c"}); !errors.Is(err, chaterr.ErrQuorumAtRisk) || !strings.Contains(err.Error(), "until b answers") {

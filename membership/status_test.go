@@ -8,12 +8,13 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/internal/node"
+	"example.com/chat/membership/cluster"
 )
 
-func codesAndTexts(findings []node.Finding) string {
+func codesAndTexts(findings []cluster.Finding) string {
 	var texts []string
 	for _, f := range findings {
-		texts = append(texts, f.Code+" "+f.Text)
+		texts = append(texts, string(f.Code)+" "+f.Text)
 	}
 	return strings.Join(texts, "\n")
 }

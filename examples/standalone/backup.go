@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"example.com/chat"
+	"example.com/chat/membership/cluster"
 )
 
 // standardFile is the name of the standard output in --to, and of the standard input in --from and in the arguments of verify.
@@ -30,7 +31,7 @@ func writeBackup(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 	default:
 		err = writeBackupFile(ctx, t, out)
 	}
-	if err == nil && hasFinding(status.Findings, "SECOND_CLUSTER") {
+	if err == nil && hasFinding(status.Findings, cluster.SecondCluster) {
 		return fmt.Errorf("the backup is from cluster %s, but a second cluster runs; the command status shows the next step", status.ClusterID)
 	}
 	return err

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat"
 	"example.com/chat/examples/internal/cli"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
 
@@ -60,8 +60,8 @@ type demo struct {
 
 	mu            sync.Mutex // guards the fields below
 	statuses      map[*nodeProcess]polledStatus
-	clusterStatus chat.Status // from the leader; empty before the first answer
-	lastView      view        // for the web page
+	clusterStatus cluster.Status // from the leader; empty before the first answer
+	lastView      view           // for the web page
 }
 
 // polledStatus is the result of the last status request to a node.
@@ -236,7 +236,7 @@ func (d *demo) updateClusterStatus(ctx context.Context) {
 	d.clusterStatus = s
 }
 
-func (d *demo) latestClusterStatus() chat.Status {
+func (d *demo) latestClusterStatus() cluster.Status {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.clusterStatus
@@ -440,7 +440,7 @@ func (d *demo) checkLeader() {
 func (d *demo) checkServers() {
 	s := d.latestClusterStatus()
 	standbys := len(s.Servers) - s.Voters
-	if s.Role != chat.Leader || s.Voters == 4 || s.Voters == d.voters && standbys == d.standbys { // four is a step to five
+	if s.Role != cluster.Leader || s.Voters == 4 || s.Voters == d.voters && standbys == d.standbys { // four is a step to five
 		return
 	}
 	switch {
@@ -460,7 +460,7 @@ func (d *demo) failuresTolerated() int {
 	failures := s.FailuresTolerated
 	for _, n := range d.cluster.nodes {
 		isDown := !d.downSince[n].IsZero() || !d.pausedSince[n].IsZero() || !d.startingSince[n].IsZero()
-		if isDown && slices.ContainsFunc(s.Servers, func(v chat.Server) bool { return v.ID == n.id && v.Role == chat.Voter && v.Alive }) {
+		if isDown && slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return v.ID == n.id && v.Role == cluster.Voter && v.Alive }) {
 			failures--
 		}
 	}
@@ -496,8 +496,8 @@ func (d *demo) currentView() view {
 			node.role = "starting"
 		case !s.Ready:
 			node.role = "not ready"
-		case slices.ContainsFunc(servers, func(v chat.Server) bool { return v.ID == n.id && v.Role == chat.Standby }):
-			node.role = chat.Standby.String()
+		case slices.ContainsFunc(servers, func(v cluster.Server) bool { return v.ID == n.id && v.Role == cluster.Standby }):
+			node.role = cluster.Standby.String()
 		}
 		v.nodes = append(v.nodes, node)
 	}

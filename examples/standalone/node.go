@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"example.com/chat"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/web"
 )
 
@@ -163,8 +164,8 @@ func leave(node *chat.Node, dataDir string, out io.Writer) {
 	_, _ = fmt.Fprintf(out, "%s has left its cluster; delete %s before you start it again\n", s.NodeID, dataDir)
 }
 
-func isRemoved(s chat.Status) bool {
-	return slices.ContainsFunc(s.Findings, func(f chat.Finding) bool { return f.Code == "NODE_REMOVED" })
+func isRemoved(s cluster.Status) bool {
+	return slices.ContainsFunc(s.Findings, func(f cluster.Finding) bool { return f.Code == cluster.NodeRemoved })
 }
 
 // reportState prints when the node becomes ready, why it does not, and when an operator has removed it from its

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
 
@@ -187,7 +188,7 @@ func (p *localCluster) addrs() (addrs []string) {
 }
 
 // requestStatus returns the status of the cluster from the leader, to which the nodes at addrs forward the request.
-func (p *localCluster) requestStatus(ctx context.Context, addrs []string) (s chat.Status, err error) {
+func (p *localCluster) requestStatus(ctx context.Context, addrs []string) (s cluster.Status, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	secrets, err := findSecret("", filepath.Join(p.dir, secretName))

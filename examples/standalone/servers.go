@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
 
@@ -103,9 +104,9 @@ func (t *toolFlags) remove(ctx context.Context, ids []string, out io.Writer) err
 
 // reportProgress prints the completed steps, and the reason if the leader has to wait. reported contains the texts that
 // it has printed before.
-func (t *toolFlags) reportProgress(ctx context.Context, steps []chat.Step, reported map[string]bool, out io.Writer) {
+func (t *toolFlags) reportProgress(ctx context.Context, steps []cluster.Step, reported map[string]bool, out io.Writer) {
 	s, err := t.cluster.Status(ctx)
-	if err != nil || s.Role != chat.Leader {
+	if err != nil || s.Role != cluster.Leader {
 		return // an election
 	}
 	for i, step := range steps {
@@ -115,7 +116,7 @@ func (t *toolFlags) reportProgress(ctx context.Context, steps []chat.Step, repor
 		}
 	}
 	for _, f := range s.Findings {
-		if f.Code == "CHANGE_WAITS" && !reported[f.Text] {
+		if f.Code == cluster.ChangeWaits && !reported[f.Text] {
 			reported[f.Text] = true
 			_ = t.print(out, findingObject(f), "%s; %s", f.Text, f.Fix)
 		}
@@ -123,14 +124,14 @@ func (t *toolFlags) reportProgress(ctx context.Context, steps []chat.Step, repor
 }
 
 // isCompleted reports whether the status shows the result of a step.
-func isCompleted(step chat.Step, s chat.Status) bool {
-	i := slices.IndexFunc(s.Servers, func(v chat.Server) bool { return v.ID == step.Server })
+func isCompleted(step cluster.Step, s cluster.Status) bool {
+	i := slices.IndexFunc(s.Servers, func(v cluster.Server) bool { return v.ID == step.Server })
 	switch step.Action {
-	case chat.BecomeVoter:
-		return i >= 0 && s.Servers[i].Role == chat.Voter
-	case chat.BecomeStandby:
-		return i >= 0 && s.Servers[i].Role != chat.Voter
-	case chat.BecomeLeader:
+	case cluster.BecomeVoter:
+		return i >= 0 && s.Servers[i].Role == cluster.Voter
+	case cluster.BecomeStandby:
+		return i >= 0 && s.Servers[i].Role != cluster.Voter
+	case cluster.BecomeLeader:
 		return s.Leader == step.Server
 	default:
 		return i < 0
@@ -147,7 +148,7 @@ func keepServers(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 	}
 	for _, id := range t.arguments {
 		text := "stays in the cluster"
-		isServer := slices.ContainsFunc(s.Servers, func(v chat.Server) bool { return v.ID == id })
+		isServer := slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return v.ID == id })
 		if !isServer {
 			text = "was removed before; it joins again with its data when it runs"
 		}

@@ -14,6 +14,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/membership/cluster"
 )
 
 // maxSendTime is the longest time until a message may be acknowledged. An election takes less than a second on an idle
@@ -100,9 +101,9 @@ func (c *changingCluster) join(ids ...string) {
 		}
 		c.nodes = append(c.nodes, n)
 	}
-	c.waitForStatus("all nodes have joined", func(s chat.Status) bool {
+	c.waitForStatus("all nodes have joined", func(s cluster.Status) bool {
 		return !slices.ContainsFunc(c.nodes, func(n *nodeProcess) bool {
-			return !slices.ContainsFunc(s.Servers, func(v chat.Server) bool { return v.ID == n.id && v.Alive })
+			return !slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return v.ID == n.id && v.Alive })
 		})
 	})
 }
@@ -129,8 +130,8 @@ func (c *changingCluster) remove(remaining string, ids ...string) {
 // all answer.
 func (c *changingCluster) killLeaderUntil(voters string) {
 	c.t.Helper()
-	c.killLeader(c.waitForStatus("the voters change", func(s chat.Status) bool { return voterIDs(s) != c.voters }))
-	c.waitForStatus("the voters are "+voters, func(s chat.Status) bool {
+	c.killLeader(c.waitForStatus("the voters change", func(s cluster.Status) bool { return voterIDs(s) != c.voters }))
+	c.waitForStatus("the voters are "+voters, func(s cluster.Status) bool {
 		return voterIDs(s) == voters && s.FailuresTolerated == (s.Voters-1)/2
 	})
 	c.voters = voters
@@ -138,7 +139,7 @@ func (c *changingCluster) killLeaderUntil(voters string) {
 
 // killLeader kills the leader, which has reported s, and restarts it unless it leaves the cluster. If the cluster
 // tolerates a failure, a message must be acknowledged before the restart.
-func (c *changingCluster) killLeader(s chat.Status) {
+func (c *changingCluster) killLeader(s cluster.Status) {
 	c.t.Helper()
 	leader := c.nodes[slices.IndexFunc(c.nodes, func(n *nodeProcess) bool { return n.id == s.NodeID })]
 	leader.kill()
@@ -154,7 +155,7 @@ func (c *changingCluster) killLeader(s chat.Status) {
 		c.messages.measureSendsFrom(killed.Add(time.Hour)) // they wait for the restart
 		defer func() { c.messages.measureSendsFrom(time.Now()) }()
 	}
-	if slices.ContainsFunc(s.Servers, func(v chat.Server) bool { return v.ID == s.NodeID && v.Leaving }) {
+	if slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return v.ID == s.NodeID && v.Leaving }) {
 		return
 	}
 	if err := errors.Join(leader.start(), leader.waitReady(c.ctx)); err != nil {
@@ -163,17 +164,17 @@ func (c *changingCluster) killLeader(s chat.Status) {
 }
 
 // leaderStatus returns the status of the leader. It waits until there is one.
-func (c *changingCluster) leaderStatus() chat.Status {
+func (c *changingCluster) leaderStatus() cluster.Status {
 	c.t.Helper()
-	return c.waitForStatus("there is a leader", func(chat.Status) bool { return true })
+	return c.waitForStatus("there is a leader", func(cluster.Status) bool { return true })
 }
 
 // waitForStatus waits until the status of the leader meets a condition, and returns the status.
-func (c *changingCluster) waitForStatus(condition string, isMet func(chat.Status) bool) chat.Status {
+func (c *changingCluster) waitForStatus(condition string, isMet func(cluster.Status) bool) cluster.Status {
 	c.t.Helper()
 	for {
 		s, err := c.operator.Status(c.ctx)
-		if err == nil && s.Role == chat.Leader && isMet(s) {
+		if err == nil && s.Role == cluster.Leader && isMet(s) {
 			return s
 		}
 		if sleep(c.ctx, 5*time.Millisecond) != nil {
@@ -183,10 +184,10 @@ func (c *changingCluster) waitForStatus(condition string, isMet func(chat.Status
 }
 
 // voterIDs returns the IDs of the voters as one text.
-func voterIDs(s chat.Status) string {
+func voterIDs(s cluster.Status) string {
 	var ids []string
 	for _, v := range s.Servers {
-		if v.Role == chat.Voter {
+		if v.Role == cluster.Voter {
 			ids = append(ids, v.ID)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"example.com/chat"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
 
@@ -41,18 +41,18 @@ type serverObject struct {
 }
 
 type findingObject struct {
-	Code     string `json:"code"`
-	Node     string `json:"node,omitempty"`
-	Critical bool   `json:"critical"`
-	Text     string `json:"text"`
-	Fix      string `json:"fix"`
+	Code     cluster.Code `json:"code"`
+	Node     string       `json:"node,omitempty"`
+	Critical bool         `json:"critical"`
+	Text     string       `json:"text"`
+	Fix      string       `json:"fix"`
 }
 
-func toServerObjects(s chat.Status) (objects []serverObject) {
+func toServerObjects(s cluster.Status) (objects []serverObject) {
 	for _, v := range s.Servers {
 		role := v.Role.String()
 		if v.ID == s.Leader {
-			role = chat.Leader.String()
+			role = cluster.Leader.String()
 		}
 		objects = append(objects, serverObject{v.ID, v.Address, role, v.Leaving, v.Alive, v.LastAnswer, v.Lag})
 	}
@@ -105,7 +105,7 @@ func showStatus(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) e
 	return err
 }
 
-func toStatusObject(s chat.Status) statusObject {
+func toStatusObject(s cluster.Status) statusObject {
 	o := statusObject{s.ClusterID, s.Level, s.Leader, s.FailuresTolerated, toServerObjects(s), []findingObject{}}
 	for _, f := range s.Findings {
 		o.Findings = append(o.Findings, findingObject(f))
@@ -114,7 +114,7 @@ func toStatusObject(s chat.Status) statusObject {
 }
 
 // printStatus prints a status as text.
-func printStatus(out io.Writer, s chat.Status) error {
+func printStatus(out io.Writer, s cluster.Status) error {
 	var b strings.Builder
 	hasLeader := s.Leader != ""
 	fmt.Fprintf(&b, "cluster %s, feature level %d, leader %s\n", cmp.Or(s.ClusterID, "unknown"), s.Level, cmp.Or(s.Leader, "unknown"))
@@ -140,9 +140,9 @@ func printStatus(out io.Writer, s chat.Status) error {
 	for _, f := range s.Findings {
 		fmt.Fprintln(&b, describeFinding(f))
 	}
-	if !hasLeader && !hasFinding(s.Findings, "NO_QUORUM") && !hasFinding(s.Findings, "SECOND_CLUSTER") {
+	if !hasLeader && !hasFinding(s.Findings, cluster.NoQuorum) && !hasFinding(s.Findings, cluster.SecondCluster) {
 		step := "repeat the command after some seconds, also with each other node in --servers: it may know the reason"
-		if len(s.Servers) == 0 || slices.ContainsFunc(s.Servers, func(v chat.Server) bool { return !v.Alive }) {
+		if len(s.Servers) == 0 || slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return !v.Alive }) {
 			step = "start the nodes that do not answer, and " + step
 		}
 		fmt.Fprintln(&b, "next step:", step)
@@ -152,7 +152,7 @@ func printStatus(out io.Writer, s chat.Status) error {
 }
 
 // describeFinding returns the text of a problem, and the next step.
-func describeFinding(f chat.Finding) string {
+func describeFinding(f cluster.Finding) string {
 	severity := "warning"
 	if f.Critical {
 		severity = "critical"
@@ -160,12 +160,12 @@ func describeFinding(f chat.Finding) string {
 	return fmt.Sprintf("%s %s\n  %s\n  next step: %s", severity, f.Code, f.Text, flagNames.Replace(f.Fix))
 }
 
-func hasFinding(findings []chat.Finding, code string) bool {
-	return slices.ContainsFunc(findings, func(f chat.Finding) bool { return f.Code == code })
+func hasFinding(findings []cluster.Finding, code cluster.Code) bool {
+	return slices.ContainsFunc(findings, func(f cluster.Finding) bool { return f.Code == code })
 }
 
-func hasCritical(findings []chat.Finding) bool {
-	return slices.ContainsFunc(findings, func(f chat.Finding) bool { return f.Critical })
+func hasCritical(findings []cluster.Finding) bool {
+	return slices.ContainsFunc(findings, func(f cluster.Finding) bool { return f.Critical })
 }
 
 // diagnoseCluster prints all problems of the cluster, one JSON object per line with --json. It returns an error if one is critical,
@@ -178,7 +178,7 @@ func diagnoseCluster(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writ
 		}
 	}
 	if err == nil && !hasCritical(findings) {
-		var s chat.Status
+		var s cluster.Status
 		if s, err = t.requestStatus(ctx); err == nil && s.Leader == "" {
 			err = client.ErrNoLeader
 		}

@@ -20,6 +20,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/internal/nearest"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
 
@@ -143,7 +144,7 @@ func (t *toolFlags) checkOneCluster(ctx context.Context) error {
 		return nil
 	}
 	s, err := t.cluster.Status(ctx)
-	if err == nil && hasFinding(s.Findings, "SECOND_CLUSTER") {
+	if err == nil && hasFinding(s.Findings, cluster.SecondCluster) {
 		return fmt.Errorf("nothing was done, because cluster %s has met a second cluster; the command status shows the next step", s.ClusterID)
 	}
 	return err
@@ -304,10 +305,10 @@ func (t *toolFlags) connect(ctx context.Context) (*chat.Cluster, error) {
 
 // requestStatus returns the status of the leader or, if no leader is elected within electionTime, that of another node
 // with an empty Leader.
-func (t *toolFlags) requestStatus(ctx context.Context) (chat.Status, error) {
+func (t *toolFlags) requestStatus(ctx context.Context) (cluster.Status, error) {
 	for start := time.Now(); ; {
 		s, err := t.cluster.Status(ctx)
-		if err != nil || s.Role == chat.Leader {
+		if err != nil || s.Role == cluster.Leader {
 			return s, err
 		}
 		if time.Since(start) > electionTime {
@@ -323,7 +324,7 @@ func (t *toolFlags) requestStatus(ctx context.Context) (chat.Status, error) {
 
 // callServers clears Alive for those servers that accept no connection. Without a leader, a node knows only from gossip
 // which servers answer, with a delay of some seconds.
-func (t *toolFlags) callServers(ctx context.Context, servers []chat.Server) {
+func (t *toolFlags) callServers(ctx context.Context, servers []cluster.Server) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	var calls sync.WaitGroup

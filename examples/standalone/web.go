@@ -11,6 +11,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/examples/page"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/web"
 )
 
@@ -126,7 +127,7 @@ func writeJSON(w http.ResponseWriter, v any) {
 }
 
 // awaitsVote reports whether the cluster needs the node as its next voter. Until then, a script must not stop another node.
-func awaitsVote(s chat.Status) bool {
+func awaitsVote(s cluster.Status) bool {
 	return s.Voters%2 == 0 && s.Voters < 5 && // the default of MaxVoters
-		slices.ContainsFunc(s.Servers, func(v chat.Server) bool { return v.ID == s.NodeID && v.Role == chat.Standby && !v.Leaving })
+		slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return v.ID == s.NodeID && v.Role == cluster.Standby && !v.Leaving })
 }

@@ -19,8 +19,8 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
-	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
 
@@ -333,10 +333,10 @@ func checkWebTLS(t *testing.T, addr, caFile string) (status int, text string) {
 func TestAwaitsVote(t *testing.T) {
 	for _, tt := range []struct {
 		voters int
-		role   chat.ServerRole
+		role   cluster.ServerRole
 		want   bool
-	}{{2, chat.Standby, true}, {4, chat.Standby, true}, {3, chat.Standby, false}, {2, chat.Voter, false}, {2, chat.Replica, false}} {
-		if got := awaitsVote(chat.Status{NodeID: "a", Voters: tt.voters, Servers: []chat.Server{{ID: "a", Role: tt.role}}}); got != tt.want {
+	}{{2, cluster.Standby, true}, {4, cluster.Standby, true}, {3, cluster.Standby, false}, {2, cluster.Voter, false}, {2, cluster.Replica, false}} {
+		if got := awaitsVote(cluster.Status{NodeID: "a", Voters: tt.voters, Servers: []cluster.Server{{ID: "a", Role: tt.role}}}); got != tt.want {
 			t.Errorf("%+v: got %t", tt, got)
 		}
 	}

@@ -5,16 +5,16 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/membership/cluster"
 )
 
 // A finding is logged after it has lasted for logDelay, or for a longer time if a restart, an election or an upgrade of some
 // nodes also causes it.
 const logDelay = 10 * time.Second
 
-var longLogDelays = map[string]time.Duration{
-	"WAITING_FOR_NODES": time.Minute, "NO_FAILURE_TOLERATED": time.Minute, "TWO_VOTERS": time.Minute, "CHANGE_WAITS": time.Minute,
-	"OLD_SECRET_ACCEPTED": time.Hour, "LEVEL_HELD": time.Hour, "OPTIONS_DIFFER": time.Hour, "SINK_MISSING": 5 * time.Minute,
+var longLogDelays = map[cluster.Code]time.Duration{
+	cluster.WaitingForNodes: time.Minute, cluster.NoFailureTolerated: time.Minute, cluster.TwoVoters: time.Minute, cluster.ChangeWaits: time.Minute,
+	cluster.OldSecretAccepted: time.Hour, cluster.LevelHeld: time.Hour, cluster.OptionsDiffer: time.Hour, cluster.SinkMissing: 5 * time.Minute,
 }
 
 // Log writes one line when a finding appears, and one when it ends.
@@ -23,7 +23,10 @@ type Log struct {
 	known map[findingKey]*loggedFinding
 }
 
-type findingKey struct{ code, node string }
+type findingKey struct {
+	code cluster.Code
+	node string
+}
 
 type loggedFinding struct {
 	since, last time.Time // when it was present first and last
@@ -35,7 +38,7 @@ func NewLog(l *zap.Logger) *Log { return &Log{l, map[findingKey]*loggedFinding{}
 
 // Update receives the present findings. It must not be called concurrently. A finding ends when it has been absent for logDelay,
 // because a new leader needs some seconds to find it again.
-func (l *Log) Update(findings []node.Finding, now time.Time) {
+func (l *Log) Update(findings []cluster.Finding, now time.Time) {
 	for _, f := range findings {
 		key := findingKey{f.Code, f.Node}
 		k := l.known[key]
@@ -52,7 +55,7 @@ func (l *Log) Update(findings []node.Finding, now time.Time) {
 		if f.Critical {
 			write = l.log.Error
 		}
-		write("found a problem", zap.String("code", f.Code), zap.String("text", f.Text), zap.String("fix", f.Fix))
+		write("found a problem", zap.String("code", string(f.Code)), zap.String("text", f.Text), zap.String("fix", f.Fix))
 	}
 	for key, k := range l.known {
 		if now.Sub(k.last) < logDelay {
@@ -60,7 +63,7 @@ func (l *Log) Update(findings []node.Finding, now time.Time) {
 		}
 		delete(l.known, key)
 		if k.logged {
-			l.log.Info("a problem has ended", zap.String("code", key.code), zap.String("id", key.node))
+			l.log.Info("a problem has ended", zap.String("code", string(key.code)), zap.String("id", key.node))
 		}
 	}
 }

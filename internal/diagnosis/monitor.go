@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/files"
-	"example.com/chat/internal/node"
+	"example.com/chat/membership/cluster"
 )
 
 const (
@@ -134,23 +134,23 @@ func (m *Monitor) CertificateExpiry() float64 {
 }
 
 // Findings returns the current problems.
-func (m *Monitor) Findings() (findings []node.Finding) {
+func (m *Monitor) Findings() (findings []cluster.Finding) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.process.Load()
-	add := func(code string, critical bool, fix, format string, args ...any) {
-		findings = append(findings, node.Finding{Code: code, Node: m.nodeID, Critical: critical, Text: fmt.Sprintf(format, args...), Fix: fix})
+	add := func(code cluster.Code, critical bool, fix, format string, args ...any) {
+		findings = append(findings, cluster.Finding{Code: code, Node: m.nodeID, Critical: critical, Text: fmt.Sprintf(format, args...), Fix: fix})
 	}
 	if p.totalDisk > 0 && p.lowDisk {
-		add("LOW_DISK", true, "add space: enlarge the disk, or delete other files on it; deleting large rooms, or many old messages "+
+		add(cluster.LowDisk, true, "add space: enlarge the disk, or delete other files on it; deleting large rooms, or many old messages "+
 			"with Retention, cannot be undone, takes minutes, and may free too little",
 			"%s has %d MiB of free disk space, which is %d %%: if most voters have so little, the cluster refuses new messages", m.nodeID, p.freeDisk>>20, 100*p.freeDisk/p.totalDisk)
 	}
 	if m.slowDisk != "" {
-		add("SLOW_DISK", false, "use a faster disk, or one that no other program uses", "%s: %s", m.nodeID, m.slowDisk)
+		add(cluster.SlowDisk, false, "use a faster disk, or one that no other program uses", "%s: %s", m.nodeID, m.slowDisk)
 	}
 	if p.maxFiles > 0 && p.openFiles > p.maxFiles/100*descriptorShare {
-		add("FEW_DESCRIPTORS", false, "raise the limit, for example with LimitNOFILE=65536 in a systemd unit",
+		add(cluster.FewDescriptors, false, "raise the limit, for example with LimitNOFILE=65536 in a systemd unit",
 			"the process of %s may open %d files, and %d are open", m.nodeID, p.maxFiles, p.openFiles)
 	}
 	if left := p.certificate.time.Sub(m.now); !p.certificate.time.IsZero() && left < certificateNotice {
@@ -159,16 +159,16 @@ func (m *Monitor) Findings() (findings []node.Finding) {
 			text = "has expired, and other nodes refuse new connections"
 		}
 		if p.certificate.authority == "" {
-			add("CERTIFICATE_EXPIRES", left <= 0, "install a new certificate; restart the node if this finding remains", "the certificate of %s %s", m.nodeID, text)
+			add(cluster.CertificateExpires, left <= 0, "install a new certificate; restart the node if this finding remains", "the certificate of %s %s", m.nodeID, text)
 		} else {
-			add("CERTIFICATE_EXPIRES", left <= 0, "renew the authority; if it is a root, add the new one to the trusted authorities and restart "+
+			add(cluster.CertificateExpires, left <= 0, "renew the authority; if it is a root, add the new one to the trusted authorities and restart "+
 				"one node after the other; then install certificates with the new chain",
 				"the authority %s, on which the certificate of %s depends, %s", p.certificate.authority, m.nodeID, text)
 		}
 	}
 	if n := len(m.elections); n > maxLeaderChanges {
-		findings = append(findings, node.Finding{
-			Code: "LEADER_CHANGES", Text: fmt.Sprintf("the cluster had %d leaders in the last hour", n),
+		findings = append(findings, cluster.Finding{
+			Code: cluster.LeaderChanges, Text: fmt.Sprintf("the cluster had %d leaders in the last hour", n),
 			Fix: "use machines and disks that are less busy, or a higher Heartbeat",
 		})
 	}

@@ -86,7 +86,7 @@ func TestMonitor(t *testing.T) {
 			synctest.Wait() // until the disk has answered
 			got := ""
 			for _, f := range m.Findings() {
-				got += f.Code + " " + f.Text
+				got += string(f.Code) + " " + f.Text
 				if f.Fix == "" {
 					t.Errorf("%s: no fix", name)
 				}

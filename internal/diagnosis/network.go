@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/node"
+	"example.com/chat/membership/cluster"
 )
 
 const (
@@ -22,13 +23,10 @@ const (
 	answerTimeout = connectTimeout + time.Second
 )
 
-// addressWrong is the code of the findings of CheckConnections.
-const addressWrong = "ADDRESS_WRONG"
-
 // CheckConnections connects a node to all other servers, at the addresses that they advertise. It returns a finding for each
 // server that it does not reach, also if the server is down.
-func CheckConnections(ctx context.Context, nodeID string, servers []node.Server, connect func(ctx context.Context, id, addr string) error) []node.Finding {
-	return forEach(servers, func(s node.Server) []node.Finding {
+func CheckConnections(ctx context.Context, nodeID string, servers []node.Server, connect func(ctx context.Context, id, addr string) error) []cluster.Finding {
+	return forEach(servers, func(s node.Server) []cluster.Finding {
 		if s.ID == nodeID || s.Address == "" {
 			return nil
 		}
@@ -39,7 +37,7 @@ func CheckConnections(ctx context.Context, nodeID string, servers []node.Server,
 			return nil
 		}
 		err = cmp.Or(ctx.Err(), err) // after the timeout, a tunnel may report that it was canceled
-		return []node.Finding{node.Warning(addressWrong, s.ID, fmt.Sprintf("%s cannot reach %s at %s: %s", nodeID, s.ID, s.Address, shortText(err)),
+		return []cluster.Finding{node.Warning(cluster.AddressWrong, s.ID, fmt.Sprintf("%s cannot reach %s at %s: %s", nodeID, s.ID, s.Address, shortText(err)),
 			fmt.Sprintf("set Advertise of %s to an address that all nodes reach, or let the firewall accept its port", s.ID))}
 	})
 }
@@ -63,10 +61,10 @@ func shortText(err error) string {
 // Collect asks all servers for their problems with diagnose, which also checks their connections. known are the problems that the
 // leader knows. From another server, Collect adds the problems that concern only that server, and unreachable addresses. A server
 // that no other one reaches is probably down. Collect reports that unless the leader does, which needs some seconds to notice it.
-func Collect(ctx context.Context, known []node.Finding, servers []node.Server, diagnose func(context.Context, node.Server) ([]node.Finding, error)) []node.Finding {
+func Collect(ctx context.Context, known []cluster.Finding, servers []node.Server, diagnose func(context.Context, node.Server) ([]cluster.Finding, error)) []cluster.Finding {
 	var mu sync.Mutex
 	answered := map[string]bool{}
-	all := forEach(servers, func(s node.Server) []node.Finding {
+	all := forEach(servers, func(s node.Server) []cluster.Finding {
 		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
 		findings, err := diagnose(ctx, s)
@@ -76,25 +74,25 @@ func Collect(ctx context.Context, known []node.Finding, servers []node.Server, d
 		mu.Lock()
 		defer mu.Unlock()
 		answered[s.ID] = true
-		return slices.DeleteFunc(findings, func(f node.Finding) bool { return f.Node != s.ID && f.Code != addressWrong })
+		return slices.DeleteFunc(findings, func(f cluster.Finding) bool { return f.Node != s.ID && f.Code != cluster.AddressWrong })
 	})
 	findings := slices.Clone(known)
 	failedConnections := map[string]int{} // by the ID of the called server
 	for _, f := range all {
-		if f.Code == addressWrong {
+		if f.Code == cluster.AddressWrong {
 			failedConnections[f.Node]++
 		}
 	}
 	for _, f := range all {
-		if f.Code == addressWrong && strings.Contains(f.Text, node.SecretsDiffer) {
-			f = node.Warning("SECRETS_DIFFER", "", f.Text, "give all nodes the same secret, and restart those that had another one")
+		if f.Code == cluster.AddressWrong && strings.Contains(f.Text, node.SecretsDiffer) {
+			f = node.Warning(cluster.SecretsDiffer, "", f.Text, "give all nodes the same secret, and restart those that had another one")
 		} else if !answered[f.Node] && failedConnections[f.Node] == len(answered) {
 			if slices.ContainsFunc(known, namesSilentVoters) {
 				continue
 			}
-			f = node.Warning("DEAD_SERVER", f.Node, "no server reaches "+f.Node, fmt.Sprintf("start %s, or check its network", f.Node))
+			f = node.Warning(cluster.DeadServer, f.Node, "no server reaches "+f.Node, fmt.Sprintf("start %s, or check its network", f.Node))
 		}
-		isKnown := slices.ContainsFunc(findings, func(k node.Finding) bool { return k.Code == f.Code && k.Node == f.Node })
+		isKnown := slices.ContainsFunc(findings, func(k cluster.Finding) bool { return k.Code == f.Code && k.Node == f.Node })
 		if !isKnown {
 			findings = append(findings, f)
 		}
@@ -102,25 +100,25 @@ func Collect(ctx context.Context, known []node.Finding, servers []node.Server, d
 	return SortByUrgency(findings)
 }
 
-func namesSilentVoters(f node.Finding) bool {
-	return f.Code == "NO_QUORUM" || f.Code == "NO_FAILURE_TOLERATED"
+func namesSilentVoters(f cluster.Finding) bool {
+	return f.Code == cluster.NoQuorum || f.Code == cluster.NoFailureTolerated
 }
 
 // SortByUrgency moves critical findings to the start.
-func SortByUrgency(findings []node.Finding) []node.Finding {
-	urgency := func(f node.Finding) int {
+func SortByUrgency(findings []cluster.Finding) []cluster.Finding {
+	urgency := func(f cluster.Finding) int {
 		if f.Critical {
 			return 0
 		}
 		return 1
 	}
-	slices.SortStableFunc(findings, func(a, b node.Finding) int { return cmp.Compare(urgency(a), urgency(b)) })
+	slices.SortStableFunc(findings, func(a, b cluster.Finding) int { return cmp.Compare(urgency(a), urgency(b)) })
 	return findings
 }
 
 // forEach runs f for all servers at the same time, and returns the results in the order of the servers.
-func forEach(servers []node.Server, f func(node.Server) []node.Finding) []node.Finding {
-	results := make([][]node.Finding, len(servers))
+func forEach(servers []node.Server, f func(node.Server) []cluster.Finding) []cluster.Finding {
+	results := make([][]cluster.Finding, len(servers))
 	var calls sync.WaitGroup
 	for i, s := range servers {
 		calls.Go(func() { results[i] = f(s) })

@@ -19,6 +19,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -220,8 +221,8 @@ func TestSingleFault(t *testing.T) {
 	}
 }
 
-func hasFinding(s chat.Status, code, node string) bool {
-	return slices.ContainsFunc(s.Findings, func(f chat.Finding) bool { return f.Code == code && f.Node == node })
+func hasFinding(s cluster.Status, code, node string) bool {
+	return slices.ContainsFunc(s.Findings, func(f cluster.Finding) bool { return string(f.Code) == code && f.Node == node })
 }
 
 // TestReady_OnlyHeartbeats: a follower that answers, but receives no entries or

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/membership/cluster"
 )
 
 // State contains the values that are read when the metrics are collected.
@@ -24,7 +24,7 @@ type State struct {
 	FreeDisk                         float64           // bytes; NaN if it is unknown
 	CertificateExpiry                float64           // seconds since 1970; NaN if it is unknown
 	Lag                              map[string]uint64 // entries by node ID; only on the leader
-	Findings                         []node.Finding
+	Findings                         []cluster.Finding
 }
 
 // Metrics are the metrics of one node. Histograms and counters are updated while the node works, and gauges are read from a
@@ -153,15 +153,15 @@ func (m *Metrics) Collect(metrics chan<- prometheus.Metric) {
 	}
 	reported := map[string]bool{}
 	for _, f := range s.Findings {
-		if reported[f.Code] { // of several servers
+		if reported[string(f.Code)] { // of several servers
 			continue
 		}
-		reported[f.Code] = true
+		reported[string(f.Code)] = true
 		severity := "warning"
 		if f.Critical {
 			severity = "critical"
 		}
-		metrics <- prometheus.MustNewConstMetric(m.findings, prometheus.GaugeValue, 1, f.Code, severity)
+		metrics <- prometheus.MustNewConstMetric(m.findings, prometheus.GaugeValue, 1, string(f.Code), severity)
 	}
 	for _, c := range m.updated() {
 		c.Collect(metrics)

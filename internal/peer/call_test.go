@@ -21,6 +21,7 @@ import (
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/node"
 	"example.com/chat/internal/peer/peerpb"
+	"example.com/chat/membership/cluster"
 )
 
 // fakeReplica and fakeMembership call their fields. A test must set those that it uses.
@@ -52,7 +53,7 @@ func (f fakeReplica) Backup(ctx context.Context, w io.Writer) error       { retu
 func (f fakeReplica) CurrentTerm() (uint64, error)                        { return f.term() }
 
 type fakeMembership struct {
-	remove   func(ids []string, planOnly bool, by node.Request) ([]node.Step, error)
+	remove   func(ids []string, planOnly bool, by node.Request) ([]cluster.Step, error)
 	keep     func(ids []string, by node.Request) error
 	transfer func(id string, by node.Request) error
 	promise  func(attempt string) (string, node.Cluster, error)
@@ -69,7 +70,7 @@ func (f fakeMembership) Join(ctx context.Context, n node.Info, forwarded bool) (
 	return f.join(ctx, n, forwarded)
 }
 func (f fakeMembership) Self() node.Info { return f.self() }
-func (f fakeMembership) RemoveServers(_ context.Context, ids []string, planOnly bool, by node.Request) ([]node.Step, error) {
+func (f fakeMembership) RemoveServers(_ context.Context, ids []string, planOnly bool, by node.Request) ([]cluster.Step, error) {
 	return f.remove(ids, planOnly, by)
 }
 func (f fakeMembership) KeepServers(_ context.Context, ids []string, by node.Request) error {
@@ -99,8 +100,8 @@ func newCallPair(t testing.TB, l fakeReplica, m Membership) (n *simnet.Net, a, b
 			host.GracefulStop()
 		})
 		c.Serve(l, m, func(_ context.Context, forwarded bool) ([]byte, bool, error) { return []byte("status"), forwarded, nil },
-			func(_ context.Context, forwarded bool) []node.Finding {
-				return []node.Finding{{Code: "LOW_DISK", Node: "n", Critical: forwarded, Text: "t", Fix: "f"}}
+			func(_ context.Context, forwarded bool) []cluster.Finding {
+				return []cluster.Finding{{Code: "LOW_DISK", Node: "n", Critical: forwarded, Text: "t", Fix: "f"}}
 			}, l.signals)
 	}
 	return n, all[0], all[1]
@@ -115,8 +116,8 @@ func withTimeout(t testing.TB, d time.Duration) context.Context {
 // Requests and responses arrive unchanged.
 func TestCalls_RoundTrip(t *testing.T) {
 	info := node.Info{ID: "n", Address: "n:1", Instance: "i", ServerID: "n/i", ClusterID: "c", Formed: true, Expect: 3, Level: 2, Applied: 7, ReadReplica: true, MaxVoters: 3, LowDisk: true, Options: "o"}
-	by, steps := node.Request{Operator: "o", Forwarded: true}, []node.Step{{Action: node.LeaveCluster, NodeID: "n", FailuresTolerated: -1}}
-	cluster := node.Cluster{ID: "c", Servers: []node.Info{info, {ID: "m", ServerID: "m", Address: "m:1"}}}
+	by, steps := node.Request{Operator: "o", Forwarded: true}, []cluster.Step{{Action: cluster.LeaveCluster, Server: "n", FailuresTolerated: -1}}
+	formed := node.Cluster{ID: "c", Servers: []node.Info{info, {ID: "m", ServerID: "m", Address: "m:1"}}}
 	same := func(got, want any) {
 		t.Helper()
 		if !reflect.DeepEqual(got, want) {
@@ -133,10 +134,10 @@ func TestCalls_RoundTrip(t *testing.T) {
 			mark:      func(_ context.Context, index uint64) (uint64, error) { return index | 1<<63, nil },
 			term:      func() (uint64, error) { return 44, nil },
 		}, fakeMembership{
-			promise: func(attempt string) (string, node.Cluster, error) { return attempt + "!", cluster, nil },
+			promise: func(attempt string) (string, node.Cluster, error) { return attempt + "!", formed, nil },
 			adopt: func(attempt string, c node.Cluster) error {
 				same(attempt, "000000000001.n")
-				same(c, cluster)
+				same(c, formed)
 				return nil
 			},
 			join: func(_ context.Context, n node.Info, forwarded bool) (string, error) {
@@ -145,7 +146,7 @@ func TestCalls_RoundTrip(t *testing.T) {
 				return "c", nil
 			},
 			self: func() node.Info { return info },
-			remove: func(ids []string, planOnly bool, from node.Request) ([]node.Step, error) {
+			remove: func(ids []string, planOnly bool, from node.Request) ([]cluster.Step, error) {
 				same([]any{ids, planOnly, from}, []any{[]string{"n", "m"}, true, by})
 				return steps, nil
 			},
@@ -174,8 +175,8 @@ func TestCalls_RoundTrip(t *testing.T) {
 		_, err = a.Mark(ctx, other, 44)
 		same(errors.Is(err, chaterr.ErrPeerRefused), true)
 		highest, in, err := a.Promise(ctx, "b", "b", "x")
-		same([]any{highest, in, err}, []any{"x!", cluster, nil})
-		same(a.Adopt(ctx, "b", "b", "000000000001.n", cluster), nil)
+		same([]any{highest, in, err}, []any{"x!", formed, nil})
+		same(a.Adopt(ctx, "b", "b", "000000000001.n", formed), nil)
 		id, err := a.Join(ctx, "b", "b", info, true)
 		same([]any{id, err}, []any{"c", nil})
 		got, err := a.Probe(ctx, "b", "b")
@@ -187,7 +188,7 @@ func TestCalls_RoundTrip(t *testing.T) {
 		status, fromLeader, err := a.Status(ctx, "b", "b", true)
 		same([]any{status, fromLeader, err}, []any{[]byte("status"), true, nil})
 		findings, err := a.Diagnose(ctx, "b", "b", true)
-		same([]any{findings, err}, []any{[]node.Finding{{Code: "LOW_DISK", Node: "n", Critical: true, Text: "t", Fix: "f"}}, nil})
+		same([]any{findings, err}, []any{[]cluster.Finding{{Code: "LOW_DISK", Node: "n", Critical: true, Text: "t", Fix: "f"}}, nil})
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/internal/node"
+	"example.com/chat/membership/cluster"
 )
 
 // The only voter of a cluster cannot distinguish a wrong clock from a long pause. If it starts more than maxStartGap after its last
@@ -92,7 +93,7 @@ func (r *Replica) logTimeAtStart() time.Time {
 }
 
 // ClockFindings returns the problems with the time of the log. Only the leader has any. It does not block.
-func (r *Replica) ClockFindings() (findings []node.Finding) {
+func (r *Replica) ClockFindings() (findings []cluster.Finding) {
 	if !r.Leading() {
 		return nil
 	}
@@ -100,14 +101,14 @@ func (r *Replica) ClockFindings() (findings []node.Finding) {
 	wall, now := r.clock.now()
 	format := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	if logTime.Sub(now) > 2*maxClockError { // two leaders may err in opposite directions
-		findings = append(findings, node.Critical("LOG_TIME_AHEAD", "",
+		findings = append(findings, node.Critical(cluster.LogTimeAhead, "",
 			fmt.Sprintf("the log has the time %s, but the clock of %s has %s: new messages get the time of the log, and changes can fail",
 				format(logTime), id, format(now)),
 			"correct the clocks; if they are right, wait until that time, or stop the clients, write a backup, stop all nodes, "+
 				"and restore it with RestoreOptions.ResetTime"))
 	}
 	if others, _ := r.otherVoters(r.raft.Load()); len(others) == 0 && r.startLogTime.Load() != nil && r.delaysExpiry() {
-		findings = append(findings, node.Warning("CLOCK_UNCONFIRMED", id,
+		findings = append(findings, node.Warning(cluster.ClockUnconfirmed, id,
 			fmt.Sprintf("the clock of %s has %s, and its log ended at %s: expired data is deleted only an hour after its start",
 				id, format(wall), format(r.logTimeAtStart())),
 			"if the clock is wrong, stop the node and correct it; otherwise do nothing"))

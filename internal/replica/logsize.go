@@ -8,6 +8,7 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/internal/node"
+	"example.com/chat/membership/cluster"
 )
 
 const (
@@ -51,14 +52,14 @@ func (r *Replica) limitLog(run *raftRun, lastRequest uint64) uint64 {
 
 // CatchUpFindings reports the followers to which this leader sends one snapshot
 // after the other.
-func (r *Replica) CatchUpFindings() (findings []node.Finding) {
+func (r *Replica) CatchUpFindings() (findings []cluster.Finding) {
 	run := r.raft.Load()
 	if run == nil || !r.Leading() {
 		return nil
 	}
 	for _, server := range run.replication.RepeatedSnapshots() {
 		id := node.IDOfServer(string(server))
-		findings = append(findings, node.Warning("CATCH_UP_REPEATS", id,
+		findings = append(findings, node.Warning(cluster.CatchUpRepeats, id,
 			fmt.Sprintf("%s needs another snapshot: the leader could not keep all log entries that were written while the node received the last one", id),
 			"give the node a faster network link or disk, or lower the rate of messages until it has caught up"))
 	}

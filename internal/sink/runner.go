@@ -17,6 +17,7 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/node"
+	"example.com/chat/membership/cluster"
 )
 
 const (
@@ -165,14 +166,14 @@ func (r *Runner) removeOldEvents() error {
 }
 
 // Findings returns the problems of sinks. Only the leader has any.
-func (r *Runner) Findings() (findings []node.Finding) {
+func (r *Runner) Findings() (findings []cluster.Finding) {
 	if !r.options.Replica.Leading() {
 		return nil
 	}
 	id := r.options.NodeID
 	for _, w := range r.workers {
 		if err := w.failure.Load(); err != nil {
-			findings = append(findings, node.Warning("SINK_FAILS", id, fmt.Sprintf("sink %q fails on %s: %v", w.Name, id, *err),
+			findings = append(findings, node.Warning(cluster.SinkFails, id, fmt.Sprintf("sink %q fails on %s: %v", w.Name, id, *err),
 				fmt.Sprintf("correct the cause; the sink misses events that have waited for %v", w.MaxLag)))
 		}
 	}
@@ -180,7 +181,7 @@ func (r *Runner) Findings() (findings []node.Finding) {
 		for _, b := range *backlogs {
 			if r.findWorker(b.Name) == nil {
 				end := time.UnixMilli(b.OldestTimeMS + b.MaxLagMS).UTC().Format(time.RFC3339)
-				findings = append(findings, node.Warning("SINK_MISSING", id, fmt.Sprintf("events wait for sink %q, which the leader %s does not have", b.Name, id),
+				findings = append(findings, node.Warning(cluster.SinkMissing, id, fmt.Sprintf("events wait for sink %q, which the leader %s does not have", b.Name, id),
 					fmt.Sprintf("start all nodes with this sink; if it was removed on purpose, wait until its events are dropped at %s", end)))
 			}
 		}

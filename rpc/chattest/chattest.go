@@ -67,6 +67,7 @@ import (
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/memdisk"
 	"example.com/chat/internal/testenv"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
 
@@ -393,7 +394,7 @@ func (c *Cluster) Leader(except ...*Node) (leader *Node) {
 					continue nodes
 				}
 			}
-			if n.Node != nil && n.Status().Role == chat.Leader {
+			if n.Node != nil && n.Status().Role == cluster.Leader {
 				leader = n
 				return true
 			}

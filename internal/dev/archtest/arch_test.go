@@ -12,8 +12,11 @@ import (
 
 const module = "example.com/chat"
 
+// sharedImports have only errors and data types, and depend on nothing.
+var sharedImports = []string{"internal/chaterr", "membership/cluster"}
+
 // allowedImports lists the packages of this module that each package may import. These are always packages of lower layers.
-// Every package must be listed. All of them may also import internal/chaterr.
+// Every package must be listed. All of them may also import the sharedImports.
 var allowedImports = map[string][]string{
 	// The library, from the top layer down.
 	"": {
@@ -31,6 +34,7 @@ var allowedImports = map[string][]string{
 	"internal/peer":        {"internal/peer/peerpb", "internal/limit", "internal/grpcdial", "internal/grpcerr", "internal/node"},
 	"internal/peer/peerpb": {},
 	"membership":           {"internal/node"},
+	"membership/cluster":   {},
 	"internal/replica":     {"internal/limit", "internal/datadir", "internal/replication", "fsm", "fsm/state", "internal/raftlog", "internal/node", "internal/zaplog"},
 	"internal/replication": {},
 	"internal/datadir":     {"fsm", "fsm/state", "internal/raftlog", "internal/files", "internal/memdisk", "internal/node"},
@@ -127,7 +131,7 @@ func findViolations(list string) []string {
 		for imp := range strings.FieldsSeq(f[1]) {
 			importPath, isOwn := strings.CutPrefix(imp, module)
 			importPath = strings.TrimPrefix(importPath, "/")
-			if isOwn && importPath != "internal/chaterr" && !slices.Contains(allowed, importPath) {
+			if isOwn && !slices.Contains(sharedImports, importPath) && !slices.Contains(allowed, importPath) {
 				violations = append(violations, fmt.Sprintf("%q may not import %q", pkg, importPath))
 			}
 			if slices.Contains(forbiddenImports[pkg], imp) {

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
 
@@ -57,7 +57,7 @@ func TestDisk_Space(t *testing.T) {
 	}
 	occupySpace(t, members[1].volume)
 	sendUntil(client.ErrNoSpace)
-	saysRefused := func(f chat.Finding) bool {
+	saysRefused := func(f cluster.Finding) bool {
 		return f.Code == "LOW_DISK" && strings.HasPrefix(f.Text, "the cluster refuses")
 	}
 	if s, err := members[2].Cluster().Status(ctx); err != nil || !slices.ContainsFunc(s.Findings, saysRefused) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -137,7 +138,7 @@ func (s *simulation) correctServers() {
 		}
 	}
 	for _, id := range wanted {
-		if !slices.ContainsFunc(servers, func(v chat.Server) bool { return v.ID == id }) {
+		if !slices.ContainsFunc(servers, func(v cluster.Server) bool { return v.ID == id }) {
 			s.log("keep %s: %v", id, leader.Cluster().Keep(ctx, id))
 		}
 	}

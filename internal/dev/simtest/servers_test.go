@@ -7,16 +7,16 @@ import (
 	"strings"
 	"time"
 
-	"example.com/chat"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 )
 
 // wrongServers returns how the servers of the cluster differ from the members, or "": 1, 2, 3 or 5 members vote, and nodes that
 // were removed know it.
-func (s *simulation) wrongServers(leader chat.Status) string {
+func (s *simulation) wrongServers(leader cluster.Status) string {
 	for n, confirmed := range s.removed {
 		switch {
-		case confirmed && slices.ContainsFunc(leader.Servers, func(v chat.Server) bool { return v.Address == n.Addr }):
+		case confirmed && slices.ContainsFunc(leader.Servers, func(v cluster.Server) bool { return v.Address == n.Addr }):
 			s.history.recordViolation("%s was removed, and is a server again: %s", n.Name, describeServers(leader))
 		case n.Node != nil && !strings.Contains(n.Status().Detail, "has removed node"):
 			return fmt.Sprintf("%s does not know that it was removed: %s", n.Name, n.Status().Detail)
@@ -40,7 +40,7 @@ func neededVoters(members []*chattest.Node) int {
 }
 
 // describeServers returns a text such as "n1 voter, n4 standby leaving".
-func describeServers(status chat.Status) string {
+func describeServers(status cluster.Status) string {
 	var texts []string
 	for _, v := range status.Servers {
 		text := v.ID + " " + v.Role.String()
@@ -54,7 +54,7 @@ func describeServers(status chat.Status) string {
 
 // watchServers checks each change that a leader makes to its servers: if most voters ran before, most voters run afterwards.
 func (l *load) watchServers() {
-	before := map[*session]chat.Status{}
+	before := map[*session]cluster.Status{}
 	for !l.stopped.Load() {
 		now := l.statuses()
 		running := map[string]bool{} // by node ID; also if the node has ended since the last check
@@ -63,7 +63,7 @@ func (l *load) watchServers() {
 		}
 		for s, new := range now {
 			old := before[s]
-			if old.Role == chat.Leader && new.Role == chat.Leader && old.Term == new.Term && hasQuorum(old, running) && !hasQuorum(new, running) {
+			if old.Role == cluster.Leader && new.Role == cluster.Leader && old.Term == new.Term && hasQuorum(old, running) && !hasQuorum(new, running) {
 				l.history.recordViolation("%s has removed the quorum: the servers were %s, and are %s", s.name, describeServers(old), describeServers(new))
 			}
 		}
@@ -73,10 +73,10 @@ func (l *load) watchServers() {
 }
 
 // statuses returns the status of each node that runs.
-func (l *load) statuses() map[*session]chat.Status {
+func (l *load) statuses() map[*session]cluster.Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all := map[*session]chat.Status{}
+	all := map[*session]cluster.Status{}
 	for _, s := range l.sessions {
 		all[s] = s.node.Status()
 	}
@@ -84,10 +84,10 @@ func (l *load) statuses() map[*session]chat.Status {
 }
 
 // hasQuorum reports whether most voters run.
-func hasQuorum(status chat.Status, running map[string]bool) bool {
+func hasQuorum(status cluster.Status, running map[string]bool) bool {
 	n := 0
 	for _, v := range status.Servers {
-		if v.Role == chat.Voter && running[v.ID] {
+		if v.Role == cluster.Voter && running[v.ID] {
 			n++
 		}
 	}
@@ -105,7 +105,7 @@ func (s *simulation) failVoters() {
 	failed := 0
 	for _, v := range status.Servers {
 		at := slices.IndexFunc(s.members, func(n *chattest.Node) bool { return n.Addr == v.Address })
-		if v.Role == chat.Voter && at >= 0 && failed < status.FailuresTolerated {
+		if v.Role == cluster.Voter && at >= 0 && failed < status.FailuresTolerated {
 			s.kill(s.members[at])
 			failed++
 		}

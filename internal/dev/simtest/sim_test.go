@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 )
 
@@ -232,7 +233,7 @@ func (s *simulation) missing() string {
 	chosen := make([]*chattest.Node, len(s.members))
 	for i, m := range s.members {
 		id := m.Options.NodeID
-		at := slices.IndexFunc(status.Servers, func(v chat.Server) bool { return v.ID == id })
+		at := slices.IndexFunc(status.Servers, func(v cluster.Server) bool { return v.ID == id })
 		if at < 0 {
 			return id + " is no server"
 		}
@@ -247,7 +248,7 @@ func (s *simulation) missing() string {
 		switch status := chosen[i].Status(); {
 		case server.Leaving:
 			return id + " is being removed"
-		case (server.Role == chat.Replica) != chosen[i].Options.ReadReplica:
+		case (server.Role == cluster.Replica) != chosen[i].Options.ReadReplica:
 			return fmt.Sprintf("%s is a %v", id, server.Role)
 		case status.Leader != leader.Options.NodeID || !status.Ready:
 			return fmt.Sprintf("%s is not ready, and follows %q", id, status.Leader)
@@ -271,7 +272,7 @@ func (s *simulation) equal() bool {
 // leader returns the node that leads in the highest term, or nil.
 func (s *simulation) leader() (leader *chattest.Node) {
 	for _, n := range s.Nodes {
-		if n.Node != nil && n.Status().Role == chat.Leader && (leader == nil || n.Status().Term > leader.Status().Term) {
+		if n.Node != nil && n.Status().Role == cluster.Leader && (leader == nil || n.Status().Term > leader.Status().Term) {
 			leader = n
 		}
 	}

@@ -1,0 +1,156 @@
+package cluster
+
+// Finding is a problem of a cluster that needs an operator. It disappears from
+// the status when its cause has ended.
+type Finding struct {
+	// Code is the kind of the problem. Programs and alerts can rely on it.
+	Code Code
+	// Node is the ID of the node that has the problem. It is empty if the
+	// problem concerns the whole cluster.
+	Node string
+	// Critical is true if clients are affected already, or will be affected by
+	// the next failure.
+	Critical bool
+	// Text describes the problem, and Fix says what to do. Both are for people,
+	// and their wording can change in any version.
+	Text, Fix string
+}
+
+// Code is the kind of a [Finding]. The meaning of a code never changes, but
+// later versions can add codes. The operators' guide,
+// examples/standalone/OPERATIONS.md, has the remedy for each code.
+type Code string
+
+// Findings about the majority of the voters.
+const (
+	// NoQuorum means that at most half of the voters answer. The cluster
+	// accepts no changes until a majority is back.
+	NoQuorum Code = "NO_QUORUM"
+	// NoFailureTolerated means that some voters are down or lag, so that the
+	// next failure stops all changes.
+	NoFailureTolerated Code = "NO_FAILURE_TOLERATED"
+	// TwoVoters means that the cluster has two voters. It needs both for each
+	// change, and so tolerates no failure.
+	TwoVoters Code = "TWO_VOTERS"
+	// VotersShareMachine means that several voters advertise the same host, and
+	// would fail together.
+	VotersShareMachine Code = "VOTERS_SHARE_MACHINE"
+	// LeaderChanges means that the cluster has elected unusually many leaders
+	// in the last hour. Clients wait during each election.
+	LeaderChanges Code = "LEADER_CHANGES"
+)
+
+// Findings about single servers and their connections.
+const (
+	// DeadServer means that a server has not answered the leader for a minute,
+	// or that no server could reach it during a diagnosis.
+	DeadServer Code = "DEAD_SERVER"
+	// ServerLags means that a server answers, but does not keep up with the
+	// log. The server sends its clients to other nodes.
+	ServerLags Code = "SERVER_LAGS"
+	// CatchUpRepeats means that a server needs one snapshot after the other,
+	// because the log grows faster than the server receives it.
+	CatchUpRepeats Code = "CATCH_UP_REPEATS"
+	// LeaderUnreachable means that a node hears the leader but cannot call it.
+	// The node sends its clients to other nodes.
+	LeaderUnreachable Code = "LEADER_UNREACHABLE"
+	// AddressWrong means that a node cannot connect to the address that another
+	// server advertises. Only a diagnosis tests these connections.
+	AddressWrong Code = "ADDRESS_WRONG"
+)
+
+// Findings about nodes that join or leave.
+const (
+	// WaitingForNodes means that a new node has not yet found the nodes with
+	// which it forms or joins a cluster.
+	WaitingForNodes Code = "WAITING_FOR_NODES"
+	// ChangeWaits means that the removal of a server waits for other servers,
+	// without which the removal would endanger the majority.
+	ChangeWaits Code = "CHANGE_WAITS"
+	// NodeRemoved means that an operator has removed this node from its
+	// cluster. The node refuses clients.
+	NodeRemoved Code = "NODE_REMOVED"
+	// DuplicateNodeID means that a node asks to join with the ID of a server
+	// that still runs. The cluster refuses the new node.
+	DuplicateNodeID Code = "DUPLICATE_NODE_ID"
+	// SecondCluster means that two clusters have the same name and secret, for
+	// example because a node has lost its data directory and has formed a
+	// cluster of its own.
+	SecondCluster Code = "SECOND_CLUSTER"
+)
+
+// Findings about options and credentials.
+const (
+	// OptionsDiffer means that nodes disagree about an option that should be
+	// the same on all nodes.
+	OptionsDiffer Code = "OPTIONS_DIFFER"
+	// LevelHeld means that a server runs an older version, and keeps the
+	// cluster from using the features of the newer version.
+	LevelHeld Code = "LEVEL_HELD"
+	// SecretsDiffer means that nodes refuse each other, because they have
+	// different cluster secrets.
+	SecretsDiffer Code = "SECRETS_DIFFER"
+	// OldSecretAccepted means that a node still accepts the previous cluster
+	// secret, so the change of the secret is not complete.
+	OldSecretAccepted Code = "OLD_SECRET_ACCEPTED"
+	// CertificateExpires means that the certificate of a node, or that of an
+	// authority on which it depends, expires soon or has expired.
+	CertificateExpires Code = "CERTIFICATE_EXPIRES"
+	// ClientsShareAddress means that all recent logins came from one address,
+	// probably that of a proxy. Limits for addresses then protect nobody.
+	ClientsShareAddress Code = "CLIENTS_SHARE_ADDRESS"
+)
+
+// Findings about the machine of a node.
+const (
+	// LowDisk means that a node is short of free disk space. While most voters
+	// are, the cluster refuses new messages.
+	LowDisk Code = "LOW_DISK"
+	// SlowDisk means that writes to the raft log take so long that they delay
+	// messages.
+	SlowDisk Code = "SLOW_DISK"
+	// LowMemory means that a node has closed connections of clients in the last
+	// ten minutes, because its process was about to run out of memory.
+	LowMemory Code = "LOW_MEMORY"
+	// FewDescriptors means that the process of a node has used most of its file
+	// descriptors.
+	FewDescriptors Code = "FEW_DESCRIPTORS"
+)
+
+// Findings about clocks.
+const (
+	// ClockWrong means that the clock of a server differs from the time of the
+	// cluster by more than five minutes.
+	ClockWrong Code = "CLOCK_WRONG"
+	// ClockUnconfirmed means that the only voter has started with a clock far
+	// ahead of its log. Nobody can confirm this clock, so the node deletes no
+	// expired data for an hour.
+	ClockUnconfirmed Code = "CLOCK_UNCONFIRMED"
+	// LogTimeAhead means that a wrong clock has left a time in the future in
+	// the log. New messages get this time, and changes can fail.
+	LogTimeAhead Code = "LOG_TIME_AHEAD"
+)
+
+// Findings about the replicated state. Each of them indicates a bug, damaged
+// hardware, or a node that was started with an old copy of its directory.
+const (
+	// StatesDiffer means that the states of the voters differ at the same log
+	// entry, and that no majority has the same state.
+	StatesDiffer Code = "STATES_DIFFER"
+	// StateReplaced means that the state of a node differed from that of the
+	// majority. The node has copied another state, and keeps its former state
+	// for an examination. Only a diagnosis looks for the former state.
+	StateReplaced Code = "STATE_REPLACED"
+	// CommandOmitted means that a command has caused a panic, and that all
+	// nodes have skipped it.
+	CommandOmitted Code = "COMMAND_OMITTED"
+)
+
+// Findings about the sinks of the host program.
+const (
+	// SinkFails means that a sink returns errors. Its events wait.
+	SinkFails Code = "SINK_FAILS"
+	// SinkMissing means that events wait for a sink that the leader does not
+	// have in its options.
+	SinkMissing Code = "SINK_MISSING"
+)
