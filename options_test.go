@@ -19,7 +19,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// validOptions returns the options of a node that forms a cluster with another node.
+// validOptions returns the options of a node that forms a cluster with another
+// node.
 func validOptions(dir string) Options {
 	return Options{
 		NodeID: "app-1", DataDir: dir, Advertise: "app-1.internal:8443",
@@ -28,8 +29,8 @@ func validOptions(dir string) Options {
 	}
 }
 
-// TestOptions_Faults: New refuses each invalid option with an error that names the field and the valid values,
-// and creates no directory.
+// TestOptions_Faults: New refuses each invalid option with an error that names
+// the field and the valid values, and creates no directory.
 func TestOptions_Faults(t *testing.T) {
 	for name, tt := range map[string]struct {
 		spoil func(*Options)
@@ -110,7 +111,8 @@ func TestOptions_Faults(t *testing.T) {
 	}
 }
 
-// TestOptions_AllFaults: one error describes all invalid options, but does not contain the secret.
+// TestOptions_AllFaults: one error describes all invalid options, but does not
+// contain the secret.
 func TestOptions_AllFaults(t *testing.T) {
 	o := validOptions("")
 	o.NodeID, o.Advertise, o.MaxVoters, o.Heartbeat = "app 1", "app-1", 2, time.Millisecond
@@ -131,7 +133,8 @@ func TestOptions_AllFaults(t *testing.T) {
 	}
 }
 
-// TestOptions_Defaults: withDefaults sets the documented defaults, and only in fields that are zero.
+// TestOptions_Defaults: withDefaults sets the documented defaults, and only in
+// fields that are zero.
 func TestOptions_Defaults(t *testing.T) {
 	got := Options{}.withDefaults()
 	if got.Logger == nil {
@@ -158,8 +161,8 @@ func TestOptions_Defaults(t *testing.T) {
 	}
 }
 
-// TestNew_CopiesOptions: New does not modify the options of the caller, and later changes by the caller do not
-// affect the node.
+// TestNew_CopiesOptions: New does not modify the options of the caller, and
+// later changes by the caller do not affect the node.
 func TestNew_CopiesOptions(t *testing.T) {
 	o := validOptions(filepath.Join(t.TempDir(), "data"))
 	o.PeerTLS = &tls.Config{ServerName: "before"}
@@ -182,7 +185,8 @@ func TestNew_CopiesOptions(t *testing.T) {
 	}
 }
 
-// TestStatus_ToProto: the status in the client API is complete, and Role has the numbers and names of the schema.
+// TestStatus_ToProto: the status in the client API is complete, and Role has
+// the numbers and names of the schema.
 func TestStatus_ToProto(t *testing.T) {
 	status := cluster.Status{
 		NodeID: "n1", ClusterID: "c", Role: cluster.Leader, Term: 2, Leader: "n1", Applied: 3, Ready: true, Detail: "d",

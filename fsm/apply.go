@@ -15,12 +15,13 @@ import (
 // Apply applies one entry, as ApplyBatch does.
 func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch applies log entries and writes them to the state in one Pebble batch. The response to a
-// command entry is the []*state.Result of its commands. The response to an entry that was not applied is
-// an error.
+// ApplyBatch applies log entries and writes them to the state in one Pebble
+// batch. The response to a command entry is the []*state.Result of its
+// commands. The response to an entry that was not applied is an error.
 //
-// After a fault ApplyBatch applies nothing. raft continues to count entries as applied, but the state
-// stays at the last entry before the fault, and continues there after a restart.
+// After a fault ApplyBatch applies nothing. raft continues to count entries as
+// applied, but the state stays at the last entry before the fault, and
+// continues there after a restart.
 func (f *FSM) ApplyBatch(logs []*raft.Log) (responses []any) {
 	responses = make([]any, len(logs))
 	defer func() {
@@ -57,8 +58,8 @@ func (f *FSM) applyLogs(logs []*raft.Log, responses []any) error {
 		entryStart := time.Now()
 		results, err := b.Apply(l.Index, l.Term, l.Data)
 		if err != nil {
-			// The batch may contain a part of this entry, so the entries before it are applied again in a
-			// new batch.
+			// The batch may contain a part of this entry, so the entries before
+			// it are applied again in a new batch.
 			return errors.Join(err, b.Close(), f.applyLogs(logs[:i], responses))
 		}
 		responses[i] = results

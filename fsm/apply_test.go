@@ -20,8 +20,9 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// The response to a command entry is the results of its commands, and the response to an entry that was
-// already applied is an error. Events are published in log order.
+// The response to a command entry is the results of its commands, and the
+// response to an entry that was already applied is an error. Events are
+// published in log order.
 func TestApply(t *testing.T) {
 	logs := makeLog(t, 100)
 	fsm := newTestFSM(t)
@@ -58,8 +59,9 @@ func TestApply(t *testing.T) {
 	}
 }
 
-// An entry that this binary cannot apply stops the FSM directly before it. The entries before it are
-// applied and published. No later entry is applied. After a restart the state stops at the same entry.
+// An entry that this binary cannot apply stops the FSM directly before it. The
+// entries before it are applied and published. No later entry is applied. After
+// a restart the state stops at the same entry.
 func TestApply_StopsAtBadEntry(t *testing.T) {
 	good := makeLog(t, 40)
 	send := newCommand(t, actors[0], nil, &state.SendMessage{Target: state.ToUser("user1"), Text: "half of an entry"})
@@ -153,7 +155,8 @@ func TestApply_StopsAtBadEntry(t *testing.T) {
 	}
 }
 
-// A panic is a fault and does not end the process. Nothing of its batch is applied.
+// A panic is a fault and does not end the process. Nothing of its batch is
+// applied.
 func TestApply_Panic(t *testing.T) {
 	logs := makeLog(t, 40)
 	fsm := newTestFSM(t)
@@ -171,8 +174,9 @@ func TestApply_Panic(t *testing.T) {
 	}
 }
 
-// From level 2 on, a command that panics is skipped on every node, and the FSM continues. If it panics on
-// one node only, because a record there is damaged, that node stops when the states are compared.
+// From level 2 on, a command that panics is skipped on every node, and the FSM
+// continues. If it panics on one node only, because a record there is damaged,
+// that node stops when the states are compared.
 func TestApply_Quarantine(t *testing.T) {
 	logs := makeLog(t, 40)
 	session := []byte("s\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x02")
@@ -224,8 +228,8 @@ func TestResults(t *testing.T) {
 	}
 }
 
-// When the directory of the state is lost, Persist and Close return the fault and do not wait for the
-// disk.
+// When the directory of the state is lost, Persist and Close return the fault
+// and do not wait for the disk.
 func TestFSM_DiskFails(t *testing.T) {
 	for name, use := range map[string]func(fsm *testFSM) error{
 		"snapshot": func(fsm *testFSM) error {
@@ -260,8 +264,8 @@ func TestFSM_DiskFails(t *testing.T) {
 	}
 }
 
-// WaitApplied returns when the state contains the entry, and not earlier. Otherwise it returns the
-// reason.
+// WaitApplied returns when the state contains the entry, and not earlier.
+// Otherwise it returns the reason.
 func TestFSM_WaitApplied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		logs := makeLog(t, 40)
@@ -321,8 +325,8 @@ func TestFSM_WaitApplied(t *testing.T) {
 	})
 }
 
-// Close waits for all views, also for those of a replaced state. Afterwards View and Snapshot fail, and a
-// second Close has no effect.
+// Close waits for all views, also for those of a replaced state. Afterwards
+// View and Snapshot fail, and a second Close has no effect.
 func TestFSM_Close(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		logs := makeLog(t, 40)

@@ -12,8 +12,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// crashedDir returns the directory of a process that died after entry 40. state-00000001 is at entry 30,
-// and there are snapshots of entries 20 and 30.
+// crashedDir returns the directory of a process that died after entry 40.
+// state-00000001 is at entry 30, and there are snapshots of entries 20 and 30.
 func crashedDir(t testing.TB, logs []*raft.Log) (dir string) {
 	t.Helper()
 	fsm := newTestFSM(t)
@@ -25,8 +25,8 @@ func crashedDir(t testing.TB, logs []*raft.Log) (dir string) {
 	return copyLiveDir(t, fsm.dir)
 }
 
-// Wherever a process dies, the next one opens the state of some entry, and replaying raft's log restores
-// the same state as before.
+// Wherever a process dies, the next one opens the state of some entry, and
+// replaying raft's log restores the same state as before.
 func TestOpen_AfterCrash(t *testing.T) {
 	logs := makeLog(t, 60)
 	crashed := crashedDir(t, logs)
@@ -137,7 +137,8 @@ func removeTree(t testing.TB, path string) {
 	}
 }
 
-// Damage that a crash cannot cause makes Open fail. The error contains the path.
+// Damage that a crash cannot cause makes Open fail. The error contains the
+// path.
 func TestOpen_Damaged(t *testing.T) {
 	crashed := crashedDir(t, makeLog(t, 60))
 	for name, tt := range map[string]struct {
@@ -224,8 +225,8 @@ func flipBit(t testing.TB, path string) string {
 	return path
 }
 
-// A killed process loses only the data in its memory. Replaying the log restores the same state, byte
-// for byte.
+// A killed process loses only the data in its memory. Replaying the log
+// restores the same state, byte for byte.
 func TestOpen_Killed(t *testing.T) {
 	logs := makeLog(t, 60)
 	fsm := newTestFSM(t)

@@ -9,8 +9,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// optionalWAL is the file system of a state. Pebble creates an empty *.log file in spite of DisableWAL, and copies it into each
-// checkpoint. Snapshots and backups must not fail after another program has deleted it.
+// optionalWAL is the file system of a state. Pebble creates an empty *.log file
+// in spite of DisableWAL, and copies it into each checkpoint. Snapshots and
+// backups must not fail after another program has deleted it.
 type optionalWAL struct{ vfs.FS }
 
 func (o optionalWAL) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
@@ -21,8 +22,9 @@ func (o optionalWAL) Open(name string, opts ...vfs.OpenOption) (vfs.File, error)
 	return f, err
 }
 
-// Incomplete returns the directory of a snapshot from which another program has deleted files, or "". It ignores read errors.
-// The snapshots must be on the disk of the machine.
+// Incomplete returns the directory of a snapshot from which another program has
+// deleted files, or "". It ignores read errors. The snapshots must be on the
+// disk of the machine.
 func (s *Snapshots) Incomplete() string {
 	s.mu.Lock()
 	list := slices.Clone(s.list)

@@ -8,14 +8,16 @@ import (
 // maxCompactedBytes limits the records that Compact reads and rewrites.
 const maxCompactedBytes = 256 << 20
 
-// Removals returns a number that changes when messages expire or are removed with their room.
+// Removals returns a number that changes when messages expire or are removed
+// with their room.
 func (f *FSM) Removals() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.state.Removals()
 }
 
-// CompactionSpace estimates the disk space in bytes for the compaction of level 0 that the next flush can start. It is 0 if none is due.
+// CompactionSpace estimates the disk space in bytes for the compaction of level
+// 0 that the next flush can start. It is 0 if none is due.
 func (f *FSM) CompactionSpace() uint64 {
 	s, ok := f.acquireStore()
 	if !ok {
@@ -34,8 +36,10 @@ func (f *FSM) CompactionSpace() uint64 {
 	return uint64(levels[0].TablesSize)
 }
 
-// Compact rewrites the state if at least half of it was removed and the rest fits into space bytes, and reports whether it did.
-// Pebble itself deletes removed ranges from the lower levels, but not from level 0, which has most of a small state.
+// Compact rewrites the state if at least half of it was removed and the rest
+// fits into space bytes, and reports whether it did. Pebble itself deletes
+// removed ranges from the lower levels, but not from level 0, which has most of
+// a small state.
 func (f *FSM) Compact(ctx context.Context, space uint64) (bool, error) {
 	s, ok := f.acquireStore()
 	if !ok {
@@ -60,7 +64,8 @@ func (f *FSM) Compact(ctx context.Context, space uint64) (bool, error) {
 	if err := it.Close(); err != nil || remaining >= limit {
 		return false, err
 	}
-	// A view from before the removal would make Pebble copy the removed records as well.
+	// A view from before the removal would make Pebble copy the removed records
+	// as well.
 	if now := s.db.Metrics().Snapshots; now.Count > 0 && now.EarliestSeqNum <= m.Snapshots.EarliestSeqNum {
 		return false, errors.New("the state is being read")
 	}
@@ -70,7 +75,8 @@ func (f *FSM) Compact(ctx context.Context, space uint64) (bool, error) {
 	return true, s.db.Compact(ctx, []byte{0}, []byte{0xff}, false)
 }
 
-// acquireStore returns the current store unless the FSM is closed. The caller releases it.
+// acquireStore returns the current store unless the FSM is closed. The caller
+// releases it.
 func (f *FSM) acquireStore() (*store, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -1,5 +1,6 @@
-// Package fsm connects raft to the replicated state. It applies log entries to package state in batches,
-// takes and installs snapshots, and publishes the events of committed entries.
+// Package fsm connects raft to the replicated state. It applies log entries to
+// package state in batches, takes and installs snapshots, and publishes the
+// events of committed entries.
 package fsm
 
 import (
@@ -23,40 +24,47 @@ import (
 )
 
 const (
-	// flushTimeout is how long Close waits for memtables to be written to disk. Entries that are not
-	// written are replayed from raft's log.
+	// flushTimeout is how long Close waits for memtables to be written to disk.
+	// Entries that are not written are replayed from raft's log.
 	flushTimeout = 10 * time.Second
-	// flushStore checks every flushPollInterval, at most maxFlushPolls times, whether a running flush is
-	// finished.
+	// flushStore checks every flushPollInterval, at most maxFlushPolls times,
+	// whether a running flush is finished.
 	flushPollInterval, maxFlushPolls = 5 * time.Millisecond, 100
-	// closeTimeout limits how long Close waits after a fault, because the disk may hang.
+	// closeTimeout limits how long Close waits after a fault, because the disk
+	// may hang.
 	closeTimeout = 5 * time.Second
 )
 
 // Options configures an FSM. All fields but FS and ObserveApply are required.
 type Options struct {
-	// Dir contains the state and the snapshots. The directory must exist, and no other FSM may use it.
+	// Dir contains the state and the snapshots. The directory must exist, and
+	// no other FSM may use it.
 	Dir    string
 	Logger *zap.Logger
-	// FS is the file system that contains Dir. nil means the file system of the machine.
+	// FS is the file system that contains Dir. nil means the file system of the
+	// machine.
 	FS vfs.FS
-	// Publish receives the events of each batch that has any, in log order. It is called on raft's
-	// goroutine and must not block. After a restart it may receive events again.
+	// Publish receives the events of each batch that has any, in log order. It
+	// is called on raft's goroutine and must not block. After a restart it may
+	// receive events again.
 	Publish func([]state.Event)
-	// Skipped is called after a snapshot has replaced the state. Publish does not receive the events of
-	// the entries in between.
+	// Skipped is called after a snapshot has replaced the state. Publish does
+	// not receive the events of the entries in between.
 	Skipped func()
-	// Fault is called, perhaps more than once, when the FSM stops because of an error: the disk failed,
-	// data is damaged, or a newer version wrote the log. It must not block.
+	// Fault is called, perhaps more than once, when the FSM stops because of an
+	// error: the disk failed, data is damaged, or a newer version wrote the
+	// log. It must not block.
 	Fault func(error)
-	// ObserveApply receives the time that each batch of entries has taken, and the time of its slowest entry. The latter
-	// includes the commit of the whole batch.
+	// ObserveApply receives the time that each batch of entries has taken, and
+	// the time of its slowest entry. The latter includes the commit of the
+	// whole batch.
 	ObserveApply func(batch, slowestEntry time.Duration)
 }
 
-// FSM implements raft.BatchingFSM. raft calls Apply, ApplyBatch, Snapshot and Restore. All other methods
-// are safe for concurrent use, except those that require that raft is not running. An FSM has no
-// background goroutines except those of Pebble.
+// FSM implements raft.BatchingFSM. raft calls Apply, ApplyBatch, Snapshot and
+// Restore. All other methods are safe for concurrent use, except those that
+// require that raft is not running. An FSM has no background goroutines except
+// those of Pebble.
 type FSM struct {
 	options        Options
 	fs             files.FS
@@ -79,10 +87,11 @@ var (
 	_ raft.BatchingFSM = (*FSM)(nil)
 )
 
-// Open opens the state in o.Dir, or creates one. If the state is behind the newest snapshot, because the
-// process died before it installed the snapshot, Open installs it. raft would not: with
-// NoSnapshotRestoreOnStart it assumes that the entries of the newest snapshot are applied
-// (restoreSnapshot in raft's api.go).
+// Open opens the state in o.Dir, or creates one. If the state is behind the
+// newest snapshot, because the process died before it installed the snapshot,
+// Open installs it. raft would not: with NoSnapshotRestoreOnStart it assumes
+// that the entries of the newest snapshot are applied (restoreSnapshot in
+// raft's api.go).
 func Open(o Options) (*FSM, error) {
 	f := &FSM{options: o, fs: files.FS{FS: cmp.Or[vfs.FS](o.FS, files.Disk)}}
 	f.fault.Store(newFirstFault())
@@ -103,8 +112,8 @@ func Open(o Options) (*FSM, error) {
 	return f, nil
 }
 
-// InstallNewestSnapshot replaces the state with the newest snapshot if the state is behind it. raft must
-// not be running.
+// InstallNewestSnapshot replaces the state with the newest snapshot if the
+// state is behind it. raft must not be running.
 func (f *FSM) InstallNewestSnapshot() error {
 	newest, ok := f.snapshots.newest()
 	if !ok || f.state.Applied() >= newest.manifest.AppliedIndex {
@@ -136,8 +145,8 @@ func (f *FSM) openState(dir string) error {
 	return nil
 }
 
-// publishStatus updates the values that ClusterID, Comparison, TimeMS and Applied return, and wakes callers of
-// WaitApplied.
+// publishStatus updates the values that ClusterID, Comparison, TimeMS and
+// Applied return, and wakes callers of WaitApplied.
 func (f *FSM) publishStatus() {
 	f.timeMS.Store(f.state.TimeMS())
 	if id := f.state.ClusterID(); id != f.ClusterID() {
@@ -148,11 +157,12 @@ func (f *FSM) publishStatus() {
 	f.applied.advance(f.state.Applied())
 }
 
-// Comparison returns the data for comparing this state with those of other nodes, as of the last applied
-// entry.
+// Comparison returns the data for comparing this state with those of other
+// nodes, as of the last applied entry.
 func (f *FSM) Comparison() state.Comparison { return *f.comparison.Load() }
 
-// ClusterID returns the ID of the cluster. It is empty until the first command of the cluster is applied.
+// ClusterID returns the ID of the cluster. It is empty until the first command
+// of the cluster is applied.
 func (f *FSM) ClusterID() string {
 	if id := f.clusterID.Load(); id != nil {
 		return *id
@@ -160,11 +170,12 @@ func (f *FSM) ClusterID() string {
 	return ""
 }
 
-// removeWhenUnused closes a store and removes its directory as soon as it has no views.
+// removeWhenUnused closes a store and removes its directory as soon as it has
+// no views.
 func removeWhenUnused(s *store) { s.retire("") }
 
-// replaceState replaces the current state with a copy of the state in a snapshot. Then it calls retireOld
-// with the old store.
+// replaceState replaces the current state with a copy of the state in a
+// snapshot. Then it calls retireOld with the old store.
 func (f *FSM) replaceState(from *storedSnapshot, retireOld func(*store)) error {
 	if ownCluster, otherCluster := f.ClusterID(), from.manifest.ClusterId; ownCluster != "" && otherCluster != ownCluster {
 		return fmt.Errorf("a snapshot of cluster %q cannot replace the state of cluster %q: %w", otherCluster, ownCluster, chaterr.ErrOtherCluster)
@@ -175,7 +186,8 @@ func (f *FSM) replaceState(from *storedSnapshot, retireOld func(*store)) error {
 		return errors.Join(fmt.Errorf("install the state in %s: %w", from.stateDir(), err), f.fs.RemoveAll(dir+tempSuffix))
 	}
 	if err := f.openState(dir); err != nil {
-		return errors.Join(err, f.fs.RemoveAll(dir)) // otherwise the next attempt would find the directory
+		// otherwise the next attempt would find the directory
+		return errors.Join(err, f.fs.RemoveAll(dir))
 	}
 	retireOld(old)
 	return nil
@@ -184,8 +196,8 @@ func (f *FSM) replaceState(from *storedSnapshot, retireOld func(*store)) error {
 // Snapshots returns the snapshot store for raft.
 func (f *FSM) Snapshots() *Snapshots { return f.snapshots }
 
-// View returns a view of the current state. The caller must close it. The error is chaterr.ErrClosed or
-// wraps chaterr.ErrFault.
+// View returns a view of the current state. The caller must close it. The error
+// is chaterr.ErrClosed or wraps chaterr.ErrFault.
 func (f *FSM) View() (*state.View, error) {
 	if err := f.Err(); err != nil {
 		return nil, err
@@ -200,36 +212,42 @@ func (f *FSM) View() (*state.View, error) {
 	return state.NewView(s.db, s.release)
 }
 
-// TimeMS returns the latest time of all applied entries, in milliseconds since 1970.
+// TimeMS returns the latest time of all applied entries, in milliseconds
+// since 1970.
 func (f *FSM) TimeMS() int64 { return f.timeMS.Load() }
 
-// Applied returns the index of the last command that the state contains. raft's own AppliedIndex may be
-// higher: it also counts entries that the FSM has not applied yet.
+// Applied returns the index of the last command that the state contains. raft's
+// own AppliedIndex may be higher: it also counts entries that the FSM has not
+// applied yet.
 func (f *FSM) Applied() uint64 { return f.applied.get() }
 
-// WaitApplied waits until the state contains the command at index. The error is the cause of ctx or wraps
-// chaterr.ErrFault.
+// WaitApplied waits until the state contains the command at index. The error is
+// the cause of ctx or wraps chaterr.ErrFault.
 func (f *FSM) WaitApplied(ctx context.Context, index uint64) error {
 	return f.applied.wait(ctx, index, f.fault.Load().occurred, f.Err)
 }
 
-// Err returns the first fault, wrapped in chaterr.ErrFault, or nil if there was none.
+// Err returns the first fault, wrapped in chaterr.ErrFault, or nil if there was
+// none.
 func (f *FSM) Err() error { return f.fault.Load().err() }
 
 // Fail stops the FSM as a fault of its own does. It does not block.
 func (f *FSM) Fail(err error) { f.fail(err) }
 
-// fail records a fault. From then on the FSM applies nothing and returns no views and snapshots.
+// fail records a fault. From then on the FSM applies nothing and returns no
+// views and snapshots.
 func (f *FSM) fail(err error) {
 	f.fault.Load().set(err)
 	f.options.Fault(err)
 }
 
-// flushStore writes the memtables of s to disk. It returns the first fault, if there is one: after a
-// fault, Pebble reports success for writes that were discarded (see files.OpenPebble).
+// flushStore writes the memtables of s to disk. It returns the first fault, if
+// there is one: after a fault, Pebble reports success for writes that were
+// discarded (see files.OpenPebble).
 //
-// If Pebble is already writing a full memtable, flushStore first waits for that, for a limited time.
-// Pebble has only two memtables, so a second flush at the same time would block all writes.
+// If Pebble is already writing a full memtable, flushStore first waits for
+// that, for a limited time. Pebble has only two memtables, so a second flush at
+// the same time would block all writes.
 func (f *FSM) flushStore(s *store, timeout <-chan time.Time) error {
 	waitFor := func(done <-chan struct{}) error {
 		select {
@@ -255,9 +273,10 @@ func (f *FSM) flushStore(s *store, timeout <-chan time.Time) error {
 	return waitFor(done)
 }
 
-// Close writes the memtables to disk, so that the next start need not replay entries, and closes the
-// state. It waits until all views are closed. After a fault, and for a disk that hangs, it waits a few
-// seconds at most. raft must be shut down before.
+// Close writes the memtables to disk, so that the next start need not replay
+// entries, and closes the state. It waits until all views are closed. After a
+// fault, and for a disk that hangs, it waits a few seconds at most. raft must
+// be shut down before.
 func (f *FSM) Close() error {
 	f.mu.Lock()
 	s, stores := f.store, f.stores

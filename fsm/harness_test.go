@@ -35,7 +35,8 @@ type testFSM struct {
 	faults  []error
 }
 
-// tryOpenFSM opens the FSM in dir. The FSM is closed at the end of the test, if not before.
+// tryOpenFSM opens the FSM in dir. The FSM is closed at the end of the test, if
+// not before.
 func tryOpenFSM(t testing.TB, dir string) (*testFSM, error) {
 	t.Helper()
 	fsm := &testFSM{t: t, dir: dir}
@@ -63,8 +64,8 @@ func newTestFSM(t testing.TB) *testFSM {
 	return openFSM(t, t.TempDir())
 }
 
-// setRecord writes a record to the database directly. The state does not have the record in memory
-// afterwards.
+// setRecord writes a record to the database directly. The state does not have
+// the record in memory afterwards.
 func (f *testFSM) setRecord(k, v []byte) {
 	f.t.Helper()
 	unused := f.state.NewBatch() // closing a batch clears the memory
@@ -101,8 +102,8 @@ func (f *testFSM) applyAll(logs []*raft.Log, size int) {
 	}
 }
 
-// takeSnapshot takes a snapshot as raft does, and returns its ID. at is the last entry that raft has
-// sent.
+// takeSnapshot takes a snapshot as raft does, and returns its ID. at is the
+// last entry that raft has sent.
 func (f *testFSM) takeSnapshot(at *raft.Log) string {
 	f.t.Helper()
 	s, err := f.Snapshot()
@@ -241,13 +242,13 @@ func newCommand(t testing.TB, a state.Actor, op []byte, p proto.Message) *state.
 // actors are the users that makeLog creates. IDs are assigned in log order.
 var actors = []state.Actor{{Account: 1, Session: 2}, {Account: 3, Session: 4}, {Account: 5, Session: 6}}
 
-// setupEntries is the number of entries with which makeLog starts: a configuration, the cluster and its
-// users.
+// setupEntries is the number of entries with which makeLog starts: a
+// configuration, the cluster and its users.
 const setupEntries = 2 + 2*3
 
-// makeLog returns n entries: a configuration, the creation of the cluster and of three users, and random
-// messages between them, with retries. A long log covers more than the time for which operations are
-// remembered.
+// makeLog returns n entries: a configuration, the creation of the cluster and
+// of three users, and random messages between them, with retries. A long log
+// covers more than the time for which operations are remembered.
 func makeLog(t testing.TB, n int) []*raft.Log {
 	t.Helper()
 	r := rand.New(rand.NewPCG(1, uint64(n)))
@@ -288,8 +289,9 @@ func makeLog(t testing.TB, n int) []*raft.Log {
 	return logs
 }
 
-// copyLiveDir copies a directory as a process that dies now would leave it. Pebble may write in the
-// background, so the copy is repeated until no file has changed in the meantime.
+// copyLiveDir copies a directory as a process that dies now would leave it.
+// Pebble may write in the background, so the copy is repeated until no file has
+// changed in the meantime.
 func copyLiveDir(t testing.TB, from string) string {
 	t.Helper()
 	for range 1000 {
@@ -307,7 +309,8 @@ func copyLiveDir(t testing.TB, from string) string {
 	return ""
 }
 
-// describeFiles returns the names, sizes and times of all files below a directory.
+// describeFiles returns the names, sizes and times of all files below a
+// directory.
 func describeFiles(dir string) string {
 	var b strings.Builder
 	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {

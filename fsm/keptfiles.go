@@ -20,8 +20,8 @@ import (
 // the network fails for a minute, or when the follower restarts. Therefore the
 // follower keeps each complete file, with the checksum in its name, and tells
 // the leader these names. The leader omits the files for which it computes the
-// same name. That also works if the leader has a newer snapshot by then, because
-// most tables are the same. Such a stream begins with
+// same name. That also works if the leader has a newer snapshot by then,
+// because most tables are the same. Such a stream begins with
 //
 //	keptMagic, length of the list (4 bytes), list of the omitted files
 //
@@ -69,8 +69,8 @@ func (s *Snapshots) KeptFiles() []byte {
 	return []byte(strings.Join(names, "\n"))
 }
 
-// OmitFiles removes the files from the stream that the receiver has, and returns
-// the size of the stream in bytes. list is the receiver's
+// OmitFiles removes the files from the stream that the receiver has, and
+// returns the size of the stream in bytes. list is the receiver's
 // [Snapshots.KeptFiles]. OmitFiles reads the listed files. It must be called
 // before the stream is read.
 func (r *snapshotReader) OmitFiles(list []byte) int64 {
@@ -159,8 +159,9 @@ func (s *Snapshots) completeKeptFiles(r io.Reader, m *fsmpb.Snapshot, omitted ma
 	return names, err
 }
 
-// removeKeptExcept removes the kept files that a stream does not use. So keptDir
-// never has more than one snapshot. It fails if an omitted file is missing.
+// removeKeptExcept removes the kept files that a stream does not use. So
+// keptDir never has more than one snapshot. It fails if an omitted file is
+// missing.
 func (s *Snapshots) removeKeptExcept(omitted map[string]string) error {
 	if err := s.fs.MkdirAll(s.keptDir(), 0o700); err != nil {
 		return err
@@ -207,7 +208,8 @@ func (s *Snapshots) verifyKeptFile(name string, m *fsmpb.Snapshot, f *fsmpb.Snap
 // removeKeptFiles removes keptDir, unless a stream is being received. It is
 // called with the index of each new snapshot, because the node may have caught
 // up without these files. An older snapshot does not show that: raft delays the
-// node's own snapshot during a transfer, and completes it when the transfer fails.
+// node's own snapshot during a transfer, and completes it when the transfer
+// fails.
 func (s *Snapshots) removeKeptFiles(index uint64) error {
 	select {
 	case s.keptSlot <- struct{}{}:

@@ -14,7 +14,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// readRest returns the stream of the newest snapshot for a receiver with a list of kept files.
+// readRest returns the stream of the newest snapshot for a receiver with a list
+// of kept files.
 func (f *testFSM) readRest(list []byte) (*raft.SnapshotMeta, []byte) {
 	f.t.Helper()
 	newest, _ := f.Snapshots().Newest()
@@ -30,7 +31,8 @@ func (f *testFSM) readRest(list []byte) (*raft.SnapshotMeta, []byte) {
 	return meta, stream
 }
 
-// newInterruptedReceiver returns an FSM that has received all of a stream but its last byte.
+// newInterruptedReceiver returns an FSM that has received all of a stream but
+// its last byte.
 func newInterruptedReceiver(t *testing.T, meta *raft.SnapshotMeta, stream []byte) *testFSM {
 	t.Helper()
 	receiver := newTestFSM(t)
@@ -82,7 +84,8 @@ func TestKeptFiles(t *testing.T) {
 	}
 }
 
-// A kept file that is damaged or deleted fails one transfer, and is then sent again.
+// A kept file that is damaged or deleted fails one transfer, and is then sent
+// again.
 func TestKeptFiles_Damaged(t *testing.T) {
 	for name, tt := range map[string]struct {
 		damage func(path string) error

@@ -19,9 +19,10 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// ResetForNewCluster turns the state into that of a new cluster with the given servers. Afterwards there is one
-// snapshot, at the entry (index, term); all others are removed. index must not be lower than that of the
-// last applied entry. raft must not be running.
+// ResetForNewCluster turns the state into that of a new cluster with the given
+// servers. Afterwards there is one snapshot, at the entry (index, term); all
+// others are removed. index must not be lower than that of the last applied
+// entry. raft must not be running.
 func (f *FSM) ResetForNewCluster(c state.NewCluster, servers raft.Configuration, index, term uint64) error {
 	if index < f.state.Applied() {
 		return fmt.Errorf("the state contains entry %d, so the new cluster cannot start at entry %d", f.state.Applied(), index)
@@ -45,10 +46,12 @@ func (f *FSM) ResetForNewCluster(c state.NewCluster, servers raft.Configuration,
 	return f.snapshots.prune(1)
 }
 
-// Position returns the index and the term of the last applied entry. raft must not be running.
+// Position returns the index and the term of the last applied entry. raft must
+// not be running.
 func (f *FSM) Position() (index, term uint64) { return f.state.Applied(), f.state.Term() }
 
-// EntryTimeMS returns the time in the data of a log entry, in milliseconds since 1970, or 0 if the data is invalid.
+// EntryTimeMS returns the time in the data of a log entry, in milliseconds
+// since 1970, or 0 if the data is invalid.
 func EntryTimeMS(data []byte) int64 {
 	var entry fsmpb.Entry
 	if proto.Unmarshal(data, &entry) != nil {
@@ -60,8 +63,8 @@ func EntryTimeMS(data []byte) int64 {
 // diskFS accesses the directories of FSMs that are not open.
 var diskFS = files.FS{FS: files.Disk}
 
-// CopyDir copies the directory of an FSM that is not open. It links tables instead of copying them where
-// possible. It omits the directories in skip.
+// CopyDir copies the directory of an FSM that is not open. It links tables
+// instead of copying them where possible. It omits the directories in skip.
 func CopyDir(from, to string, skip ...string) error {
 	return filepath.WalkDir(from, func(path string, e os.DirEntry, err error) error {
 		if slices.Contains(skip, path) {
@@ -93,15 +96,15 @@ type CheckResult struct {
 	TimeMS     int64    // latest time of the state and the snapshots, in milliseconds since 1970
 	Records    int      // number of records in the state
 	Snapshots  int
-	// Snapshot is the index of the newest snapshot, and Configuration is the raft configuration in it.
-	// Snapshot is 0 if there is none.
+	// Snapshot is the index of the newest snapshot, and Configuration is the
+	// raft configuration in it. Snapshot is 0 if there is none.
 	Snapshot      uint64
 	SnapshotTerm  uint64 // term of the last entry in the newest snapshot
 	Configuration raft.Configuration
 }
 
-// Check reads all data in the directory of an FSM that is not open. It changes nothing. It calls report
-// for each problem.
+// Check reads all data in the directory of an FSM that is not open. It changes
+// nothing. It calls report for each problem.
 func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult) {
 	names, err := os.ReadDir(dir)
 	reportDir := func(path string, err error) {
@@ -152,8 +155,8 @@ func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult)
 	return result
 }
 
-// checkRecords reads all records of a state. If m is not nil, it first compares the state with this
-// manifest.
+// checkRecords reads all records of a state. If m is not nil, it first compares
+// the state with this manifest.
 func checkRecords(dir string, m *fsmpb.Snapshot, log *zap.Logger) (st *state.State, records int, err error) {
 	if m != nil {
 		for _, f := range m.Files {
@@ -188,8 +191,8 @@ type Backup struct {
 	Records     int
 }
 
-// CheckBackup reads a whole backup. It unpacks the backup in the directory tmp, which must not exist, and
-// removes tmp afterwards.
+// CheckBackup reads a whole backup. It unpacks the backup in the directory tmp,
+// which must not exist, and removes tmp afterwards.
 func CheckBackup(r io.Reader, tmp string, log *zap.Logger) (b Backup, err error) {
 	if err := os.Mkdir(tmp, 0o700); err != nil {
 		return b, err

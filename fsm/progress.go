@@ -6,8 +6,9 @@ import (
 	"sync"
 )
 
-// progress stores the index of the last applied entry and lets callers wait for an index. The cost of
-// advance depends on the number of callers that it wakes, not on the number that wait.
+// progress stores the index of the last applied entry and lets callers wait for
+// an index. The cost of advance depends on the number of callers that it wakes,
+// not on the number that wait.
 type progress struct {
 	mu      sync.Mutex // guards the fields below
 	index   uint64
@@ -35,8 +36,8 @@ func (p *progress) advance(index uint64) {
 	}
 }
 
-// wait blocks until index is applied. It returns the cause of ctx if ctx ends first, or faultErr() if
-// fault is closed first.
+// wait blocks until index is applied. It returns the cause of ctx if ctx ends
+// first, or faultErr() if fault is closed first.
 func (p *progress) wait(ctx context.Context, index uint64, fault <-chan struct{}, faultErr func() error) error {
 	p.mu.Lock()
 	if index <= p.index {
@@ -66,7 +67,8 @@ func (p *progress) removeWaiter(w *waiter) {
 	}
 }
 
-// waiterHeap implements heap.Interface. The waiter with the lowest index is at the top.
+// waiterHeap implements heap.Interface. The waiter with the lowest index is at
+// the top.
 type waiterHeap []*waiter
 
 func (h waiterHeap) Len() int           { return len(h) }

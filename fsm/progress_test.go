@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 )
 
-// Each waiter wakes at its index and not earlier, in any order of calls. A waiter whose context ends is
-// removed at once.
+// Each waiter wakes at its index and not earlier, in any order of calls. A
+// waiter whose context ends is removed at once.
 func TestProgress_Waiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 500

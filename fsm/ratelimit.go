@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// minPause is the shortest pause that Write sleeps for. Shorter ones are added to the next pause.
+// minPause is the shortest pause that Write sleeps for. Shorter ones are added
+// to the next pause.
 const minPause = 10 * time.Millisecond
 
-// rateLimitedWriter limits the number of bytes per second. Time in which a slow receiver took less does
-// not allow a higher rate later.
+// rateLimitedWriter limits the number of bytes per second. Time in which a slow
+// receiver took less does not allow a higher rate later.
 type rateLimitedWriter struct {
 	w              io.Writer
 	bytesPerSecond float64

@@ -19,12 +19,12 @@ import (
 	"example.com/chat/internal/cursor"
 )
 
-// benchMessages has a small default, so that running all benchmarks is quick. For measurements, set it to
-// 1,000,000 or more.
+// benchMessages has a small default, so that running all benchmarks is quick.
+// For measurements, set it to 1,000,000 or more.
 var benchMessages = flag.Int("messages", 20_000, "how many messages there are when a benchmark of reads or snapshots begins")
 
-// newFilledGenerator returns a generator whose FSM has many messages. All of them are in tables, and no
-// compaction is running.
+// newFilledGenerator returns a generator whose FSM has many messages. All of
+// them are in tables, and no compaction is running.
 func newFilledGenerator(b *testing.B, messages, users, rooms int) *messageGenerator {
 	b.Helper()
 	fsm := newTestFSM(b)
@@ -51,7 +51,8 @@ func reportQuantiles(b *testing.B, took []time.Duration) {
 	b.ReportMetric(float64(took[len(took)*99/100].Nanoseconds()), "p99-ns")
 }
 
-// BenchmarkHistory reads pages of 50 messages at random places of a long room, each with a new view.
+// BenchmarkHistory reads pages of 50 messages at random places of a long room,
+// each with a new view.
 func BenchmarkHistory(b *testing.B) {
 	g := newFilledGenerator(b, *benchMessages, 4, 1)
 	r := rand.New(rand.NewPCG(1, 2))
@@ -74,8 +75,8 @@ func BenchmarkHistory(b *testing.B) {
 	reportQuantiles(b, took)
 }
 
-// BenchmarkResume reads the 100 messages that a stream has missed, from histories of different lengths.
-// The time should not depend on the length.
+// BenchmarkResume reads the 100 messages that a stream has missed, from
+// histories of different lengths. The time should not depend on the length.
 func BenchmarkResume(b *testing.B) {
 	for _, part := range []int{10, 1} {
 		messages := *benchMessages / part
@@ -104,9 +105,10 @@ func BenchmarkResume(b *testing.B) {
 	}
 }
 
-// BenchmarkSnapshot takes snapshots while 32,000 messages per second are applied, 64 in an entry.
-// stall-ns is the longest time of an entry or of Snapshot itself while a snapshot is written. alone-ns is
-// the longest time of an entry without a snapshot.
+// BenchmarkSnapshot takes snapshots while 32,000 messages per second are
+// applied, 64 in an entry. stall-ns is the longest time of an entry or of
+// Snapshot itself while a snapshot is written. alone-ns is the longest time of
+// an entry without a snapshot.
 func BenchmarkSnapshot(b *testing.B) {
 	g := newFilledGenerator(b, *benchMessages, 4, 1000)
 	var stall, alone time.Duration
@@ -153,8 +155,9 @@ func BenchmarkSnapshot(b *testing.B) {
 	b.ReportMetric(float64(alone.Nanoseconds()), "alone-ns")
 }
 
-// BenchmarkSend sends a snapshot from the disk of one node to that of another, without a network and
-// without a rate limit. cpu-ns/MiB is the CPU time of both nodes.
+// BenchmarkSend sends a snapshot from the disk of one node to that of another,
+// without a network and without a rate limit. cpu-ns/MiB is the CPU time of
+// both nodes.
 func BenchmarkSend(b *testing.B) {
 	g := newFilledGenerator(b, *benchMessages, 4, 1000)
 	l := g.nextEntry(1)

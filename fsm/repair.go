@@ -11,20 +11,22 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// divergedDirPrefix starts the names of directories with diverged states, which are kept for examination.
-// Only the last one is kept.
+// divergedDirPrefix starts the names of directories with diverged states, which
+// are kept for examination. Only the last one is kept.
 const divergedDirPrefix = "diverged-"
 
-// Repair replaces a diverged state with the newest snapshot and ends the fault. The snapshot must come
-// from another node and be newer than the state. Repair keeps the old state in a directory of its own.
-// It removes all older snapshots, because they may have diverged too. raft must not be running.
+// Repair replaces a diverged state with the newest snapshot and ends the fault.
+// The snapshot must come from another node and be newer than the state. Repair
+// keeps the old state in a directory of its own. It removes all older
+// snapshots, because they may have diverged too. raft must not be running.
 func (f *FSM) Repair() error {
 	newest, ok := f.snapshots.newest()
 	if !ok || newest.manifest.AppliedIndex <= f.state.Applied() {
 		return errors.New("no snapshot is newer than the state")
 	}
 	old := f.store
-	if done, err := old.db.AsyncFlush(); err == nil { // so that the kept directory has the whole state
+	// so that the kept directory has the whole state
+	if done, err := old.db.AsyncFlush(); err == nil {
 		select {
 		case <-done:
 		case <-time.After(closeTimeout):
@@ -43,7 +45,8 @@ func (f *FSM) Repair() error {
 	return f.snapshots.prune(1)
 }
 
-// DivergedDir returns the directory with the state that Repair has kept. It is empty if there is none.
+// DivergedDir returns the directory with the state that Repair has kept. It is
+// empty if there is none.
 func (f *FSM) DivergedDir() string {
 	names, _ := f.fs.SortedNames(f.options.Dir) // other operations report a disk that fails
 	for _, name := range names {

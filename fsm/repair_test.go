@@ -13,8 +13,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// newDivergedFSM returns an FSM that has stopped because its state has diverged, one with the correct
-// state, and the log.
+// newDivergedFSM returns an FSM that has stopped because its state has
+// diverged, one with the correct state, and the log.
 func newDivergedFSM(t *testing.T) (bad, good *testFSM, logs []*raft.Log) {
 	t.Helper()
 	logs = makeLog(t, 40)[:20]
@@ -41,8 +41,9 @@ func newDivergedFSM(t *testing.T) (bad, good *testFSM, logs []*raft.Log) {
 	return bad, good, append(logs, newEntry(t, 25, logStart, send))
 }
 
-// A diverged state is replaced with the snapshot of another node, and the FSM continues. The old state is
-// kept in its own directory, and its snapshots are removed.
+// A diverged state is replaced with the snapshot of another node, and the FSM
+// continues. The old state is kept in its own directory, and its snapshots are
+// removed.
 func TestRepair(t *testing.T) {
 	bad, good, logs := newDivergedFSM(t)
 	before := dumpState(t, bad.FSM)
@@ -83,7 +84,8 @@ func TestRepair(t *testing.T) {
 
 func secondValue[A, B any](_ A, b B) B { return b }
 
-// If the process dies between Import and Repair, Open installs the snapshot of the other node.
+// If the process dies between Import and Repair, Open installs the snapshot of
+// the other node.
 func TestRepair_Crash(t *testing.T) {
 	bad, good, logs := newDivergedFSM(t)
 	if err := bad.Repair(); err == nil {

@@ -16,7 +16,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// Create starts a snapshot. The snapshot exists after the sink is closed without an error.
+// Create starts a snapshot. The snapshot exists after the sink is closed
+// without an error.
 func (s *Snapshots) Create(_ raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	return s.create(index, term, c, configIndex)
 }
@@ -32,8 +33,9 @@ func (s *Snapshots) create(index, term uint64, c raft.Configuration, configIndex
 	return k, s.fs.MkdirAll(k.tempDir(), 0o700)
 }
 
-// Import reads a snapshot that another node has sent outside of raft. When Import returns without an
-// error, the snapshot exists and FSM.Repair can install it.
+// Import reads a snapshot that another node has sent outside of raft. When
+// Import returns without an error, the snapshot exists and FSM.Repair can
+// install it.
 func (s *Snapshots) Import(r io.Reader) error {
 	m, err := readManifest(r)
 	if err != nil {
@@ -57,7 +59,8 @@ func (s *Snapshots) Import(r io.Reader) error {
 	return k.Close()
 }
 
-// DecodeConfiguration is raft.DecodeConfiguration, but returns an error instead of a panic.
+// DecodeConfiguration is raft.DecodeConfiguration, but returns an error instead
+// of a panic.
 func DecodeConfiguration(b []byte) (c raft.Configuration, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -67,7 +70,8 @@ func DecodeConfiguration(b []byte) (c raft.Configuration, err error) {
 	return raft.DecodeConfiguration(b), nil
 }
 
-// sink writes a snapshot. The data is either a checkpoint of this node's state or a stream from a leader.
+// sink writes a snapshot. The data is either a checkpoint of this node's state
+// or a stream from a leader.
 type sink struct {
 	snapshots  *Snapshots
 	dir        string
@@ -97,8 +101,8 @@ func (k *sink) checkpoint(cluster string, applied uint64, write func(dir string)
 	return err
 }
 
-// Write always fails. It is not needed: raft copies a stream with io.Copy, which calls ReadFrom, and
-// Persist calls checkpoint.
+// Write always fails. It is not needed: raft copies a stream with io.Copy,
+// which calls ReadFrom, and Persist calls checkpoint.
 func (k *sink) Write([]byte) (int, error) {
 	return 0, errors.ErrUnsupported
 }
@@ -122,8 +126,9 @@ func (c *countingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// receive reads the stream into the temporary directory. Index and term in the stream must be those that
-// raft passed to Create. The raft configuration is taken from Create.
+// receive reads the stream into the temporary directory. Index and term in the
+// stream must be those that raft passed to Create. The raft configuration is
+// taken from Create.
 func (k *sink) receive(r io.Reader) error {
 	dir := filepath.Join(k.tempDir(), "state")
 	if err := k.snapshots.fs.MkdirAll(dir, 0o700); err != nil {
@@ -137,8 +142,8 @@ func (k *sink) receive(r io.Reader) error {
 		return fmt.Errorf("%w: the stream has the snapshot of entry %d in term %d, not that of entry %d in term %d",
 			chaterr.ErrCorrupt, m.Index, m.Term, k.manifest.Index, k.manifest.Term)
 	}
-	// The state must be verified before the snapshot is durable: the function that OnDurable has set then
-	// deletes conflicting log entries.
+	// The state must be verified before the snapshot is durable: the function
+	// that OnDurable has set then deletes conflicting log entries.
 	if err := verifyState(k.snapshots.fs, dir, m, k.snapshots.log); err != nil {
 		return err
 	}
@@ -161,7 +166,8 @@ func (k *sink) Close() error {
 		return err
 	}
 	k.snapshots.mu.Lock()
-	// A newer snapshot may have come from a leader in the meantime, so this one is not always the last.
+	// A newer snapshot may have come from a leader in the meantime, so this one
+	// is not always the last.
 	at, _ := slices.BinarySearchFunc(k.snapshots.list, snap, func(a, b *storedSnapshot) int { return strings.Compare(a.dir, b.dir) })
 	k.snapshots.list = slices.Insert(k.snapshots.list, at, snap)
 	onDurable := k.snapshots.onDurable
@@ -185,7 +191,8 @@ func (k *sink) makeDurable() error {
 	if err := k.snapshots.fs.WriteFile(filepath.Join(k.tempDir(), "manifest"), head); err != nil {
 		return err
 	}
-	if err := k.snapshots.fs.SyncDir(k.tempDir()); err != nil { // otherwise a crash could leave a snapshot without a manifest
+	// otherwise a crash could leave a snapshot without a manifest
+	if err := k.snapshots.fs.SyncDir(k.tempDir()); err != nil {
 		return err
 	}
 	if err := k.snapshots.fs.Rename(k.tempDir(), k.dir); err != nil {

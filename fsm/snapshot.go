@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Snapshot returns at once. Persist does the work while raft continues to apply entries. Therefore the
-// data may contain entries after the one that raft names the snapshot by. ApplyBatch skips these entries
-// when raft sends them again.
+// Snapshot returns at once. Persist does the work while raft continues to apply
+// entries. Therefore the data may contain entries after the one that raft names
+// the snapshot by. ApplyBatch skips these entries when raft sends them again.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.Err(); err != nil {
 		return nil, err // raft counts entries as applied that the state does not contain
@@ -41,8 +41,8 @@ func (s *fsmSnapshot) Persist(sink raft.SnapshotSink) error {
 	err := s.fsm.flushStore(s.store, nil)
 	if err == nil {
 		err = c.checkpoint(s.clusterID, s.applied, func(dir string) error {
-			// After a fault, Checkpoint succeeds although its writes were discarded (see
-			// files.OpenPebble).
+			// After a fault, Checkpoint succeeds although its writes were
+			// discarded (see files.OpenPebble).
 			return errors.Join(s.store.db.Checkpoint(dir), s.fsm.Err())
 		})
 	}
@@ -54,13 +54,14 @@ func (s *fsmSnapshot) Persist(sink raft.SnapshotSink) error {
 
 func (s *fsmSnapshot) Release() { s.store.release() }
 
-// checkpointer is a raft.SnapshotSink that stores a Pebble checkpoint instead of a stream.
+// checkpointer is a raft.SnapshotSink that stores a Pebble checkpoint instead
+// of a stream.
 type checkpointer interface {
 	checkpoint(cluster string, applied uint64, write func(dir string) error) error
 }
 
-// Restore replaces the state with a snapshot from the FSM's own snapshot store. If it fails, the old
-// state remains in use.
+// Restore replaces the state with a snapshot from the FSM's own snapshot store.
+// If it fails, the old state remains in use.
 func (f *FSM) Restore(rc io.ReadCloser) error {
 	if w, ok := rc.(raft.ReadCloserWrapper); ok {
 		rc = w.WrappedReadCloser()

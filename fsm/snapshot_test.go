@@ -19,14 +19,15 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// startedSnapshot is a snapshot that was started on raft's goroutine and is written on another one.
+// startedSnapshot is a snapshot that was started on raft's goroutine and is
+// written on another one.
 type startedSnapshot struct {
 	raft.FSMSnapshot
 	lastEntry *raft.Log // the last entry that raft had sent
 }
 
-// snapshotUnderLoad applies a log in batches while another goroutine writes snapshots. It returns their
-// streams.
+// snapshotUnderLoad applies a log in batches while another goroutine writes
+// snapshots. It returns their streams.
 func snapshotUnderLoad(t *testing.T, fsm *testFSM, logs []*raft.Log, snapshots int) (metas []*raft.SnapshotMeta, streams [][]byte) {
 	t.Helper()
 	requests, started := make(chan struct{}), make(chan startedSnapshot)
@@ -74,9 +75,10 @@ func snapshotUnderLoad(t *testing.T, fsm *testFSM, logs []*raft.Log, snapshots i
 	}
 }
 
-// A snapshot that is written while entries are applied leads to the same state as the whole log, together
-// with the log after it. This holds for a follower without data and for one with a part of the log.
-// Entries that the snapshot already contains are skipped.
+// A snapshot that is written while entries are applied leads to the same state
+// as the whole log, together with the log after it. This holds for a follower
+// without data and for one with a part of the log. Entries that the snapshot
+// already contains are skipped.
 func TestSnapshot_UnderLoad(t *testing.T) {
 	logs := makeLog(t, 500)
 	leader := newTestFSM(t)
@@ -117,8 +119,8 @@ func (s slowLock) Lock(name string) (io.Closer, error) {
 	return s.FS.Lock(name)
 }
 
-// Two followers receive the same snapshot. Its state is opened for one after the other. The second one
-// waits in a way that does not stop the fake clock.
+// Two followers receive the same snapshot. Its state is opened for one after
+// the other. The second one waits in a way that does not stop the fake clock.
 func TestSnapshot_ConcurrentSends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsm, logs := &testFSM{t: t, dir: "state"}, makeLog(t, 20)
@@ -155,10 +157,11 @@ func TestSnapshot_ConcurrentSends(t *testing.T) {
 	})
 }
 
-// A snapshot that starts while Pebble writes a full memtable does not block entries. They are applied
-// although no table can be written.
+// A snapshot that starts while Pebble writes a full memtable does not block
+// entries. They are applied although no table can be written.
 func TestSnapshot_DuringFlush(t *testing.T) {
-	timeout := time.After(10 * time.Second) // in real time: a goroutine that waits for a mutex stops the fake clock
+	// in real time: a goroutine that waits for a mutex stops the fake clock
+	timeout := time.After(10 * time.Second)
 	synctest.Test(t, func(t *testing.T) {
 		logs, unblock := makeLog(t, 500), make(chan struct{})
 		disk := &blockedTables{FS: vfs.NewMem()}
@@ -213,7 +216,8 @@ func TestSnapshot_DuringFlush(t *testing.T) {
 	})
 }
 
-// blockedTables is a file system that blocks the creation of tables while unblock is set and not closed.
+// blockedTables is a file system that blocks the creation of tables while
+// unblock is set and not closed.
 type blockedTables struct {
 	vfs.FS
 	unblock atomic.Pointer[chan struct{}]
@@ -226,8 +230,8 @@ func (s *blockedTables) Create(name string, c vfs.DiskWriteCategory) (vfs.File, 
 	return s.FS.Create(name, c)
 }
 
-// A snapshot that was installed from a stream can be sent to other nodes, and the state can be the source
-// of new snapshots.
+// A snapshot that was installed from a stream can be sent to other nodes, and
+// the state can be the source of new snapshots.
 func TestSnapshot_Forwarded(t *testing.T) {
 	logs := makeLog(t, 120)
 	fsm1, fsm2, fsm3, fsm4 := newTestFSM(t), newTestFSM(t), newTestFSM(t), newTestFSM(t)
@@ -249,8 +253,8 @@ func TestSnapshot_Forwarded(t *testing.T) {
 	}
 }
 
-// Persist may write entries after the one that raft named. The applied index in the manifest is still
-// that of the call of Snapshot.
+// Persist may write entries after the one that raft named. The applied index in
+// the manifest is still that of the call of Snapshot.
 func TestSnapshot_NewerState(t *testing.T) {
 	logs := makeLog(t, 60)
 	fsm, follower := newTestFSM(t), newTestFSM(t)
@@ -302,8 +306,8 @@ func TestSnapshot_OtherStore(t *testing.T) {
 	}
 }
 
-// A view shows the same entry until it is closed, also if the state is replaced in the meantime. The old
-// state is removed with its last view.
+// A view shows the same entry until it is closed, also if the state is replaced
+// in the meantime. The old state is removed with its last view.
 func TestRestore_Views(t *testing.T) {
 	logs := makeLog(t, 100)
 	leader, fsm := newTestFSM(t), newTestFSM(t)
@@ -349,7 +353,8 @@ func TestRestore_Views(t *testing.T) {
 	}
 }
 
-// If a snapshot cannot be installed, the old state remains in use. A later attempt can succeed.
+// If a snapshot cannot be installed, the old state remains in use. A later
+// attempt can succeed.
 func TestRestore_Fails(t *testing.T) {
 	logs := makeLog(t, 60)
 	leader, fsm := newTestFSM(t), newTestFSM(t)

@@ -23,8 +23,8 @@ func (f *testFSM) snapshotIndexes() (indexes []uint64) {
 	return indexes
 }
 
-// The newest two snapshots are kept, also after a restart. An older one that is being read stays on disk
-// until its readers are closed.
+// The newest two snapshots are kept, also after a restart. An older one that is
+// being read stays on disk until its readers are closed.
 func TestSnapshots_Retained(t *testing.T) {
 	logs := makeLog(t, 60)
 	fsm := newTestFSM(t)
@@ -81,7 +81,8 @@ func TestSnapshots_Retained(t *testing.T) {
 	}
 }
 
-// Removing a snapshot starts with a rename, so that an incomplete one never counts as a snapshot.
+// Removing a snapshot starts with a rename, so that an incomplete one never
+// counts as a snapshot.
 func TestSnapshots_Removal(t *testing.T) {
 	logs := makeLog(t, 30)
 	fsm := newTestFSM(t)
@@ -102,8 +103,8 @@ func TestSnapshots_Removal(t *testing.T) {
 	}
 }
 
-// A snapshot of this node may be finished after a leader's snapshot of a later entry has arrived. The
-// newest is still that of the later entry.
+// A snapshot of this node may be finished after a leader's snapshot of a later
+// entry has arrived. The newest is still that of the later entry.
 func TestSnapshots_Order(t *testing.T) {
 	logs := makeLog(t, 60)
 	leader, fsm := newTestFSM(t), newTestFSM(t)
@@ -130,7 +131,8 @@ func TestSnapshots_Order(t *testing.T) {
 	}
 }
 
-// The callback is called once for each durable snapshot. If it fails, closing the sink fails.
+// The callback is called once for each durable snapshot. If it fails, closing
+// the sink fails.
 func TestSnapshots_OnDurable(t *testing.T) {
 	logs := makeLog(t, 60)
 	leader, fsm := newTestFSM(t), newTestFSM(t)
@@ -160,13 +162,15 @@ func TestSnapshots_OnDurable(t *testing.T) {
 	}
 }
 
-// A snapshot with a damaged or missing table cannot be sent, and the receiver gets an error.
+// A snapshot with a damaged or missing table cannot be sent, and the receiver
+// gets an error.
 func TestSnapshots_DamagedTable(t *testing.T) {
 	fsm, meta, _ := newSender(t)
 	table := findFile(t, fsm.dir, "snapshots", "*", "state", "*.sst")
 	for _, change := range []func() error{
 		func() error {
-			// The state has a hard link to the table, so it must not be changed in place.
+			// The state has a hard link to the table, so it must not be changed
+			// in place.
 			return errors.Join(os.Remove(table), os.WriteFile(table, []byte("short"), 0o600))
 		},
 		func() error { return os.Remove(table) },

@@ -20,15 +20,17 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// The name of a state directory is "state-" and a number. The directory with the highest number is in
-// use. A name that ends in ".tmp" belongs to an unfinished directory.
+// The name of a state directory is "state-" and a number. The directory with
+// the highest number is in use. A name that ends in ".tmp" belongs to an
+// unfinished directory.
 const (
 	stateDirPrefix = "state-"
 	tempSuffix     = ".tmp"
 )
 
-// store is a Pebble database with a state. After the FSM has replaced it, the store is closed and its
-// directory removed as soon as the last View of it is closed.
+// store is a Pebble database with a state. After the FSM has replaced it, the
+// store is closed and its directory removed as soon as the last View of it is
+// closed.
 type store struct {
 	fs  files.FS
 	dir string
@@ -42,8 +44,8 @@ type store struct {
 	closeErr  error // may be read only after closed is closed
 }
 
-// openStore opens the Pebble database in dir. It creates one if there is none, unless readOnly is set.
-// onFault is called when the database cannot continue.
+// openStore opens the Pebble database in dir. It creates one if there is none,
+// unless readOnly is set. onFault is called when the database cannot continue.
 func openStore(fs files.FS, dir string, readOnly bool, log *zap.Logger, onFault func(error)) (*store, error) {
 	opts := storeOptions()
 	opts.ReadOnly = readOnly
@@ -57,39 +59,45 @@ func openStore(fs files.FS, dir string, readOnly bool, log *zap.Logger, onFault 
 // blockCacheBytes is the memory for the blocks of tables that were read.
 const blockCacheBytes = 8 << 20
 
-// minCompactedSublevels is the lowest number of sublevels at which a store compacts level 0.
+// minCompactedSublevels is the lowest number of sublevels at which a store
+// compacts level 0.
 const minCompactedSublevels = 7
 
-// storeOptions returns options that make reads a little slower, because they look into more tables, but
-// rewrite each message less often. To measure a change, run BenchmarkApply with several million messages.
+// storeOptions returns options that make reads a little slower, because they
+// look into more tables, but rewrite each message less often. To measure a
+// change, run BenchmarkApply with several million messages.
 //
-// The sizes that trigger flushes and compactions are random for each store. Otherwise all nodes of a
-// cluster, which get the same writes, would flush and compact at the same time, and commits would have to
-// wait.
+// The sizes that trigger flushes and compactions are random for each store.
+// Otherwise all nodes of a cluster, which get the same writes, would flush and
+// compact at the same time, and commits would have to wait.
 func storeOptions() *pebble.Options {
 	o := &pebble.Options{
 		DisableWAL:   true, // raft's log has all entries
 		MemTableSize: 12<<20 + rand.Uint64N(6<<20),
-		// Level 0 is compacted when a key may be in seven to ten of its sublevels. A higher threshold
-		// means that the tables below, which are rewritten each time, are rewritten less often.
+		// Level 0 is compacted when a key may be in seven to ten of its
+		// sublevels. A higher threshold means that the tables below, which are
+		// rewritten each time, are rewritten less often.
 		L0CompactionThreshold: 2 * (minCompactedSublevels + rand.IntN(4)),
-		// While a large compaction runs, level 0 gets a sublevel for each memtable. At the threshold
-		// Pebble blocks writes, which would stop the cluster for seconds. The high value only slows reads
-		// down.
+		// While a large compaction runs, level 0 gets a sublevel for each
+		// memtable. At the threshold Pebble blocks writes, which would stop the
+		// cluster for seconds. The high value only slows reads down.
 		L0StopWritesThreshold: 100,
 		LBaseMaxBytes:         256 << 20, // saves one level
 	}
-	// Pebble subtracts its memtables from the cache: the current one, and one that is being flushed or kept for reuse.
+	// Pebble subtracts its memtables from the cache: the current one, and one
+	// that is being flushed or kept for reuse.
 	o.CacheSize = 2*int64(o.MemTableSize) + blockCacheBytes
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // most operation IDs are new
 	for i := range o.Levels {
-		o.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression } // soon rewritten
+		// soon rewritten
+		o.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }
 	}
 	o.Levels[len(o.Levels)-1].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }
 	return o
 }
 
-// acquire keeps the store open until release is called. It returns false if the store is already closed.
+// acquire keeps the store open until release is called. It returns false if the
+// store is already closed.
 func (s *store) acquire() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -129,8 +137,8 @@ func (s *store) isClosed() bool {
 	}
 }
 
-// retire releases the store, and makes the last release delete the directory, or rename it if renameTo is
-// not empty.
+// retire releases the store, and makes the last release delete the directory,
+// or rename it if renameTo is not empty.
 func (s *store) retire(renameTo string) {
 	s.mu.Lock()
 	s.removeDir, s.renameTo = true, renameTo
@@ -138,8 +146,8 @@ func (s *store) retire(renameTo string) {
 	s.release()
 }
 
-// newestStateDir returns the state directory to open. It removes unfinished and older directories that a
-// crash has left.
+// newestStateDir returns the state directory to open. It removes unfinished and
+// older directories that a crash has left.
 func newestStateDir(fs files.FS, dir string) (string, error) {
 	names, err := fs.SortedNames(dir)
 	if err != nil {
@@ -174,8 +182,9 @@ func nextStateDir(dir string) string {
 	return filepath.Join(parent, fmt.Sprintf(stateDirPrefix+"%08d", n+1))
 }
 
-// linkState creates a state directory from the files of a snapshot and verifies it. Tables are linked,
-// because Pebble never changes them. All other files are copied.
+// linkState creates a state directory from the files of a snapshot and verifies
+// it. Tables are linked, because Pebble never changes them. All other files are
+// copied.
 func linkState(fs files.FS, s *storedSnapshot, to string, log *zap.Logger) error {
 	from := s.stateDir()
 	tmp := to + tempSuffix
@@ -204,12 +213,14 @@ func linkState(fs files.FS, s *storedSnapshot, to string, log *zap.Logger) error
 	return fs.SyncDir(filepath.Dir(to))
 }
 
-// isImmutable reports whether a file is a table or a blob file, which Pebble never changes.
+// isImmutable reports whether a file is a table or a blob file, which Pebble
+// never changes.
 func isImmutable(name string) bool {
 	return strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob")
 }
 
-// verifyState opens the state in dir, compares it with the manifest, and closes it.
+// verifyState opens the state in dir, compares it with the manifest, and closes
+// it.
 func verifyState(fs files.FS, dir string, m *fsmpb.Snapshot, log *zap.Logger) error {
 	var fault atomic.Pointer[error]
 	s, err := openStore(fs, dir, true, log, func(err error) { fault.CompareAndSwap(nil, &err) })

@@ -49,7 +49,8 @@ func TestStore_DifferentFlushTimes(t *testing.T) {
 	}
 }
 
-// The cache keeps blocks after the memtables have grown to their full size, which Pebble subtracts from that of the cache.
+// The cache keeps blocks after the memtables have grown to their full size,
+// which Pebble subtracts from that of the cache.
 func TestStore_CacheWithFullMemtables(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := openStore(files.FS{FS: vfs.NewMem()}, "state", false, zap.NewNop(), func(err error) { t.Error(err) })

@@ -14,9 +14,10 @@ import (
 
 func isTable(name string) bool { return filepath.Ext(name) == ".sst" }
 
-// sendTable writes a table to w and verifies the checksum of each block. It reads the file only once, so
-// the bytes that it writes are those that it has verified. If a block is damaged, the blocks before it
-// may already have been written.
+// sendTable writes a table to w and verifies the checksum of each block. It
+// reads the file only once, so the bytes that it writes are those that it has
+// verified. If a block is damaged, the blocks before it may already have been
+// written.
 func sendTable(w io.Writer, f vfs.File, size int64) error {
 	t := &forwardedTable{File: f, w: w, size: size}
 	err := validateBlocks(t)
@@ -35,7 +36,8 @@ func sendTable(w io.Writer, f vfs.File, size int64) error {
 	return err
 }
 
-// validateBlocks reads all blocks of a table, in file order, and verifies their checksums.
+// validateBlocks reads all blocks of a table, in file order, and verifies their
+// checksums.
 func validateBlocks(f sstable.ReadableFile) error {
 	file, err := sstable.NewSimpleReadable(f)
 	if err != nil {
@@ -49,9 +51,10 @@ func validateBlocks(f sstable.ReadableFile) error {
 	return r.ValidateBlockChecksums()
 }
 
-// forwardedTable is a table file that is written to w while it is read. It reads the file in parts, and
-// writes each part to w when the next one is needed. Reads elsewhere, such as those of the index at the
-// end, go to the file directly and write nothing.
+// forwardedTable is a table file that is written to w while it is read. It
+// reads the file in parts, and writes each part to w when the next one is
+// needed. Reads elsewhere, such as those of the index at the end, go to the
+// file directly and write nothing.
 type forwardedTable struct {
 	vfs.File
 	w         io.Writer
@@ -77,7 +80,8 @@ func (t *forwardedTable) ReadAt(p []byte, off int64) (n int, err error) {
 	}
 }
 
-// forward writes buf to w and reads the next part of the file. It returns io.EOF at the end.
+// forward writes buf to w and reads the next part of the file. It returns
+// io.EOF at the end.
 func (t *forwardedTable) forward() error {
 	if _, t.writeErr = t.w.Write(t.buf); t.writeErr != nil {
 		return t.writeErr

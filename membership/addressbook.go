@@ -9,10 +9,12 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// maxAliveNodes is the maximum number of nodes that are kept from gossip. It limits the memory that a peer can fill.
+// maxAliveNodes is the maximum number of nodes that are kept from gossip. It
+// limits the memory that a peer can fill.
 const maxAliveNodes = 1024
 
-// AddressBook has the addresses of nodes. It is safe for concurrent use and does not block.
+// AddressBook has the addresses of nodes. It is safe for concurrent use and
+// does not block.
 type AddressBook struct {
 	mu      sync.Mutex           // guards the fields below
 	alive   map[string]node.Info // by node ID, from gossip
@@ -22,12 +24,15 @@ type AddressBook struct {
 // NewAddressBook returns an empty AddressBook.
 func NewAddressBook() *AddressBook { return &AddressBook{alive: map[string]node.Info{}} }
 
-// Addr returns the address of the node that uses a node ID now: from gossip if the node is alive there, and otherwise from
-// raft's configuration. Gossip takes precedence because each node announces its new address there itself. Only a leader can
-// change the configuration, and there is none after most servers have moved.
+// Addr returns the address of the node that uses a node ID now: from gossip if
+// the node is alive there, and otherwise from raft's configuration. Gossip
+// takes precedence because each node announces its new address there itself.
+// Only a leader can change the configuration, and there is none after most
+// servers have moved.
 //
-// The node may be another server than the one in the configuration, for example because it has lost its data directory. It
-// has to be called nevertheless: it learns only from the call that it belongs to the cluster.
+// The node may be another server than the one in the configuration, for example
+// because it has lost its data directory. It has to be called nevertheless: it
+// learns only from the call that it belongs to the cluster.
 func (b *AddressBook) Addr(id string) (addr string, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -38,8 +43,9 @@ func (b *AddressBook) Addr(id string) (addr string, ok bool) {
 	return s.Address, ok && s.Address != ""
 }
 
-// serverAddr returns the address of a server in raft's configuration, as Addr does. A node that has only the node ID of the
-// server, such as a replaced one that has returned, does not count.
+// serverAddr returns the address of a server in raft's configuration, as Addr
+// does. A node that has only the node ID of the server, such as a replaced one
+// that has returned, does not count.
 func (b *AddressBook) serverAddr(id string) (addr string, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

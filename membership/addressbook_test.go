@@ -6,8 +6,9 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// TestAddressBook_OtherServer announces a node with the node ID of a server and with another server ID: either the server has
-// lost its data directory, or it has been replaced and the old one has returned.
+// TestAddressBook_OtherServer announces a node with the node ID of a server and
+// with another server ID: either the server has lost its data directory, or it
+// has been replaced and the old one has returned.
 func TestAddressBook_OtherServer(t *testing.T) {
 	b := NewAddressBook()
 	b.setServers([]node.Server{{ID: "n1", ServerID: "n1/new", Address: "new:1"}})

@@ -9,10 +9,12 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// silentAfter is the number of unanswered calls in a row after which a server counts as failed.
+// silentAfter is the number of unanswered calls in a row after which a server
+// counts as failed.
 const silentAfter = 3
 
-// contact is what the leader knows about a server. The leader calls every server once a second.
+// contact is what the leader knows about a server. The leader calls every
+// server once a second.
 type contact struct {
 	info          node.Info     // the last answer; empty before the first one
 	lastAnswer    time.Time     // or the time at which this node became the leader
@@ -24,7 +26,8 @@ type contact struct {
 	clockError    time.Duration // how far the wall clock of the server was ahead at the last answer
 }
 
-// silence returns the time since the last answer, or 0 until silentAfter calls have failed.
+// silence returns the time since the last answer, or 0 until silentAfter calls
+// have failed.
 func (c contact) silence(now time.Time) time.Duration {
 	if c.unanswered < silentAfter {
 		return 0
@@ -83,8 +86,9 @@ func (m *Membership) contactServer(s node.Server, c contact) contact {
 	return c
 }
 
-// lacksSpace reports whether so many voters have little free disk space that the others are no majority. The disks of a
-// majority must never be full, because then the cluster could not even delete data.
+// lacksSpace reports whether so many voters have little free disk space that
+// the others are no majority. The disks of a majority must never be full,
+// because then the cluster could not even delete data.
 func lacksSpace(servers []node.Server, contacts map[string]contact) bool {
 	voters, low, enough := 0, 0, 0
 	for _, s := range servers {
@@ -102,15 +106,16 @@ func lacksSpace(servers []node.Server, contacts map[string]contact) bool {
 	return low > 0 && enough <= voters/2
 }
 
-// updateTarget updates the index that a server must have applied to keep up with this node. This node had applied it at least one
-// updateInterval ago.
+// updateTarget updates the index that a server must have applied to keep up
+// with this node. This node had applied it at least one updateInterval ago.
 func (m *Membership) updateTarget(now time.Time) {
 	if now.Sub(m.nextTargetTime) >= updateInterval {
 		m.target, m.nextTarget, m.nextTargetTime = m.nextTarget, m.options.Raft.Applied(), now
 	}
 }
 
-// currentContacts returns the contacts by server ID. It is empty if this node is not the leader.
+// currentContacts returns the contacts by server ID. It is empty if this node
+// is not the leader.
 func (m *Membership) currentContacts() map[string]contact {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -15,8 +15,9 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// testCluster is a set of nodes that form a cluster while the network loses requests and answers and nodes crash. After a
-// crash, a node has a new Membership and its old memoryStore.
+// testCluster is a set of nodes that form a cluster while the network loses
+// requests and answers and nodes crash. After a crash, a node has a new
+// Membership and its old memoryStore.
 type testCluster struct {
 	nodes []*testNode
 	lossy bool // the network loses requests and answers
@@ -91,7 +92,8 @@ func (c *testCluster) random(n int) int {
 	return c.rng.IntN(n)
 }
 
-// transmit waits for a random time. It returns errLost if the network has lost the message.
+// transmit waits for a random time. It returns errLost if the network has lost
+// the message.
 func (c *testCluster) transmit(ctx context.Context) error {
 	select {
 	case <-time.After(time.Duration(c.random(50)) * time.Millisecond):
@@ -193,7 +195,8 @@ func (c *testCluster) nodeInfos() (infos []node.Info) {
 	return infos
 }
 
-// commonCluster returns the ID of the cluster to which all nodes belong. It is empty if there is none.
+// commonCluster returns the ID of the cluster to which all nodes belong. It is
+// empty if there is none.
 func (c *testCluster) commonCluster() string {
 	id := c.nodes[0].store.Cluster().ID
 	for _, n := range c.nodes {
@@ -204,7 +207,8 @@ func (c *testCluster) commonCluster() string {
 	return id
 }
 
-// runWithCrashes makes every node try repeatedly to form a cluster, also concurrently with others, while nodes crash.
+// runWithCrashes makes every node try repeatedly to form a cluster, also
+// concurrently with others, while nodes crash.
 func (c *testCluster) runWithCrashes() {
 	var wg sync.WaitGroup
 	for _, n := range c.nodes {
@@ -228,8 +232,9 @@ func (c *testCluster) runWithCrashes() {
 	wg.Wait()
 }
 
-// TestForm_Model loses messages and crashes nodes at random times. No two nodes may ever belong to different clusters. When the
-// network works again, all nodes must agree on one cluster.
+// TestForm_Model loses messages and crashes nodes at random times. No two nodes
+// may ever belong to different clusters. When the network works again, all
+// nodes must agree on one cluster.
 func TestForm_Model(t *testing.T) {
 	formed := 0
 	for seed := range uint64(400) {
@@ -244,7 +249,9 @@ func TestForm_Model(t *testing.T) {
 			for range 10 {
 				for _, n := range c.nodes {
 					if n.store.Cluster().ID == "" {
-						_ = n.membership().tryForm(c.nodeInfos()) // a lower attempt is refused, and the next one is higher
+						// a lower attempt is refused, and the next one is
+						// higher
+						_ = n.membership().tryForm(c.nodeInfos())
 						break
 					}
 				}
@@ -262,8 +269,9 @@ func TestForm_Model(t *testing.T) {
 	}
 }
 
-// TestForm_Wiped erases the data directory of a node after the cluster was formed. The node must not form another cluster, and
-// must not start as a founder, which could vote.
+// TestForm_Wiped erases the data directory of a node after the cluster was
+// formed. The node must not form another cluster, and must not start as a
+// founder, which could vote.
 func TestForm_Wiped(t *testing.T) {
 	for seed := range uint64(200) {
 		synctest.Test(t, func(t *testing.T) {
@@ -295,7 +303,8 @@ func TestForm_Wiped(t *testing.T) {
 	}
 }
 
-// TestPromise checks that a node promises only higher attempts, and none once it belongs to a cluster.
+// TestPromise checks that a node promises only higher attempts, and none once
+// it belongs to a cluster.
 func TestPromise(t *testing.T) {
 	testCluster := newTestCluster(3, 0)
 	member := testCluster.nodes[0].membership()

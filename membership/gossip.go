@@ -16,12 +16,15 @@ import (
 )
 
 const (
-	// reconnectInterval is the longest pause between two attempts to connect to seeds and servers that gossip does not see.
-	// Memberlist removes dead nodes after 30 seconds and does not look for them again.
+	// reconnectInterval is the longest pause between two attempts to connect to
+	// seeds and servers that gossip does not see. Memberlist removes dead nodes
+	// after 30 seconds and does not look for them again.
 	reconnectInterval = 5 * time.Second
-	// nodeReclaimTime is how long a node must have been dead before its name can be used at another address.
+	// nodeReclaimTime is how long a node must have been dead before its name
+	// can be used at another address.
 	nodeReclaimTime = 10 * time.Second
-	// metadataTimeout limits how long updateMetadata waits until gossip has sent the metadata.
+	// metadataTimeout limits how long updateMetadata waits until gossip has
+	// sent the metadata.
 	metadataTimeout = time.Second
 )
 
@@ -38,7 +41,8 @@ func (m *Membership) gossipConfig() *memberlist.Config {
 	return c
 }
 
-// delegate has the callbacks of memberlist, which holds locks during a call. They must not block or call memberlist.
+// delegate has the callbacks of memberlist, which holds locks during a call.
+// They must not block or call memberlist.
 type delegate struct{ m *Membership }
 
 var (
@@ -58,7 +62,8 @@ func (delegate) GetBroadcasts(int, int) [][]byte { return nil }
 func (delegate) LocalState(bool) []byte          { return nil }
 func (delegate) MergeRemoteState([]byte, bool)   {}
 
-// NotifyAlive returns an error to make gossip ignore a node: its metadata is invalid, or it belongs to another cluster.
+// NotifyAlive returns an error to make gossip ignore a node: its metadata is
+// invalid, or it belongs to another cluster.
 func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	info, err := node.Decode(n.Meta)
 	switch {
@@ -73,7 +78,8 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	return nil
 }
 
-// updateMetadata encodes Self for gossip, and sends it to the other nodes if it has changed.
+// updateMetadata encodes Self for gossip, and sends it to the other nodes if it
+// has changed.
 func (m *Membership) updateMetadata() error {
 	metadata, err := m.Self().Encode()
 	if err != nil {
@@ -93,8 +99,9 @@ func (m *Membership) updateMetadata() error {
 	return nil
 }
 
-// NotifyJoin, NotifyUpdate and NotifyLeave keep a separate list of nodes, because memberlist changes the nodes that its Members
-// method returns while they are read.
+// NotifyJoin, NotifyUpdate and NotifyLeave keep a separate list of nodes,
+// because memberlist changes the nodes that its Members method returns while
+// they are read.
 func (d delegate) NotifyJoin(n *memberlist.Node)   { d.recordNode(n) }
 func (d delegate) NotifyUpdate(n *memberlist.Node) { d.recordNode(n) }
 
@@ -108,10 +115,12 @@ func (d delegate) recordNode(n *memberlist.Node) {
 
 func (d delegate) NotifyLeave(n *memberlist.Node) { d.m.options.AddressBook.removeAlive(n.Name) }
 
-// Alive returns the nodes that gossip considers alive, this one included, sorted by node ID.
+// Alive returns the nodes that gossip considers alive, this one included,
+// sorted by node ID.
 func (m *Membership) Alive() []node.Info { return m.options.AddressBook.Alive() }
 
-// gossipLoop connects gossip to the seeds and servers that it does not see. It repeats that until Close.
+// gossipLoop connects gossip to the seeds and servers that it does not see. It
+// repeats that until Close.
 func (m *Membership) gossipLoop() {
 	for pause := joinInterval; ; {
 		connected := true
@@ -139,7 +148,8 @@ func (m *Membership) gossipLoop() {
 	}
 }
 
-// reportOtherCluster calls Options.OtherCluster if another cluster is the reason of a failed connection.
+// reportOtherCluster calls Options.OtherCluster if another cluster is the
+// reason of a failed connection.
 func (m *Membership) reportOtherCluster(addr string, err error) {
 	if m.options.OtherCluster != nil && strings.Contains(err.Error(), node.BelongsToCluster) {
 		ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
@@ -148,8 +158,8 @@ func (m *Membership) reportOtherCluster(addr string, err error) {
 	}
 }
 
-// maxGossipError is the maximum length of an error in gossipErrors, in bytes. Part of the text may come from an unknown
-// program at that address.
+// maxGossipError is the maximum length of an error in gossipErrors, in bytes.
+// Part of the text may come from an unknown program at that address.
 const maxGossipError = 300
 
 // recordGossipResult records the result of an attempt to connect to an address.
@@ -160,7 +170,8 @@ func (m *Membership) recordGossipResult(addr string, err error) {
 		delete(m.gossipErrors, addr)
 		return
 	}
-	text := strings.Join(strings.Fields(err.Error()), " ") // memberlist returns several lines, with a made-up IP address
+	// memberlist returns several lines, with a made-up IP address
+	text := strings.Join(strings.Fields(err.Error()), " ")
 	if _, cause, ok := strings.Cut(text, "failed to join "); ok {
 		_, text, _ = strings.Cut(cause, ": ")
 	}
@@ -170,21 +181,24 @@ func (m *Membership) recordGossipResult(addr string, err error) {
 	m.gossipErrors[addr] = strings.ToValidUTF8(text, "?")
 }
 
-// gossipError returns why gossip could not connect to an address. It is empty if there was no error.
+// gossipError returns why gossip could not connect to an address. It is empty
+// if there was no error.
 func (m *Membership) gossipError(addr string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.gossipErrors[addr]
 }
 
-// pruneGossipErrors removes the errors of all addresses that are not missing any more.
+// pruneGossipErrors removes the errors of all addresses that are not missing
+// any more.
 func (m *Membership) pruneGossipErrors(missing []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.gossipErrors, func(addr, _ string) bool { return !slices.Contains(missing, addr) })
 }
 
-// describeSeeds returns the list of seeds for an error text, each with the error of the last attempt to connect to it.
+// describeSeeds returns the list of seeds for an error text, each with the
+// error of the last attempt to connect to it.
 func (m *Membership) describeSeeds() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -197,9 +211,11 @@ func (m *Membership) describeSeeds() string {
 	return strings.Join(texts, ", ")
 }
 
-// missingAddresses returns the addresses of seeds and servers that gossip does not see.
+// missingAddresses returns the addresses of seeds and servers that gossip does
+// not see.
 func (m *Membership) missingAddresses() (addrs []string) {
-	seen := map[string]bool{m.options.Self.Address: true, "": true} // a server's address may be unknown
+	// a server's address may be unknown
+	seen := map[string]bool{m.options.Self.Address: true, "": true}
 	for _, n := range m.Alive() {
 		seen[n.Address] = true
 	}

@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// TestDescribeSeeds: the list of seeds has the reason why gossip could not connect to a seed, on one line and with a limited
-// length. The reason disappears after a connection, or when gossip sees the node.
+// TestDescribeSeeds: the list of seeds has the reason why gossip could not
+// connect to a seed, on one line and with a limited length. The reason
+// disappears after a connection, or when gossip sees the node.
 func TestDescribeSeeds(t *testing.T) {
 	m := &Membership{options: Options{Seeds: []string{"a:1", "b:1", "c:1"}}, gossipErrors: map[string]string{}}
 	want := func(want string) {

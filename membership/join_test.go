@@ -15,7 +15,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// joiningNode is a node that the cluster has added. It has raft's configuration only after its first snapshot.
+// joiningNode is a node that the cluster has added. It has raft's configuration
+// only after its first snapshot.
 type joiningNode struct {
 	Raft
 	hasSnapshot atomic.Bool
@@ -45,8 +46,9 @@ func (joinedPeers) Join(context.Context, string, string, node.Info, bool) (strin
 	return "c", nil
 }
 
-// TestUpdateLoop_WaitsForSnapshot: a node that the cluster has added reports that it waits for the first snapshot. Then the
-// problem disappears within joinInterval, which is shorter than the usual updateInterval.
+// TestUpdateLoop_WaitsForSnapshot: a node that the cluster has added reports
+// that it waits for the first snapshot. Then the problem disappears within
+// joinInterval, which is shorter than the usual updateInterval.
 func TestUpdateLoop_WaitsForSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		joiner := new(joiningNode)
@@ -68,8 +70,9 @@ func TestUpdateLoop_WaitsForSnapshot(t *testing.T) {
 	})
 }
 
-// TestCheckReplaceable_UnknownAddress: a server whose address another node has taken gets its new address at once. Another
-// node with its ID does not replace it at once, because the server may run.
+// TestCheckReplaceable_UnknownAddress: a server whose address another node has
+// taken gets its new address at once. Another node with its ID does not replace
+// it at once, because the server may run.
 func TestCheckReplaceable_UnknownAddress(t *testing.T) {
 	m := New(Options{Self: node.Info{ID: "a", ServerID: "a"}, Peers: &unreachable{}, Logger: zap.NewNop()})
 	old := node.Server{ID: "b", ServerID: "b/1", Voter: true}
@@ -88,8 +91,9 @@ func (unreachable) Probe(context.Context, string, string) (node.Info, error) {
 	return node.Info{}, errors.New("no answer")
 }
 
-// TestRequestJoin_OldMetadata: gossip sends the news for a node ID to only one of two copies. The other one must ask the nodes of its
-// cluster even if they were not members in their last metadata, because only their answer stops it.
+// TestRequestJoin_OldMetadata: gossip sends the news for a node ID to only one
+// of two copies. The other one must ask the nodes of its cluster even if they
+// were not members in their last metadata, because only their answer stops it.
 func TestRequestJoin_OldMetadata(t *testing.T) {
 	for clusterID, asks := range map[string]bool{"c": true, "": false} {
 		m := New(Options{
@@ -103,21 +107,24 @@ func TestRequestJoin_OldMetadata(t *testing.T) {
 	}
 }
 
-// followerOfB is a follower whose leader has the address b:1 in the configuration.
+// followerOfB is a follower whose leader has the address b:1 in the
+// configuration.
 type followerOfB struct{ joiningNode }
 
 func (*followerOfB) Servers() ([]node.Server, uint64, error) {
 	return []node.Server{{ID: "b", Address: "b:1"}}, 1, nil
 }
 
-// addressPeers answers a request to join with the address at which it was called.
+// addressPeers answers a request to join with the address at which it was
+// called.
 type addressPeers struct{ Peers }
 
 func (addressPeers) Join(_ context.Context, _, addr string, _ node.Info, _ bool) (string, error) {
 	return addr, nil
 }
 
-// TestJoin_CopyOfLeader: a follower does not forward the request of a copy of the leader to this copy.
+// TestJoin_CopyOfLeader: a follower does not forward the request of a copy of
+// the leader to this copy.
 func TestJoin_CopyOfLeader(t *testing.T) {
 	m := New(Options{Raft: new(followerOfB), Peers: addressPeers{}, Store: &memoryStore{}, AddressBook: NewAddressBook(), Logger: zap.NewNop()})
 	copied := node.Info{ID: "b", Address: "copy:1"}

@@ -11,8 +11,8 @@ import (
 
 // leaderLink is what a follower knows about its link to the leader. Heartbeats
 // are small, and use a connection that the leader opens. So they do not prove
-// that the follower can forward commands. The follower finds that out by calling
-// the leader. A leaderLink is safe for concurrent use.
+// that the follower can forward commands. The follower finds that out by
+// calling the leader. A leaderLink is safe for concurrent use.
 type leaderLink struct {
 	timeout time.Duration // see Options.StallTimeout
 
@@ -41,15 +41,16 @@ func (l *leaderLink) forgetLeader() {
 	l.failingSince = time.Time{}
 }
 
-// isUnreachable reports whether all calls to a leader have failed for the timeout.
+// isUnreachable reports whether all calls to a leader have failed for the
+// timeout.
 func (l *leaderLink) isUnreachable(leader string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return leader == l.leader && !l.failingSince.IsZero() && time.Since(l.failingSince) >= l.timeout
 }
 
-// Stall returns a finding if this node is a follower that cannot pass changes on
-// to the leader, or does not keep up with the log. It does not block.
+// Stall returns a finding if this node is a follower that cannot pass changes
+// on to the leader, or does not keep up with the log. It does not block.
 func (m *Membership) Stall() (finding cluster.Finding, stalled bool) {
 	self, leader := m.options.Self.ID, m.options.Raft.Leader()
 	if leader == "" || leader == self {

@@ -11,10 +11,12 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// minTransferInterval limits the interruptions by transferIfUnreachable if the followers cannot reach each other either.
+// minTransferInterval limits the interruptions by transferIfUnreachable if the
+// followers cannot reach each other either.
 const minTransferInterval = time.Minute
 
-// probeLeaderLoop calls the leader for leaderLink and leaderProgress. Without a leader, it calls all voters.
+// probeLeaderLoop calls the leader for leaderLink and leaderProgress. Without a
+// leader, it calls all voters.
 func (m *Membership) probeLeaderLoop() {
 	tick := time.NewTicker(updateInterval) // a call that has timed out is repeated at once
 	defer tick.Stop()
@@ -44,8 +46,9 @@ func (m *Membership) probeLeaderLoop() {
 	}
 }
 
-// findMissingVoters returns the server IDs of the voters that do not answer, or nothing if a leader is known. Gossip notices the
-// failure of several nodes late, and its pings do not show that a node has another data directory.
+// findMissingVoters returns the server IDs of the voters that do not answer, or
+// nothing if a leader is known. Gossip notices the failure of several nodes
+// late, and its pings do not show that a node has another data directory.
 func (m *Membership) findMissingVoters() (missing []string) {
 	if m.options.Raft.Leader() != "" {
 		return nil
@@ -70,7 +73,8 @@ func (m *Membership) findMissingVoters() (missing []string) {
 	return missing
 }
 
-// transferIfUnreachable passes the leadership on if a majority of the voters cannot call this node, and reports whether it did.
+// transferIfUnreachable passes the leadership on if a majority of the voters
+// cannot call this node, and reports whether it did.
 func (m *Membership) transferIfUnreachable(servers []node.Server) bool {
 	var candidates []node.Server
 	contacts, voters := m.currentContacts(), 0

@@ -8,10 +8,13 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// raiseLevel raises the cluster's feature level to the highest one that all servers support, according to their answers to the
-// last calls of the leader. Gossip may still have the level of the binary that a server ran before its last restart. A voter that
-// does not answer prevents the change. A non-voter that does not answer prevents it only while gossip sees it: if it returns
-// later with an older binary, it stops until it is upgraded, and the cluster has as many voters as before.
+// raiseLevel raises the cluster's feature level to the highest one that all
+// servers support, according to their answers to the last calls of the leader.
+// Gossip may still have the level of the binary that a server ran before its
+// last restart. A voter that does not answer prevents the change. A non-voter
+// that does not answer prevents it only while gossip sees it: if it returns
+// later with an older binary, it stops until it is upgraded, and the cluster
+// has as many voters as before.
 //
 // version is that of raft's configuration with these servers.
 func (m *Membership) raiseLevel(servers []node.Server, version uint64) {

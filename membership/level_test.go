@@ -22,8 +22,8 @@ func (l *fakeServers) Formed() bool                            { return true }
 func (l *fakeServers) RaiseLevel(to uint32) error              { l.level = to; return nil }
 func (l *fakeServers) Servers() ([]node.Server, uint64, error) { return nil, 1, nil }
 
-// newLevelTest returns the leader, a server with level self. support has the levels of the other servers, or 0 for one that does not
-// answer.
+// newLevelTest returns the leader, a server with level self. support has the
+// levels of the other servers, or 0 for one that does not answer.
 func newLevelTest(l *fakeServers, self uint32, support map[string]uint32) *Membership {
 	m := New(Options{Self: node.Info{ID: "a", ServerID: "a", Level: self}, Raft: l, AddressBook: NewAddressBook(), Logger: zap.NewNop()})
 	m.contacts = map[string]contact{"a": {info: m.options.Self}}
@@ -36,7 +36,8 @@ func newLevelTest(l *fakeServers, self uint32, support map[string]uint32) *Membe
 	return m
 }
 
-// TestRaiseLevel: the cluster gets the highest level that all servers support. It keeps its level if a voter does not answer.
+// TestRaiseLevel: the cluster gets the highest level that all servers support.
+// It keeps its level if a voter does not answer.
 func TestRaiseLevel(t *testing.T) {
 	for name, tt := range map[string]struct {
 		is, self, b, c uint32
@@ -61,7 +62,8 @@ func TestRaiseLevel(t *testing.T) {
 	}
 }
 
-// TestRaiseLevel_SilentNonvoter: a non-voter can prevent a higher level only while it answers or gossip sees it.
+// TestRaiseLevel_SilentNonvoter: a non-voter can prevent a higher level only
+// while it answers or gossip sees it.
 func TestRaiseLevel_SilentNonvoter(t *testing.T) {
 	for name, tt := range map[string]struct {
 		support uint32 // 0 if the server does not answer
@@ -85,8 +87,9 @@ func TestRaiseLevel_SilentNonvoter(t *testing.T) {
 	}
 }
 
-// TestRaiseLevel_DuringJoin: the level stays the same while a server joins whose level has been checked already, and if a server
-// has joined since the leader has called the others.
+// TestRaiseLevel_DuringJoin: the level stays the same while a server joins
+// whose level has been checked already, and if a server has joined since the
+// leader has called the others.
 func TestRaiseLevel_DuringJoin(t *testing.T) {
 	l := &fakeServers{level: 1}
 	m := newLevelTest(l, 2, nil)
@@ -98,7 +101,8 @@ func TestRaiseLevel_DuringJoin(t *testing.T) {
 	}
 }
 
-// TestAdmitNode_LowLevel: a node that does not support the level of the cluster cannot join.
+// TestAdmitNode_LowLevel: a node that does not support the level of the cluster
+// cannot join.
 func TestAdmitNode_LowLevel(t *testing.T) {
 	l := &fakeServers{level: 2}
 	m := New(Options{Self: node.Info{ID: "a", Level: 2}, Raft: l, Logger: zap.NewNop()})

@@ -13,7 +13,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// otherWins is the raft of a leader. If the leader transfers the leadership to b, c becomes the leader.
+// otherWins is the raft of a leader. If the leader transfers the leadership to
+// b, c becomes the leader.
 type otherWins struct{ Raft }
 
 func (otherWins) Leading() bool                                    { return true }
@@ -23,7 +24,8 @@ func (otherWins) Servers() ([]node.Server, uint64, error) {
 	return []node.Server{{ID: "b", ServerID: "b", Voter: true}}, 1, nil
 }
 
-// TestTransferLeadership_OtherWins: the call ends if another voter has won the election.
+// TestTransferLeadership_OtherWins: the call ends if another voter has won the
+// election.
 func TestTransferLeadership_OtherWins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := New(Options{Self: node.Info{ID: "a", ServerID: "a"}, Raft: otherWins{}, Logger: zap.NewNop()})

@@ -11,8 +11,9 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// reconcileServers is called on the leader, once a second and after each change. It calls all servers, raises the feature level
-// if possible, and makes at most one change to the servers.
+// reconcileServers is called on the leader, once a second and after each
+// change. It calls all servers, raises the feature level if possible, and makes
+// at most one change to the servers.
 func (m *Membership) reconcileServers(servers []node.Server, version uint64) {
 	m.contactServers(servers)
 	m.options.Raft.SetNoSpace(lacksSpace(servers, m.currentContacts()))
@@ -43,7 +44,8 @@ func (m *Membership) reconcileServers(servers []node.Server, version uint64) {
 	m.triggerUpdate()
 }
 
-// findLeaving returns the server IDs of those servers that an operator removes, as far as this node has applied the log.
+// findLeaving returns the server IDs of those servers that an operator removes,
+// as far as this node has applied the log.
 func (m *Membership) findLeaving(servers []node.Server) (leaving []string, err error) {
 	removals, err := m.options.Raft.RemovedServers()
 	for _, r := range removals {
@@ -54,7 +56,8 @@ func (m *Membership) findLeaving(servers []node.Server) (leaving []string, err e
 	return leaving, err
 }
 
-// confirmLeaving is findLeaving after this node has applied all acknowledged commands.
+// confirmLeaving is findLeaving after this node has applied all acknowledged
+// commands.
 func (m *Membership) confirmLeaving(ctx context.Context, servers []node.Server) (leaving []string, err error) {
 	if err := m.options.Raft.Linearizable(ctx); err != nil {
 		return nil, err
@@ -76,8 +79,9 @@ func (m *Membership) serverStates(servers []node.Server, leaving []string) (stat
 	return states
 }
 
-// maxVoters returns the highest MaxVoters of all servers, so that the number of voters does not alternate while an operator
-// changes the option on one node after the other.
+// maxVoters returns the highest MaxVoters of all servers, so that the number of
+// voters does not alternate while an operator changes the option on one node
+// after the other.
 func (m *Membership) maxVoters() int {
 	highest := m.options.Self.MaxVoters
 	for _, c := range m.currentContacts() {
@@ -86,7 +90,8 @@ func (m *Membership) maxVoters() int {
 	return highest
 }
 
-// makeChange changes raft's configuration, which has the given version, or the leader.
+// makeChange changes raft's configuration, which has the given version, or the
+// leader.
 func (m *Membership) makeChange(c serverChange, version uint64) error {
 	switch id := c.server.ServerID; c.kind {
 	case addVoter:

@@ -39,7 +39,8 @@ func checkChange(t *testing.T, c serverChange, leader string) {
 	}
 }
 
-// toleratedIf returns how many failures the cluster tolerates if only the servers answer for which answers returns true.
+// toleratedIf returns how many failures the cluster tolerates if only the
+// servers answer for which answers returns true.
 func toleratedIf(servers []serverState, answers func(serverState) bool) int {
 	servers = slices.Clone(servers)
 	for i, s := range servers {
@@ -48,12 +49,15 @@ func toleratedIf(servers []serverState, answers func(serverState) bool) int {
 	return toleratedFailures(servers)
 }
 
-// checkPlan carries out all changes of planChange. They must end, never cost the quorum, and never tolerate fewer failures than
-// both the first and the last configuration. If all servers answer, all requested changes are made.
+// checkPlan carries out all changes of planChange. They must end, never cost
+// the quorum, and never tolerate fewer failures than both the first and the
+// last configuration. If all servers answer, all requested changes are made.
 func checkPlan(t *testing.T, servers []serverState, leader string, maxVoters int) {
 	t.Helper()
 	before := servers
-	var tolerated, possible, ready []int // possible if only calls were lost, ready if servers that are not ready fail
+	// possible if only calls were lost, ready if servers that are not ready
+	// fail
+	var tolerated, possible, ready []int
 	var changes []string
 	for {
 		tolerated = append(tolerated, toleratedFailures(servers))
@@ -98,7 +102,8 @@ func checkPlan(t *testing.T, servers []serverState, leader string, maxVoters int
 	}
 }
 
-// TestPlanChange_AllClusters checks every cluster that has a quorum, with up to four servers and in the full form with five.
+// TestPlanChange_AllClusters checks every cluster that has a quorum, with up to
+// four servers and in the full form with five.
 func TestPlanChange_AllClusters(t *testing.T) {
 	const answers = -1
 	var kinds []serverState
@@ -113,7 +118,8 @@ func TestPlanChange_AllClusters(t *testing.T) {
 			}
 		}
 	}
-	kinds = append(kinds, serverState{Answers: true}, serverState{Server: node.Server{Voter: true}, Answers: true}) // not ready
+	// not ready
+	kinds = append(kinds, serverState{Answers: true}, serverState{Server: node.Server{Voter: true}, Answers: true})
 	count := 0
 	var extend func(servers []serverState, next int)
 	extend = func(servers []serverState, next int) {
@@ -141,8 +147,9 @@ func TestPlanChange_AllClusters(t *testing.T) {
 	t.Logf("%d clusters", count)
 }
 
-// TestPlanSteps_OtherRemovalWaits: while the removal of c waits for b, the failed server d can be removed. The error for c names b,
-// and not the read replica e, which does not matter.
+// TestPlanSteps_OtherRemovalWaits: while the removal of c waits for b, the
+// failed server d can be removed. The error for c names b, and not the read
+// replica e, which does not matter.
 func TestPlanSteps_OtherRemovalWaits(t *testing.T) {
 	server := func(id string) node.Server { return node.Server{ID: id, ServerID: id, Voter: id < "d"} }
 	servers := []serverState{
@@ -157,7 +164,8 @@ func TestPlanSteps_OtherRemovalWaits(t *testing.T) {
 	}
 }
 
-// TestPlanChange_LeavingVoterRestarts: c stays during a restart, because its replacement d is down.
+// TestPlanChange_LeavingVoterRestarts: c stays during a restart, because its
+// replacement d is down.
 func TestPlanChange_LeavingVoterRestarts(t *testing.T) {
 	server := func(id string) node.Server { return node.Server{ID: id, ServerID: id, Voter: id < "d"} }
 	for silence, want := range map[time.Duration]bool{4 * time.Second: false, replaceVoterAfter: true} {

@@ -44,7 +44,8 @@ func TestFindDifferences(t *testing.T) {
 	}
 }
 
-// TestFindSharedMachines: voters on one machine are a problem, unless all servers run on the machine of a developer.
+// TestFindSharedMachines: voters on one machine are a problem, unless all
+// servers run on the machine of a developer.
 func TestFindSharedMachines(t *testing.T) {
 	for addresses, want := range map[string]string{
 		"10.0.0.5:1 10.0.0.5:2 10.0.0.6:1":    "VOTERS_SHARE_MACHINE the voters a and b run on the machine 10.0.0.5, and fail together",

@@ -47,7 +47,8 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	if err == nil {
 		result, err = s.proposeCommand(ctx, r.OperationId, &state.RegisterAccount{Name: name, PasswordHash: hash})
 	}
-	if err != nil && !errors.Is(err, chaterr.ErrUnknownOutcome) || result.GetDuplicate() { // this call has created no account
+	// this call has created no account
+	if err != nil && !errors.Is(err, chaterr.ErrUnknownOutcome) || result.GetDuplicate() {
 		undo()
 	}
 	if err == nil {
@@ -59,7 +60,8 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	return &chatpb.RegisterResponse{Account: &chatpb.Account{Name: name, CreateTime: toTimestamp(result.TimeMs), Kind: chatpb.AccountKind_ACCOUNT_KIND_PERSON}}, nil
 }
 
-// requireOpenRegistration keeps strangers from causing hashes and log entries for accounts that the state would refuse.
+// requireOpenRegistration keeps strangers from causing hashes and log entries
+// for accounts that the state would refuse.
 func (s accountService) requireOpenRegistration(ctx context.Context, operationID string) error {
 	id, _ := parseOperationID(operationID) // newCommand refuses an invalid one
 	check := func(v *state.View) error {
@@ -73,7 +75,8 @@ func (s accountService) requireOpenRegistration(ctx context.Context, operationID
 	if s.withView(check) == nil {
 		return nil
 	}
-	return cmp.Or(s.waitLinearizableAnonymous(ctx), s.withView(check)) // the state of this node may be old
+	// the state of this node may be old
+	return cmp.Or(s.waitLinearizableAnonymous(ctx), s.withView(check))
 }
 
 func (s accountService) Login(ctx context.Context, r *chatpb.LoginRequest) (*chatpb.LoginResponse, error) {
@@ -109,7 +112,9 @@ func (s accountService) Login(ctx context.Context, r *chatpb.LoginRequest) (*cha
 }
 
 func (s accountService) ChangePassword(ctx context.Context, r *chatpb.ChangePasswordRequest) (*chatpb.ChangePasswordResponse, error) {
-	if _, local := localUser(ctx); local { // the host program could not use an account with a password; see findHostAccount
+	// the host program could not use an account with a password; see
+	// findHostAccount
+	if _, local := localUser(ctx); local {
 		return nil, chaterr.ErrHostAccounts
 	}
 	if s.callerIsGuest(ctx) {
@@ -179,7 +184,8 @@ func (s accountService) GetOwnAccount(ctx context.Context, _ *chatpb.GetOwnAccou
 	return &chatpb.GetOwnAccountResponse{Account: toOwnAccount(a)}, err
 }
 
-// maxBatchAccounts is the number of accounts that one call can read by their names.
+// maxBatchAccounts is the number of accounts that one call can read by their
+// names.
 const maxBatchAccounts = 100
 
 func (s accountService) BatchGetAccounts(ctx context.Context, r *chatpb.BatchGetAccountsRequest) (*chatpb.BatchGetAccountsResponse, error) {
@@ -190,7 +196,8 @@ func (s accountService) BatchGetAccounts(ctx context.Context, r *chatpb.BatchGet
 	return &chatpb.BatchGetAccountsResponse{Accounts: accounts}, err
 }
 
-// readAccounts returns the accounts with these names, as the caller may see them.
+// readAccounts returns the accounts with these names, as the caller may see
+// them.
 func (s accountService) readAccounts(ctx context.Context, names []string) (accounts []*chatpb.Account, err error) {
 	err = s.withViewInTurn(ctx, func(v *state.View) error {
 		for _, name := range names {
@@ -231,9 +238,9 @@ func (s accountService) UpdateAccount(ctx context.Context, r *chatpb.UpdateAccou
 	})
 }
 
-// confirmPassword verifies the caller's password and returns its version. It does not verify the password if the
-// operation was already carried out: the password may have changed since, and the retry must get the first
-// result.
+// confirmPassword verifies the caller's password and returns its version. It
+// does not verify the password if the operation was already carried out: the
+// password may have changed since, and the retry must get the first result.
 func (s accountService) confirmPassword(ctx context.Context, operationID, password string) (version uint64, err error) {
 	if err := s.requireSecureTransport(ctx); err != nil {
 		return 0, err
@@ -261,8 +268,9 @@ func (s accountService) confirmPassword(ctx context.Context, operationID, passwo
 	return a.PasswordVersion, s.verifyPassword(ctx, a, password)
 }
 
-// checkRetriedPassword returns ErrOperationMismatch if a call is a retry and the account has another password. The
-// replicated state cannot compare the passwords, because each hash has a new salt.
+// checkRetriedPassword returns ErrOperationMismatch if a call is a retry and
+// the account has another password. The replicated state cannot compare the
+// passwords, because each hash has a new salt.
 func (s accountService) checkRetriedPassword(ctx context.Context, result *state.Result, password string) error {
 	if !result.Duplicate {
 		return nil
@@ -277,7 +285,8 @@ func (s accountService) checkRetriedPassword(ctx context.Context, result *state.
 	return err
 }
 
-// readAccount returns the account that find returns, or the zero Account if there is none.
+// readAccount returns the account that find returns, or the zero Account if
+// there is none.
 func (s *Service) readAccount(find func(*state.View) (state.Account, bool, error)) (a state.Account, err error) {
 	err = s.withView(func(v *state.View) (err error) {
 		a, _, err = find(v)

@@ -19,11 +19,13 @@ import (
 
 // Action describes a call of a user to the functions of the host program.
 type Action struct {
-	User        string // canonical name of the caller
-	Method      string // full name of the gRPC method
-	RoomID      string // empty if the call concerns no single room that exists
-	RoomName    string // canonical name of the room, which the call may create
-	Target      string // canonical name of the user whom the call names, or of the other user of a direct room
+	User     string // canonical name of the caller
+	Method   string // full name of the gRPC method
+	RoomID   string // empty if the call concerns no single room that exists
+	RoomName string // canonical name of the room, which the call may create
+	// canonical name of the user whom the call names, or of the other user of a
+	// direct room
+	Target      string
 	Attachments []*chatpb.Attachment
 	Request     proto.Message
 }
@@ -31,25 +33,29 @@ type Action struct {
 // hostCall is a call about which the host program is asked.
 type hostCall struct {
 	action Action
-	// refusal is the error with which the host program has refused a change. The call continues until its command is
-	// known, because propose records the refusal.
+	// refusal is the error with which the host program has refused a change.
+	// The call continues until its command is known, because propose records
+	// the refusal.
 	refusal error
 }
 
 // hostCallKey is the context key of a *hostCall.
 type hostCallKey struct{}
 
-// hostCallFromContext returns nil if the host program is not asked about a call.
+// hostCallFromContext returns nil if the host program is not asked about a
+// call.
 func hostCallFromContext(ctx context.Context) *hostCall {
 	call, _ := ctx.Value(hostCallKey{}).(*hostCall)
 	return call
 }
 
-// maxActionBytes limits a request that waits for the host program before it is validated. The largest valid one has about 64 KiB.
+// maxActionBytes limits a request that waits for the host program before it is
+// validated. The largest valid one has about 64 KiB.
 const maxActionBytes = 128 << 10
 
-// authorizeByHost asks the host program whether the caller may make a call, and creates the account of the user whom the call
-// names. It returns a context for propose. The host program is not asked about its own calls.
+// authorizeByHost asks the host program whether the caller may make a call, and
+// creates the account of the user whom the call names. It returns a context for
+// propose. The host program is not asked about its own calls.
 func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (context.Context, error) {
 	if callerFromContext(ctx) == (state.Actor{}) { // the method needs no authentication
 		return ctx, nil
@@ -66,7 +72,8 @@ func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (
 		ctx = context.WithValue(ctx, hostCallKey{}, call)
 		if s.options.Authorizer != nil {
 			err := s.callAuthorizer(ctx, a)
-			if r, ok := req.(*chatpb.UpdateRoomRequest); ok && r.Name != nil && err == nil { // rules for names must hold after a rename
+			// rules for names must hold after a rename
+			if r, ok := req.(*chatpb.UpdateRoomRequest); ok && r.Name != nil && err == nil {
 				a.RoomName, _ = canonicalName("name", *r.Name) // the handler refuses invalid names
 				err = s.callAuthorizer(ctx, a)
 			}
@@ -82,12 +89,15 @@ func (s *Service) callAuthorizer(ctx context.Context, a Action) error {
 	return s.callHost(ctx, func() error { return s.options.Authorizer(ctx, a) })
 }
 
-// maxAccountHostCalls is the number of calls to functions of the host program that run for one account at a time. Further ones wait,
-// up to maxWaitingHostCalls of all accounts.
+// maxAccountHostCalls is the number of calls to functions of the host program
+// that run for one account at a time. Further ones wait, up to
+// maxWaitingHostCalls of all accounts.
 const maxAccountHostCalls, maxWaitingHostCalls = 8, 4096
 
-// callHost calls a function of the host program in the turn of the caller, and returns its error. Otherwise one account could fill the
-// queue of the host's database with thousands of calls. If the call gets no turn, the error is a temporary one.
+// callHost calls a function of the host program in the turn of the caller, and
+// returns its error. Otherwise one account could fill the queue of the host's
+// database with thousands of calls. If the call gets no turn, the error is a
+// temporary one.
 func (s *Service) callHost(ctx context.Context, f func() error) (err error) {
 	account := callerFromContext(ctx).Account
 	if _, local := localUser(ctx); local || account == 0 {
@@ -126,15 +136,16 @@ func (s *Service) newAction(ctx context.Context, method string, req any) (Action
 	return a, err
 }
 
-// namesDirectRoom reports whether a request names a direct room by its other user.
+// namesDirectRoom reports whether a request names a direct room by its other
+// user.
 func namesDirectRoom(req proto.Message) bool {
 	r, hasTarget := req.(interface{ GetTarget() *chatpb.Target })
 	_, opens := req.(*chatpb.OpenDirectRoomRequest)
 	return opens || hasTarget && r.GetTarget().GetUser() != ""
 }
 
-// completeAction adds the names of the caller and of the room, and the ID and the other user of a direct room. It replaces a thread by
-// its parent.
+// completeAction adds the names of the caller and of the room, and the ID and
+// the other user of a direct room. It replaces a thread by its parent.
 func (s *Service) completeAction(ctx context.Context, a *Action) error {
 	room, err := parseRoomID(a.RoomID)
 	if err == nil { // otherwise the handler returns the error
@@ -149,7 +160,8 @@ func (s *Service) completeAction(ctx context.Context, a *Action) error {
 			return cmp.Or(err, chaterr.ErrUnauthenticated)
 		}
 		if room == 0 && a.Target != "" && namesDirectRoom(a.Request) {
-			if room, _ = v.DirectRoom(caller.ID, a.Target); room != 0 { // RoomNames returns an error of the view
+			// RoomNames returns an error of the view
+			if room, _ = v.DirectRoom(caller.ID, a.Target); room != 0 {
 				a.RoomID = formatRoomID(room)
 			}
 		}
@@ -159,9 +171,10 @@ func (s *Service) completeAction(ctx context.Context, a *Action) error {
 	})
 }
 
-// findParent returns the parent of a thread, and other rooms themselves, so that the rules of the host program for a room
-// also apply to its threads. It refuses a room that does not exist, because the room could be a thread by the time that
-// a command is applied.
+// findParent returns the parent of a thread, and other rooms themselves, so
+// that the rules of the host program for a room also apply to its threads. It
+// refuses a room that does not exist, because the room could be a thread by the
+// time that a command is applied.
 func (s *Service) findParent(ctx context.Context, room uint64) (parent uint64, err error) {
 	read := func(v *state.View) (err error) {
 		parent, err = v.Parent(room)
@@ -170,7 +183,8 @@ func (s *Service) findParent(ctx context.Context, room uint64) (parent uint64, e
 	if err := s.withView(read); err != nil || parent != 0 {
 		return parent, err
 	}
-	if err := s.waitLinearizable(ctx); err != nil { // the room may be newer than the state of this node
+	// the room may be newer than the state of this node
+	if err := s.waitLinearizable(ctx); err != nil {
 		return 0, err
 	}
 	if err := s.withView(read); err != nil || parent != 0 {
@@ -179,8 +193,9 @@ func (s *Service) findParent(ctx context.Context, room uint64) (parent uint64, e
 	return 0, chaterr.ErrNoSuchRoom
 }
 
-// refuse handles the error of a function of the host program. It returns an error if the call ends at once: a call that
-// only reads, one without an operation ID, and one that clients repeat after this error.
+// refuse handles the error of a function of the host program. It returns an
+// error if the call ends at once: a call that only reads, one without an
+// operation ID, and one that clients repeat after this error.
 func (c *hostCall) refuse(err error, req any) error {
 	_, hasStatus := gstatus.FromError(err)
 	if !hasStatus && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
@@ -196,17 +211,20 @@ func (c *hostCall) refuse(err error, req any) error {
 	return nil
 }
 
-// isTemporary reports whether clients repeat a call after an error of the host program.
+// isTemporary reports whether clients repeat a call after an error of the host
+// program.
 func isTemporary(err error) bool {
 	err = grpcerr.ToStatus(err)
-	return grpcerr.Reason(err) != grpcerr.Internal && grpcerr.IsTemporary(gstatus.Code(err)) // a plain error is a refusal
+	// a plain error is a refusal
+	return grpcerr.Reason(err) != grpcerr.Internal && grpcerr.IsTemporary(gstatus.Code(err))
 }
 
 // propose proposes a command and returns its result.
 //
-// If the host program has refused the call, propose records the refusal instead of the command. Otherwise an earlier
-// attempt, which the host program has accepted, could still succeed after the caller has received the refusal. If it
-// has succeeded already, propose returns its result.
+// If the host program has refused the call, propose records the refusal instead
+// of the command. Otherwise an earlier attempt, which the host program has
+// accepted, could still succeed after the caller has received the refusal. If
+// it has succeeded already, propose returns its result.
 func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result, error) {
 	if err := s.checkStall(ctx); err != nil {
 		return nil, err
@@ -234,14 +252,15 @@ func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result,
 	return result, nil
 }
 
-// isRefusedRetry reports whether a call has succeeded only because an earlier attempt was allowed. Its response must not contain
-// the current state.
+// isRefusedRetry reports whether a call has succeeded only because an earlier
+// attempt was allowed. Its response must not contain the current state.
 func isRefusedRetry(ctx context.Context) bool {
 	call := hostCallFromContext(ctx)
 	return call != nil && call.refusal != nil
 }
 
-// proposalContext exempts the calls of the host program from the rates of accounts.
+// proposalContext exempts the calls of the host program from the rates of
+// accounts.
 func proposalContext(ctx context.Context) context.Context {
 	if _, local := localUser(ctx); local {
 		return limit.Exempt(ctx)
@@ -249,8 +268,8 @@ func proposalContext(ctx context.Context) context.Context {
 	return ctx
 }
 
-// proposeDraft proposes the command that newCommand creates from the content of a message. The host program can change
-// the content before, or refuse it.
+// proposeDraft proposes the command that newCommand creates from the content of
+// a message. The host program can change the content before, or refuse it.
 func (s *Service) proposeDraft(ctx context.Context, draft *chatpb.SendRequest, newCommand func() (*state.Command, error)) (*state.Result, error) {
 	command, err := newCommand()
 	if err != nil {
@@ -271,7 +290,8 @@ func (s *Service) proposeDraft(ctx context.Context, draft *chatpb.SendRequest, n
 			return nil, err
 		}
 	case !bytes.Equal(changed.Payload, command.Payload):
-		changed.Intent = state.Intent(command) // a retry is compared with the request, not with the new content
+		// a retry is compared with the request, not with the new content
+		changed.Intent = state.Intent(command)
 		command = changed
 	}
 	return s.propose(ctx, command)

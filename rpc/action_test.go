@@ -26,7 +26,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// addOperationID is an interceptor of a host program that gives an operation ID to each change.
+// addOperationID is an interceptor of a host program that gives an operation ID
+// to each change.
 func addOperationID(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	m := req.(proto.Message).ProtoReflect()
 	if f := m.Descriptor().Fields().ByName("operation_id"); f != nil && m.Get(f).String() == "" {
@@ -35,8 +36,8 @@ func addOperationID(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handl
 	return handle(ctx, req)
 }
 
-// TestAuthorizer_RefusesAll: an Authorizer can refuse every call that concerns a room, although the caller owns the
-// room.
+// TestAuthorizer_RefusesAll: an Authorizer can refuse every call that concerns
+// a room, although the caller owns the room.
 func TestAuthorizer_RefusesAll(t *testing.T) {
 	h := newTestHost(t, zap.NewNop(), grpc.UnaryInterceptor(addOperationID))
 	owner := h.newUser("owner")
@@ -62,7 +63,8 @@ func TestAuthorizer_RefusesAll(t *testing.T) {
 	}
 }
 
-// TestAuthorizer_Action: the Authorizer learns the room and the other user, however the caller names them.
+// TestAuthorizer_Action: the Authorizer learns the room and the other user,
+// however the caller names them.
 func TestAuthorizer_Action(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice, bob := h.newUser("alice"), h.newUser("bob")
@@ -122,7 +124,8 @@ func TestAuthorizer_Action(t *testing.T) {
 	}
 }
 
-// TestAuthorizer_Rename: a user cannot give a room a name that the Authorizer refuses.
+// TestAuthorizer_Rename: a user cannot give a room a name that the Authorizer
+// refuses.
 func TestAuthorizer_Rename(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
@@ -141,7 +144,8 @@ func TestAuthorizer_Rename(t *testing.T) {
 	}
 }
 
-// TestAuthorizer_LargeRequest: a request that cannot be valid does not wait in memory for the host program.
+// TestAuthorizer_LargeRequest: a request that cannot be valid does not wait in
+// memory for the host program.
 func TestAuthorizer_LargeRequest(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	h.options.Authorizer = func(context.Context, Action) error { return errors.New("was asked") }
@@ -150,8 +154,9 @@ func TestAuthorizer_LargeRequest(t *testing.T) {
 	wantStatus(t, "ListMessages", err, codes.InvalidArgument, "INVALID")
 }
 
-// TestRefusal_Retries: a retry has the outcome of the first attempt that was committed or refused, whatever the host
-// program decides later. A temporary error of the host program decides nothing.
+// TestRefusal_Retries: a retry has the outcome of the first attempt that was
+// committed or refused, whatever the host program decides later. A temporary
+// error of the host program decides nothing.
 func TestRefusal_Retries(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
@@ -197,8 +202,9 @@ func TestRefusal_Retries(t *testing.T) {
 	}
 }
 
-// TestConnect_HostProgram: the host program is asked about the messages on a stream. A message that it examines for
-// long does not delay the others, and a panic concerns only one message.
+// TestConnect_HostProgram: the host program is asked about the messages on a
+// stream. A message that it examines for long does not delay the others, and a
+// panic concerns only one message.
 func TestConnect_HostProgram(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -233,8 +239,9 @@ func TestConnect_HostProgram(t *testing.T) {
 	})
 }
 
-// TestCallHost_Turns: one account cannot occupy the database behind a function of the host program, and its calls that get no turn
-// fail with a temporary error.
+// TestCallHost_Turns: one account cannot occupy the database behind a function
+// of the host program, and its calls that get no turn fail with a temporary
+// error.
 func TestCallHost_Turns(t *testing.T) {
 	for name, setHook := range map[string]func(*Options, func() error){
 		"Authorizer": func(o *Options, f func() error) { o.Authorizer = func(context.Context, Action) error { return f() } },

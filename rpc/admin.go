@@ -30,7 +30,8 @@ type changeRequest interface {
 	GetOperationId() string
 }
 
-// proposeChange proposes the command of a request, and writes the request to the audit log.
+// proposeChange proposes the command of a request, and writes the request to
+// the audit log.
 func (s adminService) proposeChange(ctx context.Context, r changeRequest, payload proto.Message) error {
 	_, err := s.proposeCommand(ctx, r.GetOperationId(), payload)
 	s.logChange(ctx, r, err)
@@ -45,7 +46,8 @@ func explainInvalid(err error, text string) error {
 	return err
 }
 
-// listByID reads a page of a list that is sorted by ID, and returns the token of the next page.
+// listByID reads a page of a list that is sorted by ID, and returns the token
+// of the next page.
 func (s adminService) listByID(ctx context.Context, size int32, token string, list func(v *state.View, above uint64, size int) (next uint64, err error)) (string, error) {
 	p, err := parsePageRequest(size, token)
 	if err != nil {
@@ -193,7 +195,8 @@ func (s adminService) UpdateSettings(ctx context.Context, r *adminpb.UpdateSetti
 	}))
 }
 
-// parseTimeLimit returns a duration of the settings in milliseconds, or nil if it is not set.
+// parseTimeLimit returns a duration of the settings in milliseconds, or nil if
+// it is not set.
 func parseTimeLimit(field string, d *durationpb.Duration) (*int64, error) {
 	if d == nil {
 		return nil, nil

@@ -72,7 +72,8 @@ func hidePassword(password string) string {
 	return "(hidden)"
 }
 
-// changeAccount proposes a change with the hash of a password, which may be empty.
+// changeAccount proposes a change with the hash of a password, which may be
+// empty.
 func (s adminService) changeAccount(ctx context.Context, r changeRequest, password string, change *state.AdminUpdateAccount) (account *adminpb.ManagedAccount, err error) {
 	if change.Kind != 0 && change.Kind != state.Person && change.Kind != state.Bot {
 		return nil, grpcerr.Invalid("kind", "is neither PERSON nor BOT")
@@ -98,7 +99,8 @@ func (s adminService) changeAccount(ctx context.Context, r changeRequest, passwo
 	if s.logChange(ctx, r, err); err != nil {
 		return nil, explainInvalid(err, "only persons have passwords, and guests cannot be operators; set the kind PERSON and a password")
 	}
-	err = s.withView(func(v *state.View) error { // without requireAccess, because an operator may have ended its own access
+	// without requireAccess, because an operator may have ended its own access
+	err = s.withView(func(v *state.View) error {
 		a, _, err := v.Account(result.Account)
 		account = toManagedAccount(a)
 		return err
@@ -106,7 +108,8 @@ func (s adminService) changeAccount(ctx context.Context, r changeRequest, passwo
 	return account, errorAfterChange(err)
 }
 
-// checkNewCredentials returns an error if a call must not give a password or a token to an account.
+// checkNewCredentials returns an error if a call must not give a password or a
+// token to an account.
 func (s adminService) checkNewCredentials(ctx context.Context, name string) error {
 	switch {
 	case s.options.Authenticator != nil:
@@ -142,10 +145,12 @@ func (s adminService) DeleteAccount(ctx context.Context, r *adminpb.DeleteAccoun
 	return &adminpb.DeleteAccountResponse{}, s.proposeChange(ctx, r, &state.AdminDeleteAccount{Name: name, Erase: r.Erase})
 }
 
-// resolveUser returns the canonical name of the user whom a change names. The account of a host user exists afterwards.
+// resolveUser returns the canonical name of the user whom a change names. The
+// account of a host user exists afterwards.
 func (s adminService) resolveUser(ctx context.Context, r interface{ GetUser() string }) (string, error) {
 	name, err := canonicalName("user", r.GetUser())
-	if err == nil && adminCallerFromContext(ctx).isTrusted { // authorizeByHost has done it for other callers
+	// authorizeByHost has done it for other callers
+	if err == nil && adminCallerFromContext(ctx).isTrusted {
 		err = s.ensureTargetAccount(ctx, r)
 	}
 	return name, err

@@ -20,7 +20,8 @@ import (
 // adminCaller is the caller of a method of chat.admin.v1.
 type adminCaller struct {
 	name, address string // for the audit log
-	// isTrusted is true for the host program, and for callers with the credentials of a node. They have no account.
+	// isTrusted is true for the host program, and for callers with the
+	// credentials of a node. They have no account.
 	isTrusted bool
 }
 
@@ -36,8 +37,8 @@ func (s *Service) RegisterAdmin(r grpc.ServiceRegistrar) {
 	adminpb.RegisterAdminServiceServer(wrappingRegistrar{r, s, s.authorizeOperator}, adminService{Service: s})
 }
 
-// RegisterTrustedAdmin registers chat.admin.v1 for all callers, so the server must have authenticated them. identify describes
-// a caller for the audit log.
+// RegisterTrustedAdmin registers chat.admin.v1 for all callers, so the server
+// must have authenticated them. identify describes a caller for the audit log.
 func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(context.Context) (name, address string)) {
 	authorize := func(ctx context.Context, method string) (context.Context, error) {
 		name, address := identify(ctx)
@@ -48,7 +49,8 @@ func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(co
 
 var errNoOperator = fmt.Errorf("%w: only operators may do this; ask an operator for the rights", chaterr.ErrNotAllowed)
 
-// authorizeOperator is authenticateCall for operators. The state checks the caller of a change again when it applies the command.
+// authorizeOperator is authenticateCall for operators. The state checks the
+// caller of a change again when it applies the command.
 func (s *Service) authorizeOperator(ctx context.Context, method string) (context.Context, error) {
 	ctx, err := s.authenticateCall(ctx, method)
 	if err == nil {
@@ -74,8 +76,9 @@ func (s *Service) authorizeOperator(ctx context.Context, method string) (context
 	return context.WithValue(ctx, adminCallerKey{}, c), err
 }
 
-// waitAdminState waits for the newest state, so that a former operator can read nothing on a node that lags behind. GetCluster
-// does not wait, because operators need it most when there is no leader.
+// waitAdminState waits for the newest state, so that a former operator can read
+// nothing on a node that lags behind. GetCluster does not wait, because
+// operators need it most when there is no leader.
 func (s *Service) waitAdminState(ctx context.Context, method string) error {
 	if method == adminpb.AdminService_GetCluster_FullMethodName {
 		return nil
@@ -83,7 +86,8 @@ func (s *Service) waitAdminState(ctx context.Context, method string) error {
 	return s.waitLinearizable(ctx)
 }
 
-// logChange writes a change that was made or may have been made to the audit log. req must contain no password.
+// logChange writes a change that was made or may have been made to the audit
+// log. req must contain no password.
 func (s *Service) logChange(ctx context.Context, req proto.Message, err error) {
 	if err != nil && !errors.Is(err, chaterr.ErrUnknownOutcome) {
 		return

@@ -17,13 +17,15 @@ import (
 )
 
 const (
-	// adminRetryTime is the time for which a client of NewAdminClient repeats a call, with adminRetryPause between two attempts.
-	// Several elections fit into it.
+	// adminRetryTime is the time for which a client of NewAdminClient repeats a
+	// call, with adminRetryPause between two attempts. Several elections fit
+	// into it.
 	adminRetryTime, adminRetryPause = 5 * time.Second, 100 * time.Millisecond
 )
 
-// NewAdminClient returns a client of chat.admin.v1 that makes its calls with invoke, whose errors are those of package chaterr.
-// It adds operation IDs, and repeats calls during an election.
+// NewAdminClient returns a client of chat.admin.v1 that makes its calls with
+// invoke, whose errors are those of package chaterr. It adds operation IDs, and
+// repeats calls during an election.
 func NewAdminClient(invoke func(ctx context.Context, method string, req, resp any) error) adminpb.AdminServiceClient {
 	return adminpb.NewAdminServiceClient(adminConn(invoke))
 }
@@ -43,10 +45,12 @@ func (invoke adminConn) Invoke(ctx context.Context, method string, req, resp any
 	for start := time.Now(); ; time.Sleep(adminRetryPause) {
 		err := invoke(ctx, method, r.Interface(), resp)
 		switch {
-		case errors.Is(err, chaterr.ErrUnknownOutcome) && method != adminpb.AdminService_CreateToken_FullMethodName: // it has no operation ID
+		case errors.Is(err, chaterr.ErrUnknownOutcome) && method != adminpb.AdminService_CreateToken_FullMethodName:
+			// it has no operation ID
 			unknown = err
 		case errors.Is(err, chaterr.ErrNoLeader):
-		case err != nil && (ctx.Err() != nil || grpcerr.RetryDelay(err) > 0): // the state has not answered
+		case err != nil && (ctx.Err() != nil || grpcerr.RetryDelay(err) > 0):
+			// the state has not answered
 			return cmp.Or(unknown, err)
 		default:
 			return err

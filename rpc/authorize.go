@@ -1,14 +1,16 @@
 package rpc
 
-// access says which callers a method accepts. Package state checks the permissions inside a room when it
-// applies a command.
+// access says which callers a method accepts. Package state checks the
+// permissions inside a room when it applies a command.
 type access uint8
 
 const (
 	accessSession access = iota // users with a session
 	accessRead                  // users with a session, and host users with an account
 	accessPublic                // all callers; the session is not checked
-	accessStatus                // all callers, even while calls are refused; users with a session get more details
+	// all callers, even while calls are refused; users with a session get more
+	// details
+	accessStatus
 )
 
 // methodAccess has the exceptions. All other methods have accessSession.

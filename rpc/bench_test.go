@@ -15,8 +15,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// BenchmarkFrame measures the conversion of events to a frame, which happens once, and the encoding and decoding,
-// which happen for each stream.
+// BenchmarkFrame measures the conversion of events to a frame, which happens
+// once, and the encoding and decoding, which happen for each stream.
 func BenchmarkFrame(b *testing.B) {
 	for _, n := range []int{1, 16} {
 		var events []state.Event
@@ -63,8 +63,9 @@ func (instantReplica) Submit(_ context.Context, commands []*state.Command, done 
 	}
 }
 
-// BenchmarkConnectStream measures the cost of a send on a Connect stream, with frames of 64 sends. It includes the
-// encoding of the frames, but not gRPC and the replica.
+// BenchmarkConnectStream measures the cost of a send on a Connect stream, with
+// frames of 64 sends. It includes the encoding of the frames, but not gRPC and
+// the replica.
 func BenchmarkConnectStream(b *testing.B) {
 	const each = 64
 	c := &connectStream{Service: New(Options{Replica: instantReplica{}, Logger: zap.NewNop()}), caller: state.Actor{Account: 1, Session: 1}, ctx: b.Context(), writerWake: make(chan struct{}, 1)}
@@ -96,8 +97,8 @@ func BenchmarkConnectStream(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/each, "ns/send")
 }
 
-// BenchmarkListRooms measures a page of the list of conversations with their last messages, for users with few and with
-// many.
+// BenchmarkListRooms measures a page of the list of conversations with their
+// last messages, for users with few and with many.
 func BenchmarkListRooms(b *testing.B) {
 	h := newTestHost(b, zap.NewNop())
 	few, many := h.newUser("few"), h.newUser("many")

@@ -14,14 +14,15 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// maxLeaderless is how long a node without a leader accepts session tokens. It does not learn that a session has ended.
+// maxLeaderless is how long a node without a leader accepts session tokens. It
+// does not learn that a session has ended.
 const maxLeaderless = time.Hour
 
 // callerKey is the context key of the caller's state.Actor.
 type callerKey struct{}
 
-// callerFromContext returns the caller's account and session, or the zero Actor if the method needs no
-// authentication.
+// callerFromContext returns the caller's account and session, or the zero Actor
+// if the method needs no authentication.
 func callerFromContext(ctx context.Context) state.Actor {
 	a, _ := ctx.Value(callerKey{}).(state.Actor)
 	return a
@@ -30,14 +31,16 @@ func callerFromContext(ctx context.Context) state.Actor {
 // isUserKey is the context key of the result of isUserCall.
 type isUserKey struct{}
 
-// callerIsUser reports whether the caller of a status method is an authenticated user.
+// callerIsUser reports whether the caller of a status method is an
+// authenticated user.
 func callerIsUser(ctx context.Context) bool {
 	isUser, _ := ctx.Value(isUserKey{}).(bool)
 	return isUser
 }
 
-// isUserCall reports whether the caller of a status method is an authenticated user. It returns false if an
-// error or a panic prevents the check, because a failed node must still report its status.
+// isUserCall reports whether the caller of a status method is an authenticated
+// user. It returns false if an error or a panic prevents the check, because a
+// failed node must still report its status.
 func (s *Service) isUserCall(ctx context.Context, method string) (isUser bool) {
 	err := s.runWithRecover(method, func() error {
 		_, byHost, err := s.identifyByHost(ctx)
@@ -53,8 +56,9 @@ func (s *Service) isUserCall(ctx context.Context, method string) (isUser bool) {
 	return isUser && err == nil
 }
 
-// authenticateCall authenticates the caller of a method, and waits until this node has the state that the call
-// asks for. It returns a context for callerFromContext or callerIsUser.
+// authenticateCall authenticates the caller of a method, and waits until this
+// node has the state that the call asks for. It returns a context for
+// callerFromContext or callerIsUser.
 func (s *Service) authenticateCall(ctx context.Context, method string) (context.Context, error) {
 	access := methodAccess[method]
 	switch access {
@@ -73,7 +77,8 @@ func (s *Service) authenticateCall(ctx context.Context, method string) (context.
 	return context.WithValue(ctx, callerKey{}, caller), nil
 }
 
-// bearerTokenHash returns the hash of the session token in the metadata of a call.
+// bearerTokenHash returns the hash of the session token in the metadata of a
+// call.
 func bearerTokenHash(ctx context.Context) (hash []byte, err error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	values := md.Get(authorizationKey)
@@ -88,9 +93,9 @@ func bearerTokenHash(ctx context.Context) (hash []byte, err error) {
 	return hash, nil
 }
 
-// authenticateCaller returns the session of the caller, in the state that the call asks for. A caller can
-// ask for any log index, even one that does not exist yet. Therefore the call waits only after the caller is
-// authenticated.
+// authenticateCaller returns the session of the caller, in the state that the
+// call asks for. A caller can ask for any log index, even one that does not
+// exist yet. Therefore the call waits only after the caller is authenticated.
 func (s *Service) authenticateCaller(ctx context.Context, access access) (state.Actor, error) {
 	wait, err := s.requiredState(ctx)
 	if err != nil {
@@ -123,8 +128,9 @@ func (s *Service) authenticateCaller(ctx context.Context, access access) (state.
 	return s.findSession(ctx, hash) // the session may have ended in the newer state
 }
 
-// findSession returns the session of a token. A session that is missing on this node may be newer than the
-// node's state. Therefore findSession checks the newest state before it refuses a token.
+// findSession returns the session of a token. A session that is missing on this
+// node may be newer than the node's state. Therefore findSession checks the
+// newest state before it refuses a token.
 func (s *Service) findSession(ctx context.Context, tokenHash []byte) (state.Actor, error) {
 	if err := s.checkNotCutOff(); err != nil {
 		return state.Actor{}, err
@@ -141,7 +147,8 @@ func (s *Service) findSession(ctx context.Context, tokenHash []byte) (state.Acto
 	return session, err
 }
 
-// checkNotCutOff returns an error if this node may not know which sessions have ended.
+// checkNotCutOff returns an error if this node may not know which sessions have
+// ended.
 func (s *Service) checkNotCutOff() error {
 	if s.options.Replica.LeaderlessFor() < maxLeaderless {
 		return nil
@@ -149,8 +156,8 @@ func (s *Service) checkNotCutOff() error {
 	return fmt.Errorf("%w: this node has been cut off from the others for an hour, and does not know which sessions have ended", chaterr.ErrNoLeader)
 }
 
-// checkSession returns an error if the session of a stream has ended, or if this node may not know that. ctx is the context of the
-// stream.
+// checkSession returns an error if the session of a stream has ended, or if
+// this node may not know that. ctx is the context of the stream.
 func (s *Service) checkSession(ctx context.Context, caller state.Actor) error {
 	err := s.checkNotCutOff()
 	if s.isIdentifiedByHost(ctx) {
@@ -165,8 +172,9 @@ func (s *Service) checkSession(ctx context.Context, caller state.Actor) error {
 	})
 }
 
-// requireAccess repeats the authentication of a call in the view that the call reads. A caller can make a call wait, and would
-// otherwise receive messages that were sent after its logout.
+// requireAccess repeats the authentication of a call in the view that the call
+// reads. A caller can make a call wait, and would otherwise receive messages
+// that were sent after its logout.
 func (s *Service) requireAccess(ctx context.Context, v *state.View) error {
 	caller := callerFromContext(ctx)
 	if _, local := localUser(ctx); local || caller.Account == 0 {

@@ -15,14 +15,16 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// runAfterAuthentication makes the next call of a user run f, as if this call had waited for its turn meanwhile.
+// runAfterAuthentication makes the next call of a user run f, as if this call
+// had waited for its turn meanwhile.
 func (h *testHost) runAfterAuthentication(f func()) {
 	once := sync.OnceFunc(f)
 	h.options.Authorizer = func(context.Context, Action) error { once(); return nil }
 }
 
-// TestAccess_EndsDuringCall: no method returns data that it reads after its caller has lost access. The thief of a token could
-// otherwise queue calls, and read the messages that are sent after the logout.
+// TestAccess_EndsDuringCall: no method returns data that it reads after its
+// caller has lost access. The thief of a token could otherwise queue calls, and
+// read the messages that are sent after the logout.
 func TestAccess_EndsDuringCall(t *testing.T) {
 	for _, isHostUser := range []bool{false, true} {
 		for c := range secretCalls(t) {
@@ -52,8 +54,9 @@ func (r hookedReplica) Propose(ctx context.Context, c *state.Command) (*state.Re
 	return r.fakeReplica.Propose(ctx, c)
 }
 
-// TestAccess_EndsAfterCommit: if a session ends between a change and its response, the response has no data, and does not say
-// that the change was refused.
+// TestAccess_EndsAfterCommit: if a session ends between a change and its
+// response, the response has no data, and does not say that the change was
+// refused.
 func TestAccess_EndsAfterCommit(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
@@ -66,7 +69,8 @@ func TestAccess_EndsAfterCommit(t *testing.T) {
 	}
 }
 
-// TestAccess_FormerOperator: an operator can end its own role. A list that waits meanwhile is refused.
+// TestAccess_FormerOperator: an operator can end its own role. A list that
+// waits meanwhile is refused.
 func TestAccess_FormerOperator(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")

@@ -15,11 +15,14 @@ import (
 
 // clientAddress is the network address from which a call comes.
 type clientAddress struct {
-	addr    netip.Addr
-	network netip.Prefix // as limit.NetworkOf returns it; zero for connections without an IP address
-	// isShared is true if many clients may have the address, because it may be that of a proxy. Rates do not apply to it.
+	addr netip.Addr
+	// as limit.NetworkOf returns it; zero for connections without an IP address
+	network netip.Prefix
+	// isShared is true if many clients may have the address, because it may be
+	// that of a proxy. Rates do not apply to it.
 	isShared bool
-	// isPrivate is true if the call is encrypted, or has not left this machine. A proxy is responsible for its own calls.
+	// isPrivate is true if the call is encrypted, or has not left this machine.
+	// A proxy is responsible for its own calls.
 	isPrivate bool
 }
 
@@ -43,7 +46,8 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 	}
 }
 
-// requireSecureTransport returns ErrTLSRequired if somebody between the client and this node can read a password in the call.
+// requireSecureTransport returns ErrTLSRequired if somebody between the client
+// and this node can read a password in the call.
 func (s *Service) requireSecureTransport(ctx context.Context) error {
 	if !s.clientAddressOf(ctx).isPrivate {
 		return fmt.Errorf("%w; if a proxy ends TLS, the server has to set chat.Options.ClientAddress", chaterr.ErrTLSRequired)
@@ -51,10 +55,12 @@ func (s *Service) requireSecureTransport(ctx context.Context) error {
 	return nil
 }
 
-// minSharedUsers is the number of users who log in from one address before it is probably that of a proxy.
+// minSharedUsers is the number of users who log in from one address before it
+// is probably that of a proxy.
 const minSharedUsers = 10
 
-// lastLogins records the users of the last logins, as long as all of them have the same shared address.
+// lastLogins records the users of the last logins, as long as all of them have
+// the same shared address.
 type lastLogins struct {
 	mu    sync.Mutex // guards the fields below
 	addr  netip.Addr
@@ -72,8 +78,9 @@ func (l *lastLogins) add(client clientAddress, account uint64) {
 	}
 }
 
-// SharedAddress returns the address from which all of the last users have logged in, if it is probably that of a proxy. Rates do
-// not apply to these users.
+// SharedAddress returns the address from which all of the last users have
+// logged in, if it is probably that of a proxy. Rates do not apply to these
+// users.
 func (s *Service) SharedAddress() (addr netip.Addr, ok bool) {
 	l := &s.lastLogins
 	l.mu.Lock()

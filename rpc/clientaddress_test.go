@@ -11,8 +11,8 @@ import (
 	"example.com/chat/internal/dev/simnet"
 )
 
-// TestClientAddress: behind a proxy, each client has the rates of its own address if the host program knows it, and none
-// otherwise.
+// TestClientAddress: behind a proxy, each client has the rates of its own
+// address if the host program knows it, and none otherwise.
 func TestClientAddress(t *testing.T) {
 	find := func(ctx context.Context) (netip.Addr, bool) {
 		md, _ := metadata.FromIncomingContext(ctx)

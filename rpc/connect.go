@@ -23,31 +23,39 @@ import (
 
 const (
 	connectMethod = "/chat.v1.EventService/Connect"
-	// maxConnectStreams is the number of Connect streams that a session may have.
+	// maxConnectStreams is the number of Connect streams that a session may
+	// have.
 	maxConnectStreams = 8
-	// maxInFlight is the number of sends on a stream whose outcomes are not written yet.
+	// maxInFlight is the number of sends on a stream whose outcomes are not
+	// written yet.
 	maxInFlight = 1024
 	// maxFrameSends is the number of sends in one frame.
 	maxFrameSends = maxInFlight
 	// maxFrameOutcomes is the number of outcomes in one frame.
 	maxFrameOutcomes = 512
-	// closeTimeout is the longest time that a stream waits for the outcomes of accepted sends, and for the
-	// caller to read them, after the session has ended or the node refuses calls.
+	// closeTimeout is the longest time that a stream waits for the outcomes of
+	// accepted sends, and for the caller to read them, after the session has
+	// ended or the node refuses calls.
 	closeTimeout = 5 * time.Second
-	// readTimeout is the longest time that a stream with too many outcomes waits for the caller to read some. It is
-	// also the longest time between CloseSend and the end of the stream.
+	// readTimeout is the longest time that a stream with too many outcomes
+	// waits for the caller to read some. It is also the longest time between
+	// CloseSend and the end of the stream.
 	readTimeout = time.Minute
-	// failuresPerSecond is the rate at which the sends of one account may fail on a node, with a burst of failureBurst. A stream
-	// whose maxInFlight sends have all failed thus pauses for less than a second, which is within the timeout of clients.
+	// failuresPerSecond is the rate at which the sends of one account may fail
+	// on a node, with a burst of failureBurst. A stream whose maxInFlight sends
+	// have all failed thus pauses for less than a second, which is within the
+	// timeout of clients.
 	failuresPerSecond = 2000
 	failureBurst      = 2 * time.Second
 )
 
-// connectStream is one Connect stream. Beside the handler it has two goroutines, readFrames and writeFrames, and one
-// for each message about which the host program is asked.
+// connectStream is one Connect stream. Beside the handler it has two
+// goroutines, readFrames and writeFrames, and one for each message about which
+// the host program is asked.
 //
-// Recv and Send may block until the handler returns. Therefore the handler calls neither of them, so that it
-// can end the stream of a caller that does not read.
+// Recv and Send may block until the handler returns. Therefore the handler
+// calls neither of them, so that it can end the stream of a caller that does
+// not read.
 type connectStream struct {
 	*Service
 	caller     state.Actor
@@ -62,17 +70,21 @@ type connectStream struct {
 	mu       sync.Mutex            // guards the fields below
 	inFlight int                   // sends whose outcomes are not written yet
 	outcomes []*chatpb.SendOutcome // not written yet
-	closeErr error                 // why the stream accepts no more sends, io.EOF after CloseSend; nil while it does
+	// why the stream accepts no more sends, io.EOF after CloseSend; nil while
+	// it does
+	closeErr error
 }
 
-// Connect receives messages and sends their outcomes. EventService in chat.v1 documents it.
+// Connect receives messages and sends their outcomes. EventService in chat.v1
+// documents it.
 func (s eventService) Connect(stream grpc.BidiStreamingServer[chatpb.ConnectRequest, chatpb.ConnectResponse]) error {
 	caller := callerFromContext(stream.Context())
 	if err := s.openStream(s.connectStreams, caller, maxConnectStreams); err != nil {
 		return err
 	}
 	defer s.closeStream(s.connectStreams, caller)
-	if s.countConnectStreams(caller.Account) <= maxConnectStreams { // further ones are slow calls, as each can hold an incomplete frame
+	// further ones are slow calls, as each can hold an incomplete frame
+	if s.countConnectStreams(caller.Account) <= maxConnectStreams {
 		limit.UntrackCall(stream.Context())
 	}
 	c := &connectStream{
@@ -95,13 +107,15 @@ func (s *Service) countConnectStreams(account uint64) int {
 	return s.connectStreams[state.Actor{Account: account}]
 }
 
-// runAndCancel runs one goroutine of the stream. When run returns or panics, the stream ends.
+// runAndCancel runs one goroutine of the stream. When run returns or panics,
+// the stream ends.
 func (c *connectStream) runAndCancel(run func() error) {
 	c.cancel(c.runWithRecover(connectMethod, run))
 }
 
-// waitForEnd returns the error with which the stream ends. When the session ends or the node refuses calls, the
-// stream has closeTimeout to write the outcomes of accepted sends.
+// waitForEnd returns the error with which the stream ends. When the session
+// ends or the node refuses calls, the stream has closeTimeout to write the
+// outcomes of accepted sends.
 func (c *connectStream) waitForEnd() error {
 	session := c.options.Hub.Watch(c.caller)
 	defer session.Close()
@@ -143,8 +157,8 @@ func (c *connectStream) checkSession() error {
 	return c.Service.checkSession(c.ctx, c.caller)
 }
 
-// startClosing makes the stream refuse new sends with err. The stream ends with err when the outcomes of all
-// earlier sends are written.
+// startClosing makes the stream refuse new sends with err. The stream ends with
+// err when the outcomes of all earlier sends are written.
 func (c *connectStream) startClosing(err error) {
 	c.mu.Lock()
 	if c.closeErr == nil {
@@ -183,8 +197,9 @@ func (c *connectStream) readFrames() error {
 	}
 }
 
-// pauseAfterFailures waits while too many sends of the account have failed. A refusal does not wait for the log, so a caller that
-// repeats refused sends at once would otherwise occupy all processors.
+// pauseAfterFailures waits while too many sends of the account have failed. A
+// refusal does not wait for the log, so a caller that repeats refused sends at
+// once would otherwise occupy all processors.
 func (c *connectStream) pauseAfterFailures() error {
 	for {
 		wait := c.failedCalls.Wait(c.caller.Account)
@@ -192,7 +207,9 @@ func (c *connectStream) pauseAfterFailures() error {
 			return nil
 		}
 		select {
-		case <-time.After(wait + rand.N(wait)/2): // random, so that the streams of an account do not continue together
+		case <-time.After(wait + rand.N(wait)/2):
+			// random, so that the streams of an account do not continue
+			// together
 		case <-c.ctx.Done():
 			return context.Cause(c.ctx)
 		}
@@ -205,7 +222,8 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 	}
 	stall := c.checkStall(c.ctx)
 	if stall != nil {
-		defer c.startClosing(stall) // after the sends are counted, so that the caller learns their outcomes
+		// after the sends are counted, so that the caller learns their outcomes
+		defer c.startClosing(stall)
 	}
 	commands, numbers := make([]*state.Command, 0, len(frame.Sends)), make([]uint64, 0, len(frame.Sends))
 	for _, r := range frame.Sends {
@@ -234,14 +252,15 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 	return nil
 }
 
-// needsHost reports whether functions of the host program run before a message is sent.
+// needsHost reports whether functions of the host program run before a message
+// is sent.
 func (s *Service) needsHost(r *chatpb.SendRequest) bool {
 	o := s.options
 	return o.Authorizer != nil || o.BeforeCommit != nil || o.UserExists != nil && r.GetTarget().GetUser() != ""
 }
 
-// sendAlone sends a message in a goroutine of its own, so that a slow function of the host program does not delay
-// others.
+// sendAlone sends a message in a goroutine of its own, so that a slow function
+// of the host program does not delay others.
 func (c *connectStream) sendAlone(number uint64, r *chatpb.SendRequest) {
 	var result *state.Result
 	err := c.runWithRecover(connectMethod, func() error {
@@ -257,8 +276,9 @@ func (c *connectStream) sendAlone(number uint64, r *chatpb.SendRequest) {
 // errNotReading ends the stream of a caller that does not read the outcomes.
 var errNotReading = fmt.Errorf("%w: the caller sends messages and does not read their outcomes", chaterr.ErrOverloaded)
 
-// waitForReader waits while the stream has too many outcomes that are not written yet. It limits the memory of a stream
-// that refuses many sends. It returns errNotReading if the caller reads nothing for readTimeout.
+// waitForReader waits while the stream has too many outcomes that are not
+// written yet. It limits the memory of a stream that refuses many sends. It
+// returns errNotReading if the caller reads nothing for readTimeout.
 func (c *connectStream) waitForReader() error {
 	for {
 		c.mu.Lock()
@@ -277,7 +297,8 @@ func (c *connectStream) waitForReader() error {
 	}
 }
 
-// countSend counts a received send as in flight. It returns an error if the stream does not accept the send.
+// countSend counts a received send as in flight. It returns an error if the
+// stream does not accept the send.
 func (c *connectStream) countSend() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -345,8 +366,8 @@ func (c *connectStream) writeFrames() error {
 	}
 }
 
-// takeOutcomes returns the outcomes for the next frame. closeErr is set if the stream is closing and all
-// outcomes are written.
+// takeOutcomes returns the outcomes for the next frame. closeErr is set if the
+// stream is closing and all outcomes are written.
 func (c *connectStream) takeOutcomes() (outcomes []*chatpb.SendOutcome, closeErr error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

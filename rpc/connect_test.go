@@ -84,7 +84,8 @@ func (c *connectClient) readOutcomes(n int) (outcomes map[uint64]*chatpb.SendOut
 	return outcomes, nil
 }
 
-// mustReadOutcomes receives the outcomes of exactly the sends with the numbers from to to.
+// mustReadOutcomes receives the outcomes of exactly the sends with the numbers
+// from to to.
 func (c *connectClient) mustReadOutcomes(from, to int) map[uint64]*chatpb.SendOutcome {
 	c.t.Helper()
 	outcomes, err := c.readOutcomes(to - from + 1)
@@ -96,7 +97,8 @@ func (c *connectClient) mustReadOutcomes(from, to int) map[uint64]*chatpb.SendOu
 	return outcomes
 }
 
-// countReasons counts outcomes by the reason of their failure, which is empty for receipts.
+// countReasons counts outcomes by the reason of their failure, which is empty
+// for receipts.
 func countReasons(outcomes map[uint64]*chatpb.SendOutcome) map[string]int {
 	counts := map[string]int{}
 	for _, o := range outcomes {
@@ -123,8 +125,9 @@ func (h *testHost) roomTexts(u testUser, room uint64) (texts []string) {
 	return texts
 }
 
-// TestConnect_Sends: every send has an outcome, which is a receipt or the error that a unary Send would have
-// returned. A refused send does not affect the others.
+// TestConnect_Sends: every send has an outcome, which is a receipt or the error
+// that a unary Send would have returned. A refused send does not affect the
+// others.
 func TestConnect_Sends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -189,8 +192,9 @@ func TestConnect_Sends(t *testing.T) {
 	})
 }
 
-// TestConnect_Window: a stream refuses sends beyond maxInFlight at once, and a node refuses sends for which it has no
-// room. The other sends succeed. Written outcomes make room for further sends.
+// TestConnect_Window: a stream refuses sends beyond maxInFlight at once, and a
+// node refuses sends for which it has no room. The other sends succeed. Written
+// outcomes make room for further sends.
 func TestConnect_Window(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -224,8 +228,9 @@ func TestConnect_Window(t *testing.T) {
 	})
 }
 
-// TestConnect_CloseSendTimeout: after CloseSend, the outcomes of some sends cannot be written. The streams end after
-// readTimeout, and the session can open new ones.
+// TestConnect_CloseSendTimeout: after CloseSend, the outcomes of some sends
+// cannot be written. The streams end after readTimeout, and the session can
+// open new ones.
 func TestConnect_CloseSendTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -249,8 +254,8 @@ func TestConnect_CloseSendTimeout(t *testing.T) {
 	})
 }
 
-// TestConnect_Burst: a caller that sends many times maxInFlight at once gets an outcome for each send, even if it reads
-// slowly.
+// TestConnect_Burst: a caller that sends many times maxInFlight at once gets an
+// outcome for each send, even if it reads slowly.
 func TestConnect_Burst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -278,8 +283,10 @@ func TestConnect_Burst(t *testing.T) {
 	})
 }
 
-// TestConnect_Failures: the node reads slowly from an account whose sends fail, also on new streams. Without a pause, the refusals
-// would occupy all processors, and the cluster would lose its leader. Other accounts do not wait.
+// TestConnect_Failures: the node reads slowly from an account whose sends fail,
+// also on new streams. Without a pause, the refusals would occupy all
+// processors, and the cluster would lose its leader. Other accounts do not
+// wait.
 func TestConnect_Failures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -305,7 +312,8 @@ func TestConnect_Failures(t *testing.T) {
 	})
 }
 
-// TestConnect_NoReader: a stream ends if its caller keeps sending and does not read. Other streams are not affected.
+// TestConnect_NoReader: a stream ends if its caller keeps sending and does not
+// read. Other streams are not affected.
 func TestConnect_NoReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -328,7 +336,8 @@ func TestConnect_NoReader(t *testing.T) {
 		if got := countReasons(other.mustReadOutcomes(1, 1)); got[""] != 1 {
 			t.Errorf("other stream: got %v", got)
 		}
-		time.Sleep(readTimeout + 10*time.Second) // until both directions are full, and then readTimeout
+		// until both directions are full, and then readTimeout
+		time.Sleep(readTimeout + 10*time.Second)
 		h.Service.mu.Lock()
 		if n := h.connectStreams[alice.Actor]; n != 1 {
 			t.Errorf("the node still has %d streams", n)
@@ -340,8 +349,9 @@ func TestConnect_NoReader(t *testing.T) {
 	})
 }
 
-// TestConnect_SessionEnds: a stream ends when its session ends, for whatever reason. Sends in flight have an outcome.
-// After the end of the session, the stream accepts no sends.
+// TestConnect_SessionEnds: a stream ends when its session ends, for whatever
+// reason. Sends in flight have an outcome. After the end of the session, the
+// stream accepts no sends.
 func TestConnect_SessionEnds(t *testing.T) {
 	for name, tt := range map[string]struct {
 		end      func(h *testHost, u testUser)
@@ -373,7 +383,9 @@ func TestConnect_SessionEnds(t *testing.T) {
 				alice := h.newUser("alice")
 				h.mustPropose(alice.Actor, &state.JoinRoom{Room: room})
 				c := h.openConnect(t, bob)
-				writeSend := func(text string) { // without an operation ID, because its time would differ from log time
+				// without an operation ID, because its time would differ from
+				// log time
+				writeSend := func(text string) {
 					r := newSendRequest(room, text)
 					r.OperationId = ""
 					c.writeSends(r)
@@ -408,8 +420,9 @@ func TestConnect_SessionEnds(t *testing.T) {
 	}
 }
 
-// TestConnect_Drain: when a node drains, accepted sends get their outcomes, later sends are refused with DRAINING, and
-// the stream ends. It also ends if outcomes do not come or are not read.
+// TestConnect_Drain: when a node drains, accepted sends get their outcomes,
+// later sends are refused with DRAINING, and the stream ends. It also ends if
+// outcomes do not come or are not read.
 func TestConnect_Drain(t *testing.T) {
 	for name, tt := range map[string]struct {
 		release, reads bool
@@ -462,7 +475,8 @@ func TestConnect_Drain(t *testing.T) {
 	}
 }
 
-// TestConnect_Limit: a session has at most maxConnectStreams streams. Streams that have ended are not counted.
+// TestConnect_Limit: a session has at most maxConnectStreams streams. Streams
+// that have ended are not counted.
 func TestConnect_Limit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

@@ -16,18 +16,21 @@ import (
 )
 
 const (
-	// catchUpTimeout is the longest time that a call waits for the state that it asks for.
+	// catchUpTimeout is the longest time that a call waits for the state that
+	// it asks for.
 	catchUpTimeout = 10 * time.Second
-	// maxAnonymousWaits is the number of calls that may wait for the newest state before their caller is
-	// authenticated. Such a wait takes less than a millisecond, unless the node lags behind.
+	// maxAnonymousWaits is the number of calls that may wait for the newest
+	// state before their caller is authenticated. Such a wait takes less than a
+	// millisecond, unless the node lags behind.
 	maxAnonymousWaits = 1024
-	// maxUserWaits is the number of calls that may wait for a log index, or pause after a failure.
+	// maxUserWaits is the number of calls that may wait for a log index, or
+	// pause after a failure.
 	maxUserWaits = 4096
 )
 
-// requiredState returns a function that waits for the state that a call asks for in its metadata: a
-// consistency level, or the newest log index that the caller has seen. It returns nil if the call need not
-// wait.
+// requiredState returns a function that waits for the state that a call asks
+// for in its metadata: a consistency level, or the newest log index that the
+// caller has seen. It returns nil if the call need not wait.
 func (s *Service) requiredState(ctx context.Context) (wait func(context.Context) error, err error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	switch level := firstValue(md, consistencyKey); level {
@@ -53,7 +56,8 @@ func (s *Service) requiredState(ctx context.Context) (wait func(context.Context)
 	return func(ctx context.Context) error { return s.waitApplied(ctx, index) }, nil
 }
 
-// waitApplied waits until this node has applied the log entry with this index, at most for catchUpTimeout.
+// waitApplied waits until this node has applied the log entry with this index,
+// at most for catchUpTimeout.
 func (s *Service) waitApplied(ctx context.Context, index uint64) error {
 	wait := func(ctx context.Context) error {
 		return withCatchUpTimeout(ctx, func(ctx context.Context) error { return s.options.Replica.WaitApplied(ctx, index) })
@@ -67,8 +71,8 @@ func (s *Service) waitApplied(ctx context.Context, index uint64) error {
 	return s.waitInShare(ctx, s.userWaits, wait)
 }
 
-// waitLinearizable waits until this node has applied all commands that were acknowledged before, at most for
-// catchUpTimeout.
+// waitLinearizable waits until this node has applied all commands that were
+// acknowledged before, at most for catchUpTimeout.
 func (s *Service) waitLinearizable(ctx context.Context) error {
 	if err := s.checkStall(ctx); err != nil {
 		return err
@@ -76,17 +80,19 @@ func (s *Service) waitLinearizable(ctx context.Context) error {
 	return withCatchUpTimeout(ctx, s.options.Replica.Linearizable)
 }
 
-// waitLinearizableAnonymous is waitLinearizable for callers that are not authenticated. It limits the number
-// of calls that wait, so that such callers cannot exhaust the memory of a node that lags behind. Above the
-// limit, the newest call of the address with the most calls fails with ErrNoLeader, which makes clients try
-// another node.
+// waitLinearizableAnonymous is waitLinearizable for callers that are not
+// authenticated. It limits the number of calls that wait, so that such callers
+// cannot exhaust the memory of a node that lags behind. Above the limit, the
+// newest call of the address with the most calls fails with ErrNoLeader, which
+// makes clients try another node.
 func (s *Service) waitLinearizableAnonymous(ctx context.Context) error {
 	return s.waitInShare(ctx, s.anonymousWaits, s.waitLinearizable)
 }
 
 var errTooManyWaits = fmt.Errorf("%w: this node lags behind, and too many callers wait for it", chaterr.ErrNoLeader)
 
-// waitInShare calls wait with a context that ends if the call is evicted from waits.
+// waitInShare calls wait with a context that ends if the call is evicted from
+// waits.
 func (s *Service) waitInShare(ctx context.Context, waits *limit.Shares[netip.Prefix], wait func(context.Context) error) error {
 	waitCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -102,8 +108,9 @@ func (s *Service) waitInShare(ctx context.Context, waits *limit.Shares[netip.Pre
 	return err
 }
 
-// withCatchUpTimeout calls wait with a timeout of catchUpTimeout. After the timeout it returns ErrNoLeader,
-// so that clients try another node, even if their calls have no deadline.
+// withCatchUpTimeout calls wait with a timeout of catchUpTimeout. After the
+// timeout it returns ErrNoLeader, so that clients try another node, even if
+// their calls have no deadline.
 func withCatchUpTimeout(ctx context.Context, wait func(context.Context) error) error {
 	limited, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()

@@ -22,7 +22,8 @@ func toDuration(ms int64) *durationpb.Duration {
 	return durationpb.New(time.Duration(ms) * time.Millisecond)
 }
 
-// toOwnAccount converts an account for its owner. Use toAccount for other callers.
+// toOwnAccount converts an account for its owner. Use toAccount for other
+// callers.
 func toOwnAccount(a state.Account) *chatpb.Account {
 	return &chatpb.Account{
 		Name: a.Name, CreateTime: toTimestamp(a.CreateTimeMS), LoginTime: toTimestamp(a.LoginTimeMS), DisplayName: a.DisplayName,
@@ -144,8 +145,8 @@ func toReport(r state.Report) *chatpb.Report {
 
 func toReceipt(r *state.Result) *chatpb.Receipt { return toOutcome(0, r).GetReceipt() }
 
-// toOutcome returns the outcome of a successful send on a Connect stream. Its messages are fields of one struct,
-// so that they need one allocation.
+// toOutcome returns the outcome of a successful send on a Connect stream. Its
+// messages are fields of one struct, so that they need one allocation.
 func toOutcome(number uint64, r *state.Result) *chatpb.SendOutcome {
 	var messages struct {
 		outcome chatpb.SendOutcome

@@ -75,8 +75,8 @@ func newFilledEvent(t *testing.T, kind state.Kind) state.Event {
 	return e
 }
 
-// unsetFields lists the fields of a message, and of the messages in it, that are not set. In a oneof, one set field is
-// enough.
+// unsetFields lists the fields of a message, and of the messages in it, that
+// are not set. In a oneof, one set field is enough.
 func unsetFields(m protoreflect.Message) (fields []string) {
 	d := m.Descriptor().Fields()
 	for i := range d.Len() {
@@ -94,7 +94,8 @@ func unsetFields(m protoreflect.Message) (fields []string) {
 	return fields
 }
 
-// unusedFields lists the fields of a struct that do not affect the result of its conversion.
+// unusedFields lists the fields of a struct that do not affect the result of
+// its conversion.
 func unusedFields[T any](t *testing.T, full T, convert func(T) proto.Message) (fields []string) {
 	t.Helper()
 	v := reflect.ValueOf(&full).Elem()
@@ -114,8 +115,8 @@ func unusedFields[T any](t *testing.T, full T, convert func(T) proto.Message) (f
 	return fields
 }
 
-// checkConversion checks that a conversion uses all fields of T except wantUnused, and sets all fields of the message
-// except wantUnset.
+// checkConversion checks that a conversion uses all fields of T except
+// wantUnused, and sets all fields of the message except wantUnset.
 func checkConversion[T any](t *testing.T, full T, convert func(T) proto.Message, wantUnused []string, wantUnset ...string) {
 	t.Helper()
 	if got := unusedFields(t, full, convert); !slices.Equal(got, wantUnused) {
@@ -126,8 +127,8 @@ func checkConversion[T any](t *testing.T, full T, convert func(T) proto.Message,
 	}
 }
 
-// TestConversions_Complete: conversions use all fields of the state and set all fields of the API, except the
-// fields that are named here.
+// TestConversions_Complete: conversions use all fields of the state and set all
+// fields of the API, except the fields that are named here.
 func TestConversions_Complete(t *testing.T) {
 	checkConversion(t, newFilled[state.Account](t), func(a state.Account) proto.Message { return toOwnAccount(a) },
 		[]string{"ID", "PasswordHash", "PasswordVersion", "Disabled"})
@@ -158,7 +159,8 @@ func TestConversions_Complete(t *testing.T) {
 	}
 }
 
-// TestToEvent_EveryKind: every kind of event that clients or sinks may see has its own field in chatpb.Event.
+// TestToEvent_EveryKind: every kind of event that clients or sinks may see has
+// its own field in chatpb.Event.
 func TestToEvent_EveryKind(t *testing.T) {
 	kinds := (&chatpb.Event{}).ProtoReflect().Descriptor().Oneofs().ByName("kind")
 	seen := map[protoreflect.Name]bool{}

@@ -10,11 +10,13 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// expectedUserKey is the key of the optional request metadata with the percent-encoded name of the user whom a page shows.
+// expectedUserKey is the key of the optional request metadata with the
+// percent-encoded name of the user whom a page shows.
 const expectedUserKey = "chat-user"
 
-// checkExpectedUser refuses a call that expects another user than the host program has identified. All tabs of a browser share
-// their cookies, so a login in one tab changes the caller of the others.
+// checkExpectedUser refuses a call that expects another user than the host
+// program has identified. All tabs of a browser share their cookies, so a login
+// in one tab changes the caller of the others.
 func checkExpectedUser(ctx context.Context, user string) error {
 	values := metadata.ValueFromIncomingContext(ctx, expectedUserKey)
 	if len(values) == 0 {

@@ -50,7 +50,8 @@ func (s *Service) exportProfile(ctx context.Context, v *state.View) ([]*chatpb.E
 		return nil, cmp.Or(err, chaterr.ErrUnauthenticated)
 	}
 	records := []*chatpb.ExportRecord{{Kind: &chatpb.ExportRecord_Account{Account: toOwnAccount(a)}}}
-	if s.isIdentifiedByHost(ctx) { // the sessions of a host user belong to nodes, and not to devices
+	// the sessions of a host user belong to nodes, and not to devices
+	if s.isIdentifiedByHost(ctx) {
 		return records, nil
 	}
 	sessions, err := v.Sessions(caller.Account)

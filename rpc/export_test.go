@@ -56,7 +56,8 @@ func describeExportRecord(r *chatpb.ExportRecord) string {
 	}
 }
 
-// storedRecords contains all records of a state by their keys, see records.go in package state.
+// storedRecords contains all records of a state by their keys, see records.go
+// in package state.
 type storedRecords map[string][]byte
 
 func decodeRecord[M proto.Message](value []byte, m M) M {
@@ -75,7 +76,8 @@ func (s storedRecords) isDeleted(room uint64) bool {
 	return r.DeleteTimeMs != 0 || r.Parent != 0 && s.isDeleted(r.Parent)
 }
 
-// describe returns the records of an account in the form of describeExportRecord.
+// describe returns the records of an account in the form of
+// describeExportRecord.
 func (s storedRecords) describe(account uint64) (lines []string) {
 	const listSaved, listBlocked = 6, 12
 	addIf := func(isOwn bool, fields ...any) {
@@ -87,7 +89,8 @@ func (s storedRecords) describe(account uint64) (lines []string) {
 	addIf(true, "account", name(account), decodeRecord(s.get('P', account), &fsmpb.Profile{}).DisplayName)
 	for k, value := range s {
 		var n [4]uint64
-		_, _ = binary.Decode(append([]byte(k[1:]), make([]byte, 32)...), binary.BigEndian, &n) // has enough bytes
+		// has enough bytes
+		_, _ = binary.Decode(append([]byte(k[1:]), make([]byte, 32)...), binary.BigEndian, &n)
 		switch k[0] {
 		case 't':
 			r := decodeRecord(value, &fsmpb.Session{})
@@ -113,7 +116,8 @@ func (s storedRecords) describe(account uint64) (lines []string) {
 	return lines
 }
 
-// TestExport: after random commands of all kinds, the export of each account has the same data as the stored records.
+// TestExport: after random commands of all kinds, the export of each account
+// has the same data as the stored records.
 func TestExport(t *testing.T) {
 	kinds := map[string]bool{}
 	for seed := range heavy.Choose[uint64](2, 40) {
@@ -172,8 +176,9 @@ func (h *testHost) expectSameInSmallPages(account uint64, want []string) {
 	}
 }
 
-// TestExport_Pages: a page has a limited size and reads a limited amount. An export omits later messages, and reveals nothing that
-// has happened in a room after a ban.
+// TestExport_Pages: a page has a limited size and reads a limited amount. An
+// export omits later messages, and reveals nothing that has happened in a room
+// after a ban.
 func TestExport_Pages(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice, bob, carol := h.newUser("alice"), h.newUser("bob"), h.newUser("carol")
@@ -204,7 +209,8 @@ func TestExport_Pages(t *testing.T) {
 	}
 }
 
-// TestExport_HiddenSizes: the cursors of an export do not reveal the lengths of the messages in a hidden history.
+// TestExport_HiddenSizes: the cursors of an export do not reveal the lengths of
+// the messages in a hidden history.
 func TestExport_HiddenSizes(t *testing.T) {
 	var pages []int
 	for _, length := range []int{1, state.MaxText} {

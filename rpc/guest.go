@@ -14,8 +14,9 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// guestsPerSecond is the rate of new guests from one address, also if it is that of a proxy. Hashing their passwords limits other
-// new accounts in the same way.
+// guestsPerSecond is the rate of new guests from one address, also if it is
+// that of a proxy. Hashing their passwords limits other new accounts in the
+// same way.
 const guestsPerSecond = 20
 
 func (s accountService) CreateGuest(ctx context.Context, r *chatpb.CreateGuestRequest) (*chatpb.CreateGuestResponse, error) {
@@ -45,7 +46,8 @@ func (s accountService) CreateGuest(ctx context.Context, r *chatpb.CreateGuestRe
 	return &chatpb.CreateGuestResponse{Token: token, Account: toOwnAccount(a), ServerTime: toTimestamp(result.TimeMs)}, nil
 }
 
-// requireGuestsAllowed keeps strangers from adding commands to the log that the state would refuse.
+// requireGuestsAllowed keeps strangers from adding commands to the log that the
+// state would refuse.
 func (s *Service) requireGuestsAllowed(ctx context.Context) error {
 	if err := s.waitLinearizableAnonymous(ctx); err != nil {
 		return err
@@ -59,11 +61,13 @@ func (s *Service) requireGuestsAllowed(ctx context.Context) error {
 	})
 }
 
-// renewGuest postpones the expiry of the caller's account if it is that of a guest. It does not wait, so that reads need no leader.
-// After a failure, a later call tries again.
+// renewGuest postpones the expiry of the caller's account if it is that of a
+// guest. It does not wait, so that reads need no leader. After a failure, a
+// later call tries again.
 func (s *Service) renewGuest(v *state.View, caller state.Actor) {
 	if v.NeedsRenewal(caller.Account, time.Now().UnixMilli()) && s.guestRenewals.Take(caller.Account) == 0 {
-		c, _ := state.NewCommand(caller, nil, &state.RenewGuest{}) // cannot fail for an empty payload
+		// cannot fail for an empty payload
+		c, _ := state.NewCommand(caller, nil, &state.RenewGuest{})
 		s.options.Replica.Submit(context.Background(), []*state.Command{c}, func(int, *state.Result, error) {})
 	}
 }
@@ -77,7 +81,8 @@ func (s *Service) callerIsGuest(ctx context.Context) (isGuest bool) {
 	return isGuest || err != nil
 }
 
-// hasDirectory reports whether the caller may list all accounts and public rooms.
+// hasDirectory reports whether the caller may list all accounts and public
+// rooms.
 func (s *Service) hasDirectory(ctx context.Context) bool {
 	return s.options.PublicDirectory && !s.callerIsGuest(ctx)
 }

@@ -31,13 +31,17 @@ import (
 
 // fakeReplica applies commands to a real state at once, without replication.
 type fakeReplica struct {
-	t         testing.TB
-	db        *pebble.DB
-	hub       *fanout.Hub
-	state     *state.State
-	applySlot chan struct{}  // one slot; held while a command is applied. A mutex would stop the fake clock of synctest.
+	t     testing.TB
+	db    *pebble.DB
+	hub   *fanout.Hub
+	state *state.State
+	// one slot; held while a command is applied. A mutex would stop the fake
+	// clock of synctest.
+	applySlot chan struct{}
 	submits   sync.WaitGroup // goroutines of Submit
-	delay     time.Duration  // between the commit of an entry and its publication, and before a new view is returned
+	// between the commit of an entry and its publication, and before a new view
+	// is returned
+	delay time.Duration
 
 	mu               sync.Mutex // guards the fields below
 	index            uint64
@@ -46,9 +50,10 @@ type fakeReplica struct {
 	leaderless       time.Duration // see LeaderlessFor
 	submitLimit      int           // number of commands that Submit accepts; 0 for all
 	readsBlocked     bool          // Linearizable and WaitApplied wait until ctx ends
-	fault            error         // returned by proposals, Linearizable and WaitApplied if it is not nil
-	closesOnApply    bool          // View fails with ErrClosed after the next command
-	closed           bool
+	// returned by proposals, Linearizable and WaitApplied if it is not nil
+	fault         error
+	closesOnApply bool // View fails with ErrClosed after the next command
+	closed        bool
 }
 
 var _ Replica = (*fakeReplica)(nil)
@@ -102,7 +107,8 @@ func (r *fakeReplica) Propose(ctx context.Context, c *state.Command) (*state.Res
 	return results[0], nil
 }
 
-// Submit calls Propose for each command, one after the other and in the background.
+// Submit calls Propose for each command, one after the other and in the
+// background.
 func (r *fakeReplica) Submit(_ context.Context, commands []*state.Command, done func(int, *state.Result, error)) {
 	r.mu.Lock()
 	limit := r.submitLimit
@@ -267,7 +273,8 @@ func newTestHost(t testing.TB, log *zap.Logger, opts ...grpc.ServerOption) *test
 	return h
 }
 
-// connectFrom returns a connection from an address, which lasts until the end of the test.
+// connectFrom returns a connection from an address, which lasts until the end
+// of the test.
 func (h *testHost) connectFrom(addr string) *grpc.ClientConn {
 	h.t.Helper()
 	dial := h.network.Dialer(addr)

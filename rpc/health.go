@@ -17,7 +17,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Names of health services. The names of the services of chat.v1 have the same status as chatHealth.
+// Names of health services. The names of the services of chat.v1 have the same
+// status as chatHealth.
 const (
 	chatHealth   = "chat"        // SERVING while the node can serve clients
 	leaderHealth = "chat.leader" // SERVING while the node leads
@@ -31,7 +32,8 @@ var clientServices = []*grpc.ServiceDesc{
 	&chatpb.EventService_ServiceDesc, &chatpb.ClusterService_ServiceDesc,
 }
 
-// healthReports are the grpc.health.v1 servers that report the status of the node.
+// healthReports are the grpc.health.v1 servers that report the status of the
+// node.
 type healthReports struct {
 	own     *health.Server  // for Service.Health
 	drained context.Context // ends when the node is drained
@@ -50,13 +52,15 @@ func newHealthReports() *healthReports {
 	return h
 }
 
-// Health returns a grpc.health.v1 server. The service "" is SERVING until Drain. A Watch ends with UNAVAILABLE after
-// Drain, so that GracefulStop does not wait for it.
+// Health returns a grpc.health.v1 server. The service "" is SERVING until
+// Drain. A Watch ends with UNAVAILABLE after Drain, so that GracefulStop does
+// not wait for it.
 func (s *Service) Health() healthpb.HealthServer {
 	return healthServer{s.health.own, s.health.drained, limit.NewShares[netip.Prefix](maxWatches)}
 }
 
-// ReportHealth also reports the status of chat to another server. It does not change the service "" there.
+// ReportHealth also reports the status of chat to another server. It does not
+// change the service "" there.
 func (s *Service) ReportHealth(server *health.Server) {
 	s.health.mu.Lock()
 	defer s.health.mu.Unlock()
@@ -64,8 +68,9 @@ func (s *Service) ReportHealth(server *health.Server) {
 	s.health.updateLocked(server, s.health.ready, s.health.leading)
 }
 
-// UpdateHealth reports to all health servers whether the node can serve clients, and whether it leads. It also sends
-// clients away if the node is stalled. The node calls it regularly.
+// UpdateHealth reports to all health servers whether the node can serve
+// clients, and whether it leads. It also sends clients away if the node is
+// stalled. The node calls it regularly.
 func (s *Service) UpdateHealth(ready, leading bool) {
 	s.updateStall()
 	ready = ready && s.refusal.Load().reason() == nil
@@ -95,7 +100,8 @@ func (h *healthReports) updateLocked(server *health.Server, ready, leading bool)
 	}
 }
 
-// shutdown reports that the node does not serve any more, and ends each Watch of Service.Health.
+// shutdown reports that the node does not serve any more, and ends each Watch
+// of Service.Health.
 func (h *healthReports) shutdown() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -133,12 +139,14 @@ func (h healthServer) Watch(r *healthpb.HealthCheckRequest, stream grpc.ServerSt
 		return err
 	}
 	if w.lastSent == healthpb.HealthCheckResponse_SERVING {
-		_ = w.Send(&healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_NOT_SERVING}) // the client learns it from the error, too
+		// the client learns it from the error, too
+		_ = w.Send(&healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_NOT_SERVING})
 	}
 	return gstatus.Error(codes.Unavailable, chaterr.ErrDraining.Error())
 }
 
-// watchStream is the stream of a Watch with another context. It records the last status.
+// watchStream is the stream of a Watch with another context. It records the
+// last status.
 type watchStream struct {
 	grpc.ServerStreamingServer[healthpb.HealthCheckResponse]
 	ctx      context.Context

@@ -18,12 +18,15 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// maxHostUsers is the number of host users whose sessions a node caches. A new one replaces any other.
+// maxHostUsers is the number of host users whose sessions a node caches. A new
+// one replaces any other.
 const maxHostUsers = 100_000
 
-// hostUserCache holds the sessions of host users. A host user is a user whom the host program authenticates:
-// with Options.Authenticator, or by a client within the process. Such a user has an ordinary account, which
-// the first call creates, and one session on each node. Nobody knows the token of that session.
+// hostUserCache holds the sessions of host users. A host user is a user whom
+// the host program authenticates: with Options.Authenticator, or by a client
+// within the process. Such a user has an ordinary account, which the first call
+// creates, and one session on each node. Nobody knows the token of that
+// session.
 type hostUserCache struct {
 	mu    sync.Mutex // guards users
 	users map[string]*hostUser
@@ -56,8 +59,9 @@ func (c *hostUserCache) getOrAdd(name string) *hostUser {
 	return u
 }
 
-// identifyByHost returns the host user who makes a call. byHost is false if the host program does not
-// authenticate the call, so that the caller needs a token.
+// identifyByHost returns the host user who makes a call. byHost is false if the
+// host program does not authenticate the call, so that the caller needs a
+// token.
 func (s *Service) identifyByHost(ctx context.Context) (user string, byHost bool, err error) {
 	if user, ok := localUser(ctx); ok {
 		return user, true, nil
@@ -81,9 +85,10 @@ func (s *Service) isIdentifiedByHost(ctx context.Context) bool {
 	return local || s.options.Authenticator != nil
 }
 
-// ensureHostSession returns the session of a host user. If necessary, it creates the session and the account.
-// For a read by a user who has an account but no session, it creates none and returns an Actor without a
-// session: creating one needs a leader, and reads must work without a leader.
+// ensureHostSession returns the session of a host user. If necessary, it
+// creates the session and the account. For a read by a user who has an account
+// but no session, it creates none and returns an Actor without a session:
+// creating one needs a leader, and reads must work without a leader.
 func (s *Service) ensureHostSession(ctx context.Context, user string, access access) (state.Actor, error) {
 	_, local := localUser(ctx)
 	name, err := s.checkHostName(user, local)
@@ -105,11 +110,13 @@ func (s *Service) ensureHostSession(ctx context.Context, user string, access acc
 	case <-ctx.Done():
 		return state.Actor{}, context.Cause(ctx)
 	}
-	if caller, err := s.findHostSession(u); err != nil || caller != (state.Actor{}) { // another call has created the session
+	// another call has created the session
+	if caller, err := s.findHostSession(u); err != nil || caller != (state.Actor{}) {
 		return caller, err
 	}
 	account, err := s.ensureHostAccount(ctx, name, !local)
-	if err == nil && account.Disabled { // CreateSession would be refused, but each call would add it to the log
+	// CreateSession would be refused, but each call would add it to the log
+	if err == nil && account.Disabled {
 		if err = s.waitLinearizable(ctx); err == nil {
 			account, err = s.ensureHostAccount(ctx, name, !local)
 		}
@@ -130,8 +137,9 @@ func (s *Service) ensureHostSession(ctx context.Context, user string, access acc
 	return caller, nil
 }
 
-// checkHostName returns the canonical name of a host user. With an Authenticator, it refuses other forms of a name, because
-// different users of the host program would share an account.
+// checkHostName returns the canonical name of a host user. With an
+// Authenticator, it refuses other forms of a name, because different users of
+// the host program would share an account.
 func (s *Service) checkHostName(user string, local bool) (name string, err error) {
 	switch name, err = canonicalName("user", user); {
 	case err != nil || s.options.Authenticator == nil:
@@ -144,7 +152,8 @@ func (s *Service) checkHostName(user string, local bool) (name string, err error
 	return name, nil
 }
 
-// checkHostUser asks the Authenticator again whether the caller of a stream has an account.
+// checkHostUser asks the Authenticator again whether the caller of a stream has
+// an account.
 func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 	if _, local := localUser(ctx); local {
 		return nil
@@ -160,8 +169,8 @@ func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 	return err
 }
 
-// findHostSession returns the zero Actor if the user has no session, or if the session has ended or must be
-// renewed.
+// findHostSession returns the zero Actor if the user has no session, or if the
+// session has ended or must be renewed.
 func (s *Service) findHostSession(u *hostUser) (caller state.Actor, err error) {
 	session := u.session.Load()
 	if session == nil || time.Now().After(session.renewTime) {
@@ -177,9 +186,10 @@ func (s *Service) findHostSession(u *hostUser) (caller state.Actor, err error) {
 	return caller, err
 }
 
-// findHostAccount returns the account of a host user, or the zero Account if there is none. Without an
-// Authenticator, an account with a password belongs to the person who has registered it. The host program
-// cannot use it, and findHostAccount returns ErrNameTaken.
+// findHostAccount returns the account of a host user, or the zero Account if
+// there is none. Without an Authenticator, an account with a password belongs
+// to the person who has registered it. The host program cannot use it, and
+// findHostAccount returns ErrNameTaken.
 func (s *Service) findHostAccount(name string) (state.Account, error) {
 	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.AccountByName(name) })
 	if err == nil && a.ID != 0 && s.options.Authenticator == nil && a.PasswordHash != auth.NoPassword {
@@ -188,9 +198,10 @@ func (s *Service) findHostAccount(name string) (state.Account, error) {
 	return a, err
 }
 
-// ensureHostAccount returns the account of a host user and creates it if necessary. Before it creates or
-// refuses an account, it checks the newest state. Unless the user is authenticated, it returns ErrNoSuchUser if
-// the host program has no such user.
+// ensureHostAccount returns the account of a host user and creates it if
+// necessary. Before it creates or refuses an account, it checks the newest
+// state. Unless the user is authenticated, it returns ErrNoSuchUser if the host
+// program has no such user.
 func (s *Service) ensureHostAccount(ctx context.Context, name string, authenticated bool) (state.Account, error) {
 	a, err := s.findHostAccount(name)
 	if a.ID != 0 || err != nil && !errors.Is(err, chaterr.ErrNameTaken) {
@@ -210,7 +221,8 @@ func (s *Service) ensureHostAccount(ctx context.Context, name string, authentica
 		}
 	}
 	_, err = s.proposeCommand(ctx, "", &state.RegisterAccount{Name: name, PasswordHash: auth.NoPassword})
-	if errors.Is(err, chaterr.ErrNameTaken) { // another node or a user has registered the name just now
+	// another node or a user has registered the name just now
+	if errors.Is(err, chaterr.ErrNameTaken) {
 		err = s.waitLinearizable(ctx)
 	}
 	if err != nil {
@@ -222,7 +234,8 @@ func (s *Service) ensureHostAccount(ctx context.Context, name string, authentica
 	return a, err
 }
 
-// hostUserExists reports whether the host program has a user. It returns false without Options.UserExists.
+// hostUserExists reports whether the host program has a user. It returns false
+// without Options.UserExists.
 func (s *Service) hostUserExists(ctx context.Context, name string) (exists bool, err error) {
 	if s.options.UserExists == nil {
 		return false, nil
@@ -236,13 +249,15 @@ func (s *Service) hostUserExists(ctx context.Context, name string) (exists bool,
 	return exists, err
 }
 
-// ensureTargetAccount creates the account of the host user whom a request for a change names, so that others can write
-// to users who have never called. If there is no such user, the change itself is refused, unless it is a retry.
+// ensureTargetAccount creates the account of the host user whom a request for a
+// change names, so that others can write to users who have never called. If
+// there is no such user, the change itself is refused, unless it is a retry.
 func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
 	if _, isChange := req.(interface{ GetOperationId() string }); !isChange || s.options.UserExists == nil {
 		return nil
 	}
-	if _, isDeletion := req.(*adminpb.DeleteAccountRequest); isDeletion { // the erasure of a new account would erase nothing
+	// the erasure of a new account would erase nothing
+	if _, isDeletion := req.(*adminpb.DeleteAccountRequest); isDeletion {
 		return nil
 	}
 	name, err := canonicalName("user", targetUser(req))

@@ -27,7 +27,8 @@ func TestHostUserCache_Limit(t *testing.T) {
 	}
 }
 
-// TestHostUser_CredentialsEnd: both kinds of streams end after the Authenticator has stopped returning their user.
+// TestHostUser_CredentialsEnd: both kinds of streams end after the
+// Authenticator has stopped returning their user.
 func TestHostUser_CredentialsEnd(t *testing.T) {
 	for _, later := range []string{"", "bob"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -58,7 +59,8 @@ func TestHostUser_CredentialsEnd(t *testing.T) {
 	}
 }
 
-// TestHostUser_EraseDeleted: the erasure of a deleted account must not create a new one and report a success.
+// TestHostUser_EraseDeleted: the erasure of a deleted account must not create a
+// new one and report a success.
 func TestHostUser_EraseDeleted(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	h.options.UserExists = func(context.Context, string) (bool, error) { return true, nil }

@@ -23,18 +23,21 @@ const (
 	maxPasswordBytes = 1024
 	defaultPageSize  = 50
 	maxPageSize      = 500
-	// maxExaminedRecords is the number of records that a list or search examines in one call. Therefore a page
-	// may have few results, or none, and still a token for the next page.
+	// maxExaminedRecords is the number of records that a list or search
+	// examines in one call. Therefore a page may have few results, or none, and
+	// still a token for the next page.
 	maxExaminedRecords = 500
-	// maxInputBytes is longer than any useful name or pattern, and short enough to be folded quickly.
+	// maxInputBytes is longer than any useful name or pattern, and short enough
+	// to be folded quickly.
 	maxInputBytes = 256
 )
 
 // reservedNames could be mistaken for an administrator or for a group of users.
 var reservedNames = []string{"admin", "administrator", "root", "system", "chat", "everyone", "all", "here"}
 
-// canonicalName returns the canonical form of a name (RFC 8265, UsernameCaseMapped). Names are folded before
-// they are replicated, because nodes with other Unicode tables could fold them differently. The replicated
+// canonicalName returns the canonical form of a name (RFC 8265,
+// UsernameCaseMapped). Names are folded before they are replicated, because
+// nodes with other Unicode tables could fold them differently. The replicated
 // state compares only bytes.
 func canonicalName(field, name string) (string, error) {
 	if name == "" {
@@ -53,7 +56,8 @@ func canonicalName(field, name string) (string, error) {
 	return folded, nil
 }
 
-// isReservedName reports whether the host program has reserved a canonical name.
+// isReservedName reports whether the host program has reserved a canonical
+// name.
 func (s *Service) isReservedName(name string) bool {
 	return slices.ContainsFunc(s.options.ReservedNames, func(reserved string) bool {
 		folded, err := canonicalName("name", reserved)
@@ -61,7 +65,8 @@ func (s *Service) isReservedName(name string) bool {
 	})
 }
 
-// canonicalNewName is canonicalName for the name of a new account or room. It refuses reserved names.
+// canonicalNewName is canonicalName for the name of a new account or room. It
+// refuses reserved names.
 func canonicalNewName(field, name string) (string, error) {
 	folded, err := canonicalName(field, name)
 	if err == nil && slices.Contains(reservedNames, folded) {
@@ -73,7 +78,8 @@ func canonicalNewName(field, name string) (string, error) {
 // guestPrefix begins the names of guests.
 const guestPrefix = "guest-"
 
-// checkImitation refuses a canonical name that looks like the name of a guest, or replaces letters by similar ones of another script.
+// checkImitation refuses a canonical name that looks like the name of a guest,
+// or replaces letters by similar ones of another script.
 func checkImitation(name string) error {
 	if strings.HasPrefix(name, guestPrefix) {
 		return grpcerr.Invalid("name", "begins with %q, which is reserved for guests; choose another name", guestPrefix)
@@ -127,8 +133,9 @@ func checkText(text string) error {
 	return nil
 }
 
-// canonicalReaction returns the canonical form of a reaction: NFC, without variation selectors. So there is one key for each
-// emoji. As for names, the replicated state compares only bytes.
+// canonicalReaction returns the canonical form of a reaction: NFC, without
+// variation selectors. So there is one key for each emoji. As for names, the
+// replicated state compares only bytes.
 func canonicalReaction(key string) (string, error) {
 	if len(key) > maxInputBytes {
 		return "", grpcerr.Invalid("key", "has %d bytes, at most %d are allowed", len(key), state.MaxReactionKey)
@@ -145,7 +152,8 @@ func canonicalReaction(key string) (string, error) {
 	return folded, nil
 }
 
-// parseOperationID returns nil for an empty ID. The cluster does not detect retries of such a call.
+// parseOperationID returns nil for an empty ID. The cluster does not detect
+// retries of such a call.
 func parseOperationID(id string) ([]byte, error) {
 	if id == "" {
 		return nil, nil
@@ -157,7 +165,8 @@ func parseOperationID(id string) ([]byte, error) {
 	return u[:], nil
 }
 
-// formatRoomID returns the ID of a room as clients see it. They must not interpret it.
+// formatRoomID returns the ID of a room as clients see it. They must not
+// interpret it.
 func formatRoomID(n uint64) string { return "r" + strconv.FormatUint(n, 10) }
 
 // parseRoomID returns ErrNoSuchRoom for a malformed ID.
@@ -208,7 +217,8 @@ func (p pageRequest) afterNumber() (uint64, error) {
 
 func encodePageToken(after string) string { return base64.RawURLEncoding.EncodeToString([]byte(after)) }
 
-// encodeNumberToken returns the page token for a number. 0 means the end of the list, which has no token.
+// encodeNumberToken returns the page token for a number. 0 means the end of the
+// list, which has no token.
 func encodeNumberToken(n uint64) string {
 	if n == 0 {
 		return ""
@@ -216,8 +226,8 @@ func encodeNumberToken(n uint64) string {
 	return encodePageToken(strconv.FormatUint(n, 10))
 }
 
-// namePattern matches names that contain its parts in this order. In the pattern of a request, * separates the
-// parts.
+// namePattern matches names that contain its parts in this order. In the
+// pattern of a request, * separates the parts.
 type namePattern []string
 
 func parseNamePattern(text string) (namePattern, error) {

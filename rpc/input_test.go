@@ -11,7 +11,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// TestCanonicalNewName: want is the canonical form of a name, or empty if the name is not allowed.
+// TestCanonicalNewName: want is the canonical form of a name, or empty if the
+// name is not allowed.
 func TestCanonicalNewName(t *testing.T) {
 	for name, tt := range map[string]struct{ in, want string }{
 		"plain":              {"alice", "alice"},
@@ -66,8 +67,9 @@ func TestCanonicalNewName(t *testing.T) {
 	}
 }
 
-// FuzzCanonicalName: the state accepts every canonical name, and the canonical form of a canonical name is the same
-// name. Otherwise users could not be found by the names that are displayed.
+// FuzzCanonicalName: the state accepts every canonical name, and the canonical
+// form of a canonical name is the same name. Otherwise users could not be found
+// by the names that are displayed.
 func FuzzCanonicalName(f *testing.F) {
 	for _, s := range []string{"alice", "ALICE", "ａｌｉｃｅ", "e\u0301", "ẞ", "İ", "ß", "ﬀ", "\u1e9b\u0323", "ς", "ﷺ", "Ω", "K", "ᾳ", "ǅ"} {
 		f.Add(s)
@@ -159,7 +161,8 @@ func TestParseOperationID(t *testing.T) {
 	}
 }
 
-// TestParseRoomID: each room has only one ID, and malformed IDs return ErrNoSuchRoom.
+// TestParseRoomID: each room has only one ID, and malformed IDs return
+// ErrNoSuchRoom.
 func TestParseRoomID(t *testing.T) {
 	for id, want := range map[string]uint64{
 		"r1": 1, "r18446744073709551615": 1<<64 - 1,
@@ -196,7 +199,8 @@ func TestParsePageRequest(t *testing.T) {
 	}
 }
 
-// TestPageRequest_Tokens: parsePageRequest returns the value that was encoded in a page token.
+// TestPageRequest_Tokens: parsePageRequest returns the value that was encoded
+// in a page token.
 func TestPageRequest_Tokens(t *testing.T) {
 	for _, after := range []string{"alice", "é", "a\x00b", strings.Repeat("x", state.MaxName)} {
 		if p, err := parsePageRequest(1, encodePageToken(after)); p.after != after || err != nil {

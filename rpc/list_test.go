@@ -21,8 +21,9 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// readCounter is the context of a call. It counts the records that the call reads, because each read asks for
-// the context's error, and is canceled after a number of them.
+// readCounter is the context of a call. It counts the records that the call
+// reads, because each read asks for the context's error, and is canceled after
+// a number of them.
 type readCounter struct {
 	context.Context
 	reads, end int
@@ -35,8 +36,9 @@ func (c *readCounter) Err() error {
 	return nil
 }
 
-// TestLists_Limit: a page of a list or search needs a limited number of reads, even if few of the records are results.
-// The reads end when the context of the call ends. All pages together have all results, and some pages are empty.
+// TestLists_Limit: a page of a list or search needs a limited number of reads,
+// even if few of the records are results. The reads end when the context of the
+// call ends. All pages together have all results, and some pages are empty.
 func TestLists_Limit(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
@@ -116,7 +118,8 @@ func TestLists_Limit(t *testing.T) {
 	}
 }
 
-// createDirectRooms makes a user send a message to each of n other users, in few log entries.
+// createDirectRooms makes a user send a message to each of n other users, in
+// few log entries.
 func (r *fakeReplica) createDirectRooms(u testUser, n int) {
 	r.t.Helper()
 	var commands []*state.Command
@@ -144,7 +147,8 @@ func (r *fakeReplica) createDirectRooms(u testUser, n int) {
 	}
 }
 
-// TestReads_Cancelled: searches take turns, and end when their callers disconnect, also while they wait.
+// TestReads_Cancelled: searches take turns, and end when their callers
+// disconnect, also while they wait.
 func TestReads_Cancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -152,7 +156,8 @@ func TestReads_Cancelled(t *testing.T) {
 		finish := make(chan struct{})
 		var calls sync.WaitGroup
 		for range 2 {
-			calls.Go(func() { _ = h.reads.Do(t.Context(), 1<<40, func() error { <-finish; return nil }) }) // returns no error
+			// returns no error
+			calls.Go(func() { _ = h.reads.Do(t.Context(), 1<<40, func() error { <-finish; return nil }) })
 		}
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -182,8 +187,9 @@ func TestReads_Cancelled(t *testing.T) {
 	})
 }
 
-// TestListRooms_LastMessages: one page has the last message of each conversation that the caller can read. It needs as
-// many reads for a user with thousands of conversations as for one with a hundred.
+// TestListRooms_LastMessages: one page has the last message of each
+// conversation that the caller can read. It needs as many reads for a user with
+// thousands of conversations as for one with a hundred.
 func TestListRooms_LastMessages(t *testing.T) {
 	var reads []int
 	h := newTestHost(t, zap.NewNop())
@@ -233,8 +239,9 @@ func TestListRooms_LastMessages(t *testing.T) {
 	}
 }
 
-// TestLists_LargeMessages: a response with the largest messages that users can send is smaller than the 4 MiB that a client
-// accepts, and has all messages that the caller has asked for.
+// TestLists_LargeMessages: a response with the largest messages that users can
+// send is smaller than the 4 MiB that a client accepts, and has all messages
+// that the caller has asked for.
 func TestLists_LargeMessages(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")

@@ -17,8 +17,9 @@ import (
 	"example.com/chat/internal/grpcerr"
 )
 
-// LocalServer serves clients within the process. Each connection is a pipe that belongs to one user, so that
-// calls need no token. It is safe for concurrent use.
+// LocalServer serves clients within the process. Each connection is a pipe that
+// belongs to one user, so that calls need no token. It is safe for concurrent
+// use.
 type LocalServer struct {
 	grpcServer *grpc.Server
 	newConns   chan net.Conn
@@ -26,7 +27,8 @@ type LocalServer struct {
 	closeOnce  sync.Once
 }
 
-// NewLocalServer starts a server for clients within the process. Close ends its goroutines.
+// NewLocalServer starts a server for clients within the process. Close ends its
+// goroutines.
 func (s *Service) NewLocalServer() *LocalServer {
 	l := &LocalServer{grpcServer: grpc.NewServer(grpc.Creds(localCreds{})), newConns: make(chan net.Conn), closed: make(chan struct{})}
 	s.Register(l.grpcServer)
@@ -35,7 +37,8 @@ func (s *Service) NewLocalServer() *LocalServer {
 	return l
 }
 
-// Dial returns a connection for the calls of a user. It blocks until the server accepts the connection.
+// Dial returns a connection for the calls of a user. It blocks until the server
+// accepts the connection.
 func (l *LocalServer) Dial(ctx context.Context, user string) (net.Conn, error) {
 	clientConn, serverConn := net.Pipe()
 	select {
@@ -48,7 +51,8 @@ func (l *LocalServer) Dial(ctx context.Context, user string) (net.Conn, error) {
 	}
 }
 
-// Invoke calls a method of chat.admin.v1 as the host program. Such calls are rare, so each has a connection of its own.
+// Invoke calls a method of chat.admin.v1 as the host program. Such calls are
+// rare, so each has a connection of its own.
 func (l *LocalServer) Invoke(ctx context.Context, method string, req, resp any) error {
 	conn, err := grpc.NewClient("passthrough:in-process", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.Dial(ctx, "") }))
@@ -98,7 +102,8 @@ type localConn struct {
 	user string
 }
 
-// localCreds give each connection a localInfo with its user. Connections from a network cannot have one.
+// localCreds give each connection a localInfo with its user. Connections from a
+// network cannot have one.
 type localCreds struct{}
 
 type localInfo struct {
@@ -126,8 +131,8 @@ func (localCreds) Info() credentials.ProtocolInfo {
 func (localCreds) Clone() credentials.TransportCredentials { return localCreds{} }
 func (localCreds) OverrideServerName(string) error         { return nil }
 
-// localUser returns the user of the in-process connection through which a call came. It returns false for
-// other connections.
+// localUser returns the user of the in-process connection through which a call
+// came. It returns false for other connections.
 func localUser(ctx context.Context) (string, bool) {
 	p, ok := peer.FromContext(ctx)
 	if !ok {

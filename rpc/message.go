@@ -57,7 +57,8 @@ type content interface {
 	GetData() string
 }
 
-// convertContent validates the content of a message, and converts the parts that have another form in the state.
+// convertContent validates the content of a message, and converts the parts
+// that have another form in the state.
 func convertContent(c content) (mentions []string, attachments []*state.Attachment, err error) {
 	if c.GetText() != "" || len(c.GetAttachments()) == 0 && c.GetData() == "" {
 		if err := checkText(c.GetText()); err != nil {
@@ -142,7 +143,8 @@ func (s messageService) ListMessages(ctx context.Context, r *chatpb.ListMessages
 	return resp, s.ignoreMissingAccount(ctx, r.Target, err)
 }
 
-// ignoreMissingAccount returns err, unless it only says that the target is a user of the host program who has never called.
+// ignoreMissingAccount returns err, unless it only says that the target is a
+// user of the host program who has never called.
 func (s *Service) ignoreMissingAccount(ctx context.Context, target *chatpb.Target, err error) error {
 	if errors.Is(err, chaterr.ErrNoSuchUser) {
 		name, _ := canonicalName("user", target.GetUser()) // resolveTarget has checked it
@@ -153,7 +155,8 @@ func (s *Service) ignoreMissingAccount(ctx context.Context, target *chatpb.Targe
 	return err
 }
 
-// quotedSeqs returns the numbers of the messages to which messages of a page reply, without those on the page.
+// quotedSeqs returns the numbers of the messages to which messages of a page
+// reply, without those on the page.
 func quotedSeqs(page []*chatpb.Message) (quoted []uint64) {
 	done := map[uint64]bool{0: true}
 	for _, m := range page {
@@ -167,8 +170,8 @@ func quotedSeqs(page []*chatpb.Message) (quoted []uint64) {
 	return quoted
 }
 
-// readMessages returns messages of a room, without those that the caller has hidden or may not read. There are fewer if they
-// have more than maxBytes.
+// readMessages returns messages of a room, without those that the caller has
+// hidden or may not read. There are fewer if they have more than maxBytes.
 func readMessages(ctx context.Context, v *state.View, room uint64, seqs []uint64, maxBytes int) (messages []*chatpb.Message, err error) {
 	bytes := 0
 	for _, seq := range seqs {
@@ -200,8 +203,8 @@ func (s messageService) BatchGetMessages(ctx context.Context, r *chatpb.BatchGet
 	return resp, err
 }
 
-// maxBatch is the number of messages that one call can read by their numbers. Even the largest ones, of 60 KB, fit into a
-// response.
+// maxBatch is the number of messages that one call can read by their numbers.
+// Even the largest ones, of 60 KB, fit into a response.
 const maxBatch = 50
 
 func checkSeqs(seqs []uint64, most int) error {
@@ -235,8 +238,8 @@ func (s messageService) UpdateMessage(ctx context.Context, r *chatpb.UpdateMessa
 	return &chatpb.UpdateMessageResponse{Message: message}, err
 }
 
-// readChangedMessage returns a message after a change of the caller was committed. It is nil if the caller can no
-// longer read it.
+// readChangedMessage returns a message after a change of the caller was
+// committed. It is nil if the caller can no longer read it.
 func (s messageService) readChangedMessage(ctx context.Context, room, seq uint64) (*chatpb.Message, error) {
 	if isRefusedRetry(ctx) {
 		return nil, nil
@@ -246,7 +249,8 @@ func (s messageService) readChangedMessage(ctx context.Context, room, seq uint64
 		messages, err = readMessages(ctx, v, room, []uint64{seq}, math.MaxInt)
 		return err
 	})
-	if errors.Is(err, chaterr.ErrNoSuchRoom) || errors.Is(err, chaterr.ErrNotMember) { // the caller has left the room since
+	// the caller has left the room since
+	if errors.Is(err, chaterr.ErrNoSuchRoom) || errors.Is(err, chaterr.ErrNotMember) {
 		err = nil
 	}
 	if len(messages) == 0 {
@@ -381,10 +385,12 @@ func (s messageService) ListSavedMessages(ctx context.Context, r *chatpb.ListSav
 	return resp, err
 }
 
-// maxPageBytes limits the text of the messages in one page. It is far below the 4 MiB that a gRPC client accepts.
+// maxPageBytes limits the text of the messages in one page. It is far below the
+// 4 MiB that a gRPC client accepts.
 const maxPageBytes = 1 << 20
 
-// messageRange returns the first and the last sequence number that a request asks for.
+// messageRange returns the first and the last sequence number that a request
+// asks for.
 func messageRange(r *chatpb.ListMessagesRequest, lastSeq uint64) (first, last uint64) {
 	first, last = 1, lastSeq
 	if r.AfterSeq == math.MaxUint64 {
@@ -440,8 +446,9 @@ func setTarget(command *state.SendMessage, t *chatpb.Target) error {
 	}
 }
 
-// resolveTarget returns the ID of the room that a request means. It returns 0 if the target is a user with whom
-// the caller has no direct room yet, or a message without a thread.
+// resolveTarget returns the ID of the room that a request means. It returns 0
+// if the target is a user with whom the caller has no direct room yet, or a
+// message without a thread.
 func resolveTarget(ctx context.Context, v *state.View, t *chatpb.Target) (uint64, error) {
 	command := &state.SendMessage{}
 	if err := setTarget(command, t); err != nil {

@@ -12,11 +12,13 @@ import (
 	"example.com/chat/internal/limit"
 )
 
-// maxWaitingPasswords is the number of calls that wait until their password is hashed.
+// maxWaitingPasswords is the number of calls that wait until their password is
+// hashed.
 const maxWaitingPasswords = 64
 
-// passwords hashes and verifies passwords. Each hash occupies a core and 19 MiB, and raft needs processor time too. Therefore
-// client addresses take turns, on half of the cores.
+// passwords hashes and verifies passwords. Each hash occupies a core and 19
+// MiB, and raft needs processor time too. Therefore client addresses take
+// turns, on half of the cores.
 type passwords struct {
 	turns         *limit.Turns[netip.Prefix]
 	failures      *limit.Rates[netip.Prefix]
@@ -51,8 +53,9 @@ func (s *Service) hashPassword(ctx context.Context, password string) (phc string
 	return phc, err
 }
 
-// verifyPassword returns ErrBadCredentials if the password of an account is wrong. For an account with nothing but a name it
-// takes the same time, so that callers cannot find out which names exist.
+// verifyPassword returns ErrBadCredentials if the password of an account is
+// wrong. For an account with nothing but a name it takes the same time, so that
+// callers cannot find out which names exist.
 func (s *Service) verifyPassword(ctx context.Context, a state.Account, password string) error {
 	if len(password) > maxPasswordBytes {
 		return chaterr.ErrBadCredentials
@@ -74,8 +77,9 @@ func (p *passwords) check(a state.Account, password string) error {
 	return err
 }
 
-// checkLimited is check, and limits the failures of a client. Only few checks run at a time, so that it does not matter that it
-// counts each as a failure until it has succeeded.
+// checkLimited is check, and limits the failures of a client. Only few checks
+// run at a time, so that it does not matter that it counts each as a failure
+// until it has succeeded.
 func (p *passwords) checkLimited(a state.Account, password string, client netip.Prefix) error {
 	target := loginTarget{a.Name, client}
 	if wait := p.nameFailures.Wait(target); wait > 0 {
@@ -96,7 +100,8 @@ func (p *passwords) checkLimited(a state.Account, password string, client netip.
 	return err
 }
 
-// takeRegistration counts a registration. The caller must call undo if it creates no account.
+// takeRegistration counts a registration. The caller must call undo if it
+// creates no account.
 func (s *Service) takeRegistration(ctx context.Context) (undo func(), err error) {
 	client := s.clientAddressOf(ctx)
 	if client.isShared {

@@ -24,7 +24,8 @@ import (
 
 const testPassword = "correct horse"
 
-// newPasswordHost returns a host on which a password check takes 50 ms, and the accounts user-0 to user-9 with testPassword.
+// newPasswordHost returns a host on which a password check takes 50 ms, and the
+// accounts user-0 to user-9 with testPassword.
 func newPasswordHost(t *testing.T) (h *testHost, checks *atomic.Int32) {
 	h, checks = newTestHost(t, zap.NewNop(), grpc.Creds(encryptedCreds{insecure.NewCredentials()})), &atomic.Int32{}
 	h.passwords = newPasswords(Options{FailedLoginsPerMinute: 20, RegistrationsPerHour: 20})
@@ -60,8 +61,9 @@ func login(ctx context.Context, conn *grpc.ClientConn, name, password string) er
 	return err
 }
 
-// TestHashing_Fair: somebody makes 300 login attempts at a time from one address, to which no rate applies. Logins from another
-// address succeed in less than a second.
+// TestHashing_Fair: somebody makes 300 login attempts at a time from one
+// address, to which no rate applies. Logins from another address succeed in
+// less than a second.
 func TestHashing_Fair(t *testing.T) {
 	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
@@ -93,7 +95,8 @@ func TestHashing_Fair(t *testing.T) {
 	})
 }
 
-// TestLogin_FailuresOfAccount: after five wrong passwords for an account, an address has to wait. Others need not.
+// TestLogin_FailuresOfAccount: after five wrong passwords for an account, an
+// address has to wait. Others need not.
 func TestLogin_FailuresOfAccount(t *testing.T) {
 	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
@@ -121,8 +124,9 @@ func TestLogin_FailuresOfAccount(t *testing.T) {
 	})
 }
 
-// TestLogin_FailuresOfAddress: an address can try 20 passwords a minute, with a burst of three minutes. Successful logins do not
-// count, however many there are at a time.
+// TestLogin_FailuresOfAddress: an address can try 20 passwords a minute, with a
+// burst of three minutes. Successful logins do not count, however many there
+// are at a time.
 func TestLogin_FailuresOfAddress(t *testing.T) {
 	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
@@ -149,7 +153,8 @@ func TestLogin_FailuresOfAddress(t *testing.T) {
 	})
 }
 
-// TestRegister_Rate: an address can create 20 accounts an hour. Attempts that create none do not count.
+// TestRegister_Rate: an address can create 20 accounts an hour. Attempts that
+// create none do not count.
 func TestRegister_Rate(t *testing.T) {
 	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
@@ -166,7 +171,8 @@ func TestRegister_Rate(t *testing.T) {
 	})
 }
 
-// TestPasswords_NeedTLS: a node refuses passwords that others could read on the way.
+// TestPasswords_NeedTLS: a node refuses passwords that others could read on the
+// way.
 func TestPasswords_NeedTLS(t *testing.T) {
 	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
@@ -186,7 +192,8 @@ func TestPasswords_NeedTLS(t *testing.T) {
 	})
 }
 
-// TestRegister_Imitation: nobody can register "admin" with a Cyrillic a, or the name of a guest.
+// TestRegister_Imitation: nobody can register "admin" with a Cyrillic a, or the
+// name of a guest.
 func TestRegister_Imitation(t *testing.T) {
 	accounts := chatpb.NewAccountServiceClient(newTestHost(t, zap.NewNop()).conn)
 	for _, name := range []string{"\u0430dmin", "b\u03bfb", "Guest-abc"} {

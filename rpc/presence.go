@@ -13,11 +13,14 @@ import (
 )
 
 const (
-	// maxPresenceUsers is the number of users whose presence one call or stream may ask for.
+	// maxPresenceUsers is the number of users whose presence one call or stream
+	// may ask for.
 	maxPresenceUsers = 500
-	// presenceInterval is the shortest time between two updates of the presences of a stream.
+	// presenceInterval is the shortest time between two updates of the
+	// presences of a stream.
 	presenceInterval = 500 * time.Millisecond
-	// maxPresencesWithoutTurn is the number of users that a stream reads without waiting for the turn of its account.
+	// maxPresencesWithoutTurn is the number of users that a stream reads
+	// without waiting for the turn of its account.
 	maxPresencesWithoutTurn = 32
 )
 
@@ -31,7 +34,8 @@ type watchedUser struct {
 	last    presence // see isSent
 }
 
-// presence is the presence of a user as a caller may see it. The zero value stands for a hidden or unknown one.
+// presence is the presence of a user as a caller may see it. The zero value
+// stands for a hidden or unknown one.
 type presence struct {
 	state          chatpb.PresenceState
 	lastActivityMS int64
@@ -58,7 +62,8 @@ func (s accountService) BatchGetPresences(ctx context.Context, r *chatpb.BatchGe
 	})
 }
 
-// parseWatchedUsers returns the users with valid names, each once and sorted, and asks the Authorizer about each of them.
+// parseWatchedUsers returns the users with valid names, each once and sorted,
+// and asks the Authorizer about each of them.
 func (s *Service) parseWatchedUsers(ctx context.Context, field string, names []string) (users []*watchedUser, err error) {
 	if len(names) > maxPresenceUsers {
 		return nil, grpcerr.Invalid(field, "has %d users, at most %d are allowed", len(names), maxPresenceUsers)
@@ -90,7 +95,8 @@ func findAccounts(v *state.View, users []*watchedUser) (err error) {
 	return err
 }
 
-// readPresence returns the presence of an account, which may be 0 or deleted, for a viewer.
+// readPresence returns the presence of an account, which may be 0 or deleted,
+// for a viewer.
 func (s *Service) readPresence(v *state.View, viewer, account uint64) (presence, error) {
 	a, exists, err := v.Account(account)
 	if err != nil || !exists {
@@ -113,7 +119,8 @@ func toPresence(user string, p presence) *chatpb.Presence {
 	return &chatpb.Presence{User: user, State: p.state, LastActivityTime: toTimestamp(p.lastActivityMS)}
 }
 
-// watchUsers makes a subscription report the changes of users, and adds their current presences to s.signals.
+// watchUsers makes a subscription report the changes of users, and adds their
+// current presences to s.signals.
 func (s *eventStream) watchUsers(ctx context.Context, sub *fanout.Subscription, users []*watchedUser) error {
 	if err := s.withViewFor(ctx, users, func(v *state.View) error { return findAccounts(v, users) }); err != nil {
 		return err
@@ -125,10 +132,12 @@ func (s *eventStream) watchUsers(ctx context.Context, sub *fanout.Subscription, 
 		}
 	}
 	sub.WatchPresence(accounts...)
-	return s.updatePresences(ctx, users) // in a new view, so that no change of the privacy settings is missed
+	// in a new view, so that no change of the privacy settings is missed
+	return s.updatePresences(ctx, users)
 }
 
-// collectPresences adds the presences that have changed to s.signals, at most once in presenceInterval.
+// collectPresences adds the presences that have changed to s.signals, at most
+// once in presenceInterval.
 func (s *eventStream) collectPresences(ctx context.Context, sub *fanout.Subscription) error {
 	if len(s.watched) == 0 || time.Now().Before(s.nextPresenceUpdate) {
 		return nil
@@ -142,12 +151,14 @@ func (s *eventStream) collectPresences(ctx context.Context, sub *fanout.Subscrip
 	}
 	users := s.selectWatched(func(u *watchedUser) bool { return s.updateAll || slices.Contains(changed, u.account) })
 	s.updateAll, s.nextPresenceUpdate = false, time.Now().Add(presenceInterval)
-	time.AfterFunc(presenceInterval, sub.Wake) // for the changes until then; harmless after the end of the stream
+	// for the changes until then; harmless after the end of the stream
+	time.AfterFunc(presenceInterval, sub.Wake)
 	return s.updatePresences(ctx, users)
 }
 
-// updatePresences adds the presences of users to s.signals, unless the client has them already. A repeated presence would reveal
-// when a hidden user connects.
+// updatePresences adds the presences of users to s.signals, unless the client
+// has them already. A repeated presence would reveal when a hidden user
+// connects.
 func (s *eventStream) updatePresences(ctx context.Context, users []*watchedUser) error {
 	for _, u := range users {
 		u.mustAsk = u.mustAsk && s.visibility.hidesUser(ctx, chatpb.AccountService_BatchGetPresences_FullMethodName, u.name)
@@ -176,7 +187,8 @@ func (s *eventStream) updatePresences(ctx context.Context, users []*watchedUser)
 	})
 }
 
-// withViewFor calls a function that reads users, unless there are none. Many users count as a list, see withViewInTurn.
+// withViewFor calls a function that reads users, unless there are none. Many
+// users count as a list, see withViewInTurn.
 func (s *eventStream) withViewFor(ctx context.Context, users []*watchedUser, read func(*state.View) error) error {
 	switch {
 	case len(users) == 0:

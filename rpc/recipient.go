@@ -7,11 +7,12 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// recipientsPerView is the number of accounts that Recipients examines in one view.
+// recipientsPerView is the number of accounts that Recipients examines in one
+// view.
 const recipientsPerView = 256
 
-// Recipients calls f for each account to notify of a message, until f returns false. f may be slow, because no view is open
-// during the call.
+// Recipients calls f for each account to notify of a message, until f returns
+// false. f may be slow, because no view is open during the call.
 func (s *Service) Recipients(ctx context.Context, roomID string, seq uint64, online func(account uint64) bool, f func(state.Recipient) bool) error {
 	room, err := parseRoomID(roomID)
 	if err != nil {
@@ -34,7 +35,8 @@ func (s *Service) Recipients(ctx context.Context, roomID string, seq uint64, onl
 	return nil
 }
 
-// authorizeRecipient reports whether the Authorizer lets a user list the messages of a room.
+// authorizeRecipient reports whether the Authorizer lets a user list the
+// messages of a room.
 func (s *Service) authorizeRecipient(ctx context.Context, user string, room uint64) (bool, error) {
 	if s.options.Authorizer == nil {
 		return true, nil

@@ -10,8 +10,9 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// TestRecipients_Authorizer: a notification must not reveal a message of a hidden room. A temporary error is returned, so that
-// the sink repeats the message.
+// TestRecipients_Authorizer: a notification must not reveal a message of a
+// hidden room. A temporary error is returned, so that the sink repeats the
+// message.
 func TestRecipients_Authorizer(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice, bob := h.newUser("alice"), h.newUser("bob")

@@ -14,15 +14,18 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Limits of the content of a request, and of each send in a frame. They are checked before decoding, because two bytes can become
-// a struct of 150. A valid request has less: the longest list has maxPresenceUsers names, and a send has about 130 values in 12 messages.
+// Limits of the content of a request, and of each send in a frame. They are
+// checked before decoding, because two bytes can become a struct of 150. A
+// valid request has less: the longest list has maxPresenceUsers names, and a
+// send has about 130 values in 12 messages.
 const (
 	maxRequestValues, maxSendValues = 1024, 160
 	maxNestedMessages               = 16
 )
 
-// receiveRequest receives a request with a function of gRPC. If the request cannot be decoded, it returns ErrInvalid.
-// gRPC itself would end the call with INTERNAL, and clients would try other nodes.
+// receiveRequest receives a request with a function of gRPC. If the request
+// cannot be decoded, it returns ErrInvalid. gRPC itself would end the call with
+// INTERNAL, and clients would try other nodes.
 func receiveRequest(receive func(any) error, request any) error {
 	r := &requestDecoder{Message: request.(proto.Message).ProtoReflect()}
 	if err := receive(r); err != nil {
@@ -31,7 +34,8 @@ func receiveRequest(receive func(any) error, request any) error {
 	return r.err
 }
 
-// requestDecoder is a request for the decoder of gRPC. It keeps the error instead of returning it to gRPC.
+// requestDecoder is a request for the decoder of gRPC. It keeps the error
+// instead of returning it to gRPC.
 type requestDecoder struct {
 	protoreflect.Message
 	err error
@@ -54,7 +58,8 @@ func (r *requestDecoder) ProtoMethods() *protoiface.Methods {
 	}}
 }
 
-// Unmarshal applies the limits of requests to the methods outside of this package that strangers can call.
+// Unmarshal applies the limits of requests to the methods outside of this
+// package that strangers can call.
 func (c serverCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	if m, ok := v.(generatedMessage); ok {
 		switch proto.MessageName(m) {
@@ -67,8 +72,8 @@ func (c serverCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	return c.CodecV2.Unmarshal(data, v)
 }
 
-// decodeSends decodes each send of a frame on its own. A send that cannot be decoded becomes nil, which newSendCommand
-// refuses.
+// decodeSends decodes each send of a frame on its own. A send that cannot be
+// decoded becomes nil, which newSendCommand refuses.
 func decodeSends(data []byte, frame *chatpb.ConnectRequest) error {
 	const sendsField = 1
 	count := 0
@@ -93,7 +98,8 @@ func decodeSends(data []byte, frame *chatpb.ConnectRequest) error {
 	})
 }
 
-// decodeRequest decodes data into an empty message, unless the data has too many values.
+// decodeRequest decodes data into an empty message, unless the data has too
+// many values.
 func decodeRequest(data []byte, m proto.Message, maxValues int) error {
 	left := contentLimit{values: maxValues, messages: maxNestedMessages}
 	if err := left.subtract(data, m.ProtoReflect().Descriptor().Fields()); err != nil {
@@ -102,7 +108,8 @@ func decodeRequest(data []byte, m proto.Message, maxValues int) error {
 	return proto.UnmarshalOptions{Merge: true, DiscardUnknown: true}.Unmarshal(data, m)
 }
 
-// contentLimit is the number of values and of nested messages that the rest of a request may have.
+// contentLimit is the number of values and of nested messages that the rest of
+// a request may have.
 type contentLimit struct{ values, messages int }
 
 var errTooManyValues = errors.New("a list is longer than the method allows")
@@ -128,7 +135,8 @@ func (l *contentLimit) subtract(data []byte, fields protoreflect.FieldDescriptor
 	})
 }
 
-// visitFields calls visit for each field of an encoded message. content is nil for a single number.
+// visitFields calls visit for each field of an encoded message. content is nil
+// for a single number.
 func visitFields(data []byte, visit func(number protowire.Number, content []byte) error) error {
 	for len(data) > 0 {
 		number, kind, n := protowire.ConsumeTag(data)

@@ -23,8 +23,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// halfEmojiCodec is the codec of a client that does not check its strings. It replaces ??? by half an emoji, which is
-// not UTF-8.
+// halfEmojiCodec is the codec of a client that does not check its strings. It
+// replaces ??? by half an emoji, which is not UTF-8.
 type halfEmojiCodec struct{}
 
 func (halfEmojiCodec) Marshal(v any) ([]byte, error) {
@@ -34,8 +34,10 @@ func (halfEmojiCodec) Marshal(v any) ([]byte, error) {
 func (halfEmojiCodec) Unmarshal(b []byte, v any) error { return proto.Unmarshal(b, v.(proto.Message)) }
 func (halfEmojiCodec) Name() string                    { return "proto" }
 
-// TestRequest_NotUTF8: a request with a string that is not UTF-8 fails with INVALID. On a Connect stream, only the
-// send with the string fails. Interceptors of the host program still see what kind of message a stream receives.
+// TestRequest_NotUTF8: a request with a string that is not UTF-8 fails with
+// INVALID. On a Connect stream, only the send with the string fails.
+// Interceptors of the host program still see what kind of message a stream
+// receives.
 func TestRequest_NotUTF8(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		received := make(chan string, 10)
@@ -84,8 +86,8 @@ func TestRequest_NotUTF8(t *testing.T) {
 	})
 }
 
-// TestRequest_ManySends: a frame with too many sends is refused before they are decoded, which would need far more memory than
-// the frame.
+// TestRequest_ManySends: a frame with too many sends is refused before they are
+// decoded, which would need far more memory than the frame.
 func TestRequest_ManySends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -119,7 +121,8 @@ func receiveBytes(data []byte, request proto.Message) error {
 	return receiveRequest(func(r any) error { return proto.Unmarshal(data, r.(proto.Message)) }, request)
 }
 
-// repeatedFields returns encoded messages in which one field, at any depth, has very many values.
+// repeatedFields returns encoded messages in which one field, at any depth, has
+// very many values.
 func repeatedFields(d protoreflect.MessageDescriptor) (messages [][]byte) {
 	for i := range d.Fields().Len() {
 		f := d.Fields().Get(i)
@@ -141,7 +144,8 @@ func repeatedFields(d protoreflect.MessageDescriptor) (messages [][]byte) {
 	return messages
 }
 
-// TestRequest_Memory: no request of the schema needs much more memory than its encoding. Package web has this test for JSON.
+// TestRequest_Memory: no request of the schema needs much more memory than its
+// encoding. Package web has this test for JSON.
 func TestRequest_Memory(t *testing.T) {
 	protoregistry.GlobalTypes.RangeMessages(func(m protoreflect.MessageType) bool {
 		name := string(m.Descriptor().FullName())
@@ -151,7 +155,8 @@ func TestRequest_Memory(t *testing.T) {
 		for _, data := range repeatedFields(m.Descriptor()) {
 			var before, after runtime.MemStats
 			used, allowed := ^uint64(0), uint64(2*len(data)+256<<10)
-			for attempt := 0; attempt < 3 && used > allowed; attempt++ { // the first use of a type allocates, as do other goroutines
+			// the first use of a type allocates, as do other goroutines
+			for attempt := 0; attempt < 3 && used > allowed; attempt++ {
 				runtime.ReadMemStats(&before)
 				_ = receiveBytes(data, m.New().Interface()) // may refuse it
 				runtime.ReadMemStats(&after)
@@ -165,7 +170,8 @@ func TestRequest_Memory(t *testing.T) {
 	})
 }
 
-// TestRequest_Largest: the valid requests with the most values are decoded completely.
+// TestRequest_Largest: the valid requests with the most values are decoded
+// completely.
 func TestRequest_Largest(t *testing.T) {
 	file := &chatpb.Attachment{Uri: "x", Name: "x", MediaType: "x", SizeBytes: 1, Sha256: make([]byte, 32), Data: "x"}
 	send := &chatpb.SendRequest{
@@ -203,7 +209,8 @@ func (s recordingStream) RecvMsg(m any) error {
 	return err
 }
 
-// TestErrors_WithoutReason: these errors come from gRPC and have no ErrorInfo. The schema explains them.
+// TestErrors_WithoutReason: these errors come from gRPC and have no ErrorInfo.
+// The schema explains them.
 func TestErrors_WithoutReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

@@ -20,27 +20,33 @@ import (
 )
 
 const (
-	// While a node has maxUnreadBytes of responses that clients have not read, an account with maxAccountUnreadBytes of them
-	// receives only small responses, and no account receives one of more than 2 MiB.
+	// While a node has maxUnreadBytes of responses that clients have not read,
+	// an account with maxAccountUnreadBytes of them receives only small
+	// responses, and no account receives one of more than 2 MiB.
 	maxUnreadBytes, maxAccountUnreadBytes = 64 << 20, 1 << 20
-	// smallMessageBytes is the size up to which a request or a response needs less memory than its call, and is not counted.
+	// smallMessageBytes is the size up to which a request or a response needs
+	// less memory than its call, and is not counted.
 	smallMessageBytes = 8 << 10
-	// responseBytesPerSecond is the rate of the other unary responses of an account, with a burst of responseBurst.
+	// responseBytesPerSecond is the rate of the other unary responses of an
+	// account, with a burst of responseBurst.
 	responseBytesPerSecond, responseBurst = 8 << 20, 2 * time.Second
 	// frameOverhead is the memory that gRPC needs to queue a frame, in bytes.
 	frameOverhead = 256
-	// jsonFactor is the size of a message in JSON, divided by its binary size, if all characters are escaped.
+	// jsonFactor is the size of a message in JSON, divided by its binary size,
+	// if all characters are escaped.
 	jsonFactor = 6
 )
 
 var errUnread = fmt.Errorf("%w: the caller has not read its earlier responses, or this one is too large at the moment; "+
 	"read them, or ask for a smaller page", chaterr.ErrOverloaded)
 
-// reservations has the function release of each counted response until serverCodec takes it. gRPC passes no context to a
-// codec, and another type of response would break the interceptors of the host program.
+// reservations has the function release of each counted response until
+// serverCodec takes it. gRPC passes no context to a codec, and another type of
+// response would break the interceptors of the host program.
 var reservations sync.Map // from proto.Message to func()
 
-// reserveResponse counts bytes for a response that no other call shares. Call done after the transport has taken the response.
+// reserveResponse counts bytes for a response that no other call shares. Call
+// done after the transport has taken the response.
 func reserveResponse(ctx context.Context, unread *limit.Budget[uint64], m proto.Message, bytes int) (done func(), err error) {
 	if t := metadata.ValueFromIncomingContext(ctx, "content-type"); len(t) > 0 && strings.Contains(strings.ToLower(t[0]), "json") {
 		bytes *= jsonFactor
@@ -64,7 +70,8 @@ func (s *Service) countResponse(ctx context.Context, method string, m proto.Mess
 		return nil
 	}
 	done, err := reserveResponse(ctx, s.unread, m, size)
-	if err != nil && methodAccess[method] != accessRead { // ErrOverloaded would mean that the change was not made
+	// ErrOverloaded would mean that the change was not made
+	if err != nil && methodAccess[method] != accessRead {
 		return fmt.Errorf("%w: %s", chaterr.ErrUnknownOutcome, err.Error())
 	}
 	if err != nil {
@@ -75,8 +82,9 @@ func (s *Service) countResponse(ctx context.Context, method string, m proto.Mess
 	return s.delayResponse(ctx, size)
 }
 
-// delayResponse waits while the large responses of a user exceed their rate. Their encoding and compression take no turns, and
-// could otherwise occupy all processors.
+// delayResponse waits while the large responses of a user exceed their rate.
+// Their encoding and compression take no turns, and could otherwise occupy all
+// processors.
 func (s *Service) delayResponse(ctx context.Context, size int) error {
 	account := callerFromContext(ctx).Account
 	if _, local := localUser(ctx); local || account == 0 {
@@ -93,12 +101,14 @@ func (s *Service) delayResponse(ctx context.Context, size int) error {
 	return nil
 }
 
-// disableCompression keeps gRPC from queueing a compressed copy of a response, which would not be counted.
+// disableCompression keeps gRPC from queueing a compressed copy of a response,
+// which would not be counted.
 func disableCompression(ctx context.Context) {
 	_ = grpc.SetSendCompressor(ctx, encoding.Identity) // fails for package web, which has no queue
 }
 
-// countedStream is a stream with another context, whose frames count until they are written.
+// countedStream is a stream with another context, whose frames count until they
+// are written.
 type countedStream struct {
 	grpc.ServerStream
 	ctx       context.Context
@@ -114,7 +124,8 @@ func newCountedStream(ctx context.Context, stream grpc.ServerStream, unread *lim
 func (s *countedStream) Context() context.Context { return s.ctx }
 
 func (s *countedStream) SendMsg(m any) error {
-	size := proto.MarshalOptions{UseCachedSize: true}.Size(m.(proto.Message)) // computed once for a frame that streams share
+	// computed once for a frame that streams share
+	size := proto.MarshalOptions{UseCachedSize: true}.Size(m.(proto.Message))
 	if s.uncounted += size + frameOverhead; s.uncounted <= smallMessageBytes {
 		return s.ServerStream.SendMsg(m)
 	}
@@ -138,11 +149,13 @@ func copyFields(m proto.Message) proto.Message {
 	return out.Interface()
 }
 
-// serverCodec is the codec for Protocol Buffers, and ends the reservation of a response when gRPC frees its memory. gRPC keeps a
-// response for as long as the client does not read it, even after the end and the deadline of its call.
+// serverCodec is the codec for Protocol Buffers, and ends the reservation of a
+// response when gRPC frees its memory. gRPC keeps a response for as long as the
+// client does not read it, even after the end and the deadline of its call.
 type serverCodec struct{ encoding.CodecV2 }
 
-// generatedMessage is a message of a generated type, which is a pointer and therefore a valid key.
+// generatedMessage is a message of a generated type, which is a pointer and
+// therefore a valid key.
 type generatedMessage interface {
 	proto.Message
 	ProtoMessage()
@@ -170,7 +183,8 @@ const minPooledBytes = 1<<10 + 1
 type responsePool struct {
 	mem.NopBufferPool
 	release func()
-	cleanup runtime.Cleanup // gRPC leaves the buffers of a closed connection to the garbage collector
+	// gRPC leaves the buffers of a closed connection to the garbage collector
+	cleanup runtime.Cleanup
 }
 
 var _ mem.BufferPool = (*responsePool)(nil)

@@ -35,7 +35,8 @@ func beginRawCall(ctx context.Context, t *testing.T, conn *grpc.ClientConn, meth
 	return stream
 }
 
-// TestResponse_Unread: a response counts until the client reads or cancels it, also after its handler has returned.
+// TestResponse_Unread: a response counts until the client reads or cancels it,
+// also after its handler has returned.
 func TestResponse_Unread(t *testing.T) {
 	for _, method := range []string{chatpb.MessageService_BatchGetMessages_FullMethodName, chatpb.EventService_Subscribe_FullMethodName} {
 		synctest.Test(t, func(t *testing.T) {
@@ -71,7 +72,8 @@ func TestResponse_Unread(t *testing.T) {
 	}
 }
 
-// TestServerOptions_SlowCalls: all methods share the limit for requests that do not arrive. Streams that have begun do not count.
+// TestServerOptions_SlowCalls: all methods share the limit for requests that do
+// not arrive. Streams that have begun do not count.
 func TestServerOptions_SlowCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -92,7 +94,8 @@ func TestServerOptions_SlowCalls(t *testing.T) {
 			stream := beginRawCall(ctx, t, h.conn, method)
 			open.Add(1)
 			go func() {
-				for stream.RecvMsg(&healthpb.HealthListRequest{}) == nil { // a message without fields
+				// a message without fields
+				for stream.RecvMsg(&healthpb.HealthListRequest{}) == nil {
 				}
 				open.Add(-1)
 			}()
@@ -108,13 +111,15 @@ func TestServerOptions_SlowCalls(t *testing.T) {
 			wantStatus(t, method, begin(method).SendMsg(&healthpb.HealthListRequest{}), codes.OK, "")
 		}
 		time.Sleep(time.Second)
-		if got, want := open.Load(), int32(limit.MaxSlowCalls+4); got != want { // with Subscribe, Watch, and twice Connect
+		// with Subscribe, Watch, and twice Connect
+		if got, want := open.Load(), int32(limit.MaxSlowCalls+4); got != want {
 			t.Errorf("%d calls are open, want %d", got, want)
 		}
 	})
 }
 
-// TestServerOptions_StandardStreams: health, reflection and tunnels refuse groups, and reflection has a rate.
+// TestServerOptions_StandardStreams: health, reflection and tunnels refuse
+// groups, and reflection has a rate.
 func TestServerOptions_StandardStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -154,7 +159,8 @@ func TestServerOptions_StandardStreams(t *testing.T) {
 	})
 }
 
-// TestFailedCall_Pause: after too many failures, the errors of an account are delayed, and its other calls are not.
+// TestFailedCall_Pause: after too many failures, the errors of an account are
+// delayed, and its other calls are not.
 func TestFailedCall_Pause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

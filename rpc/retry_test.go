@@ -11,8 +11,9 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// TestRetry_LeftRoom: a retry of CreateRoom or JoinRoom returns the room, even if the caller has left it since the
-// first call. The caller does not become a member again.
+// TestRetry_LeftRoom: a retry of CreateRoom or JoinRoom returns the room, even
+// if the caller has left it since the first call. The caller does not become a
+// member again.
 func TestRetry_LeftRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -39,8 +40,9 @@ func TestRetry_LeftRoom(t *testing.T) {
 	})
 }
 
-// TestRetry_Password: a retry of Register or ChangePassword succeeds only with the same password. A retry of
-// DeleteAccount fails, because the session has ended.
+// TestRetry_Password: a retry of Register or ChangePassword succeeds only with
+// the same password. A retry of DeleteAccount fails, because the session has
+// ended.
 func TestRetry_Password(t *testing.T) {
 	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {

@@ -19,7 +19,8 @@ type roomCall struct {
 	call   func(ctx context.Context, h *testHost, room string) error
 }
 
-// roomCalls has the calls of all methods that concern a room. A method may have several, named "Method, detail".
+// roomCalls has the calls of all methods that concern a room. A method may have
+// several, named "Method, detail".
 var roomCalls = map[string]roomCall{
 	"GetRoom": {state.RoleInvited, func(ctx context.Context, h *testHost, room string) error {
 		_, err := chatpb.NewRoomServiceClient(h.conn).GetRoom(ctx, &chatpb.GetRoomRequest{RoomId: room})
@@ -135,7 +136,8 @@ func setRoleCall(user string, role chatpb.MemberRole) func(context.Context, *tes
 	}
 }
 
-// wantRefusal returns the status for a caller whose role does not allow a call, or OK.
+// wantRefusal returns the status for a caller whose role does not allow a call,
+// or OK.
 func (c roomCall) wantRefusal(name string, kind state.RoomKind, role state.Role) (codes.Code, string) {
 	switch {
 	case kind == state.PrivateRoom && role < state.RoleInvited:
@@ -163,14 +165,16 @@ func (c roomCall) wantThreadRefusal(name string, kind state.RoomKind, role state
 	return c.wantRefusal(name, kind, role)
 }
 
-// TestRoles makes every call with every role in public and private rooms, and in their threads. A method that concerns a room
-// and is not in roomCalls fails the test.
+// TestRoles makes every call with every role in public and private rooms, and
+// in their threads. A method that concerns a room and is not in roomCalls fails
+// the test.
 func TestRoles(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	owner, member, caller := h.newUser("owner"), h.newUser("member"), h.newUser("caller")
 	h.newUser("guest")
 	rooms := 0
-	// newRoom creates a room in which the caller has a role, and a thread in it.
+	// newRoom creates a room in which the caller has a role, and a thread in
+	// it.
 	newRoom := func(kind state.RoomKind, role state.Role) (roomID, threadID string) {
 		rooms++
 		room := h.mustPropose(owner.Actor, &state.CreateRoom{Name: fmt.Sprint("room", rooms), Kind: kind}).Room
@@ -190,7 +194,8 @@ func TestRoles(t *testing.T) {
 		h.mustPropose(owner.Actor, &state.SetRole{Room: room, Name: "caller", Role: role})
 		return formatRoomID(room), formatRoomID(thread)
 	}
-	covered := map[string]bool{"OpenDirectRoom": true, "CreateRoom": true, "ListRooms": true, "SearchRooms": true, "ListSavedMessages": true} // they need no room
+	// they need no room
+	covered := map[string]bool{"OpenDirectRoom": true, "CreateRoom": true, "ListRooms": true, "SearchRooms": true, "ListSavedMessages": true}
 	for name, c := range roomCalls {
 		method, _, _ := strings.Cut(name, ",")
 		covered[method] = true

@@ -135,7 +135,8 @@ func (s roomService) SetRole(ctx context.Context, r *chatpb.SetRoleRequest) (*ch
 
 func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*chatpb.JoinRoomResponse, error) {
 	id, err := s.resolveRoomID(ctx, r)
-	if call := hostCallFromContext(ctx); call != nil && call.action.RoomID != formatRoomID(id) { // the name had another room, or none
+	// the name had another room, or none
+	if call := hostCallFromContext(ctx); call != nil && call.action.RoomID != formatRoomID(id) {
 		err = cmp.Or(call.refusal, err, chaterr.ErrNoSuchRoom)
 	}
 	if err != nil {
@@ -152,8 +153,9 @@ func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*
 	return &chatpb.JoinRoomResponse{Room: room}, err
 }
 
-// resolveRoomID returns the ID of the room that a request means by its ID or name. Without a public directory, it
-// accepts only IDs that the caller knows, because IDs are small numbers that callers could guess.
+// resolveRoomID returns the ID of the room that a request means by its ID or
+// name. Without a public directory, it accepts only IDs that the caller knows,
+// because IDs are small numbers that callers could guess.
 func (s roomService) resolveRoomID(ctx context.Context, r *chatpb.JoinRoomRequest) (id uint64, err error) {
 	name := ""
 	if _, ok := r.Room.(*chatpb.JoinRoomRequest_RoomId); ok {
@@ -164,7 +166,8 @@ func (s roomService) resolveRoomID(ctx context.Context, r *chatpb.JoinRoomReques
 	if err != nil || id != 0 && s.hasDirectory(ctx) {
 		return id, err
 	}
-	if err := s.waitLinearizable(ctx); err != nil { // the room or the invitation may be newer than the state of this node
+	// the room or the invitation may be newer than the state of this node
+	if err := s.waitLinearizable(ctx); err != nil {
 		return 0, err
 	}
 	err = s.withView(func(v *state.View) error {
@@ -210,7 +213,8 @@ func (s roomService) ListRooms(ctx context.Context, r *chatpb.ListRoomsRequest) 
 	return resp, err
 }
 
-// addRooms returns a function that adds rooms to a page, and returns false when the page is full.
+// addRooms returns a function that adds rooms to a page, and returns false when
+// the page is full.
 func addRooms(page *[]*chatpb.Room, p pageRequest) func(state.Room) bool {
 	bytes := 0
 	return func(r state.Room) bool {
@@ -291,8 +295,9 @@ func (s roomService) ListMembers(ctx context.Context, r *chatpb.ListMembersReque
 	return resp, err
 }
 
-// readChangedRoom returns a room, as the caller sees it, after a change of the caller was committed. In a retry, the
-// caller may have left the room already. Of a private room or a thread, it then gets only the ID.
+// readChangedRoom returns a room, as the caller sees it, after a change of the
+// caller was committed. In a retry, the caller may have left the room already.
+// Of a private room or a thread, it then gets only the ID.
 func (s *Service) readChangedRoom(ctx context.Context, id uint64) (room *chatpb.Room, err error) {
 	if isRefusedRetry(ctx) {
 		return toRoom(state.Room{ID: id}), nil
@@ -313,7 +318,8 @@ func (s *Service) readAfterChange(ctx context.Context, f func(*state.View) error
 	return errorAfterChange(s.withViewInTurn(ctx, f))
 }
 
-// errorAfterChange converts the error of a read after a committed change, which must not say that the change was not done.
+// errorAfterChange converts the error of a read after a committed change, which
+// must not say that the change was not done.
 func errorAfterChange(err error) error {
 	for _, notDone := range []error{chaterr.ErrClosed, chaterr.ErrFault, chaterr.ErrOverloaded, chaterr.ErrUnauthenticated} {
 		if errors.Is(err, notDone) {

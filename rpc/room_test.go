@@ -14,7 +14,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// TestJoinRoom_LaggingNode: a user can join a room by its name on a node that does not have the room yet.
+// TestJoinRoom_LaggingNode: a user can join a room by its name on a node that
+// does not have the room yet.
 func TestJoinRoom_LaggingNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -27,7 +28,8 @@ func TestJoinRoom_LaggingNode(t *testing.T) {
 	})
 }
 
-// TestListRooms_Order: the rooms are in the order of their creation, even if the caller joined them in another order.
+// TestListRooms_Order: the rooms are in the order of their creation, even if
+// the caller joined them in another order.
 func TestListRooms_Order(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice, bob := h.newUser("alice"), h.newUser("bob")
@@ -51,8 +53,9 @@ func TestListRooms_Order(t *testing.T) {
 	}
 }
 
-// TestPublicDirectory_Off: without a public directory, users find accounts and public rooms only by their exact names.
-// They can join a public room by its name, and by its ID only if they have been a member or are invited.
+// TestPublicDirectory_Off: without a public directory, users find accounts and
+// public rooms only by their exact names. They can join a public room by its
+// name, and by its ID only if they have been a member or are invited.
 func TestPublicDirectory_Off(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	h.Service.options.PublicDirectory = false
@@ -86,7 +89,8 @@ func TestPublicDirectory_Off(t *testing.T) {
 	wantStatus(t, "join by name", err, codes.OK, "")
 }
 
-// TestRoom_TinyRetention: a lifetime below a millisecond does not become 0, which means forever.
+// TestRoom_TinyRetention: a lifetime below a millisecond does not become 0,
+// which means forever.
 func TestRoom_TinyRetention(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	request := &chatpb.CreateRoomRequest{Name: "plans", Rules: &chatpb.Rules{Retention: durationpb.New(1)}}
@@ -94,7 +98,8 @@ func TestRoom_TinyRetention(t *testing.T) {
 	wantStatus(t, "CreateRoom", err, codes.InvalidArgument, "INVALID")
 }
 
-// TestRoom_RemovedInviter: a banned member cannot watch a private room through the invitation of a second account.
+// TestRoom_RemovedInviter: a banned member cannot watch a private room through
+// the invitation of a second account.
 func TestRoom_RemovedInviter(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice, eve, second := h.newUser("alice"), h.newUser("eve"), h.newUser("second")
@@ -116,7 +121,8 @@ func TestRoom_RemovedInviter(t *testing.T) {
 	}
 }
 
-// TestListMembers_Invited: an invited user sees the owner of a room, but the read marker only after joining.
+// TestListMembers_Invited: an invited user sees the owner of a room, but the
+// read marker only after joining.
 func TestListMembers_Invited(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice, bob := h.newUser("alice"), h.newUser("bob")

@@ -17,7 +17,8 @@ import (
 
 const (
 	maxSearchTerms = 16
-	// searchCacheBytes is sufficient for the filters of about six million messages.
+	// searchCacheBytes is sufficient for the filters of about six million
+	// messages.
 	searchCacheBytes = 32 << 20
 )
 
@@ -61,7 +62,8 @@ func (s messageService) SearchMessages(ctx context.Context, r *chatpb.SearchMess
 	return resp, s.ignoreMissingAccount(ctx, r.Target, err)
 }
 
-// parseQuery returns the terms and the times of a request, and the canonical name of the sender.
+// parseQuery returns the terms and the times of a request, and the canonical
+// name of the sender.
 func parseQuery(r *chatpb.SearchMessagesRequest) (q search.Query, sender string, err error) {
 	if err := checkSize("words", r.Words, maxInputBytes); err != nil {
 		return q, "", err
@@ -80,7 +82,8 @@ func parseQuery(r *chatpb.SearchMessagesRequest) (q search.Query, sender string,
 	return q, sender, cmp.Or(err, startErr, endErr)
 }
 
-// parseTimeBound rounds a time up to milliseconds, which is the precision of the times of messages.
+// parseTimeBound rounds a time up to milliseconds, which is the precision of
+// the times of messages.
 func parseTimeBound(field string, t *timestamppb.Timestamp, defaultMS int64) (int64, error) {
 	if t == nil {
 		return defaultMS, nil
@@ -91,7 +94,8 @@ func parseTimeBound(field string, t *timestamppb.Timestamp, defaultMS int64) (in
 	return t.AsTime().Add(time.Millisecond - 1).UnixMilli(), nil
 }
 
-// findAllowedRooms asks the Authorizer about the rooms that a page would read. It returns nil if no Authorizer applies.
+// findAllowedRooms asks the Authorizer about the rooms that a page would read.
+// It returns nil if no Authorizer applies.
 func (s *Service) findAllowedRooms(ctx context.Context, q search.Query, from search.Cursor) (map[uint64]bool, error) {
 	visibility := s.newVisibility(ctx)
 	if visibility == nil {

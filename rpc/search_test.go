@@ -29,7 +29,8 @@ func TestSearchMessages_Invalid(t *testing.T) {
 	}
 }
 
-// TestSearchMessages_Authorizer: a search in all rooms omits a room that the host program refuses, with its threads.
+// TestSearchMessages_Authorizer: a search in all rooms omits a room that the
+// host program refuses, with its threads.
 func TestSearchMessages_Authorizer(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
@@ -53,7 +54,8 @@ func TestSearchMessages_Authorizer(t *testing.T) {
 	}
 }
 
-// TestSearchMessages_Turns: a search waits for only one of the many searches of another account, and a list waits for none.
+// TestSearchMessages_Turns: a search waits for only one of the many searches of
+// another account, and a list waits for none.
 func TestSearchMessages_Turns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

@@ -23,26 +23,34 @@ import (
 	"example.com/chat/rpc/adminpb"
 )
 
-// unaryTimeout limits the time of a unary call, which includes the time until its request has arrived.
+// unaryTimeout limits the time of a unary call, which includes the time until
+// its request has arrived.
 const unaryTimeout = time.Minute
 
-// maxUnreadSchemaBytes limits the responses of the reflection service that clients have not read.
+// maxUnreadSchemaBytes limits the responses of the reflection service that
+// clients have not read.
 const maxUnreadSchemaBytes = 16 << 20
 
-// All clients together can send reflectionRate requests per second to the reflection service, and reflectionBurst at once.
+// All clients together can send reflectionRate requests per second to the
+// reflection service, and reflectionBurst at once.
 const reflectionRate, reflectionBurst = 100, 500
 
-// callsPerYield is the average number of calls that the goroutine of a connection starts before it yields the processor. Otherwise
-// the heartbeats of raft could wait behind thousands of new calls, until the leader loses its leadership.
+// callsPerYield is the average number of calls that the goroutine of a
+// connection starts before it yields the processor. Otherwise the heartbeats of
+// raft could wait behind thousands of new calls, until the leader loses its
+// leadership.
 const callsPerYield = 8
 
 const (
 	maxReceiveBytes = 1 << 20
-	// streamWindow is the data that gRPC buffers for a stream, even after its handler has returned. It is static, because a client can
-	// make a dynamic window grow to 16 MiB. A smaller one would slow down tunnels and save little: gRPC can add the size of a message to
-	// the window if the message needs more than three quarters of it.
+	// streamWindow is the data that gRPC buffers for a stream, even after its
+	// handler has returned. It is static, because a client can make a dynamic
+	// window grow to 16 MiB. A smaller one would slow down tunnels and save
+	// little: gRPC can add the size of a message to the window if the message
+	// needs more than three quarters of it.
 	streamWindow = maxReceiveBytes*4/3 + 1
-	// connWindow limits no memory, because gRPC renews it as soon as data arrives.
+	// connWindow limits no memory, because gRPC renews it as soon as data
+	// arrives.
 	connWindow = 16 << 20
 )
 
@@ -59,7 +67,8 @@ func ServerOptions() []grpc.ServerOption {
 		grpc.StaticStreamWindowSize(streamWindow),
 		grpc.StaticConnWindowSize(connWindow),
 		grpc.MaxConcurrentStreams(256),
-		grpc.ReadBufferSize(4 << 10), // with TLS or LimitListener, an idle connection keeps its buffer
+		// with TLS or LimitListener, an idle connection keeps its buffer
+		grpc.ReadBufferSize(4 << 10),
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: 10 * time.Minute, Time: time.Minute}),
 		grpc.InTapHandle(l.limitCall),
 		grpc.ChainStreamInterceptor(l.limitStandardStream),
@@ -67,15 +76,16 @@ func ServerOptions() []grpc.ServerOption {
 	}
 }
 
-// callLimits limit the calls of clients on one server, including those to the services of gRPC for health and reflection.
+// callLimits limit the calls of clients on one server, including those to the
+// services of gRPC for health and reflection.
 type callLimits struct {
 	slowCalls     limit.SlowCalls
 	unreadSchemas *limit.Budget[uint64]
 	reflections   *rate.Limiter
 }
 
-// limitCall tracks a call, and sets the deadline of a unary one. A handler could not do that, because it cannot end the wait for
-// a request.
+// limitCall tracks a call, and sets the deadline of a unary one. A handler
+// could not do that, because it cannot end the wait for a request.
 func (l callLimits) limitCall(ctx context.Context, info *tap.Info) (context.Context, error) {
 	from, _ := peer.FromContext(ctx) // each call has one
 	if rand.N(callsPerYield) == 0 {
@@ -96,7 +106,8 @@ func (l callLimits) limitCall(ctx context.Context, info *tap.Info) (context.Cont
 
 func isReflection(method string) bool { return strings.HasPrefix(method, "/grpc.reflection.") }
 
-// limitStandardStream does for the streams of health and reflection what Service.wrapStream does for those of chat.v1.
+// limitStandardStream does for the streams of health and reflection what
+// Service.wrapStream does for those of chat.v1.
 func (l callLimits) limitStandardStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 	if info.FullMethod == healthpb.Health_Watch_FullMethodName {
 		stream = trackedStream{stream}
@@ -120,7 +131,8 @@ func (s reflectionStream) RecvMsg(req any) error {
 	return err
 }
 
-// trackedStream is a stream with one request, which is no slow call after a small request has arrived.
+// trackedStream is a stream with one request, which is no slow call after a
+// small request has arrived.
 type trackedStream struct{ grpc.ServerStream }
 
 func (s trackedStream) RecvMsg(req any) error {
@@ -129,14 +141,16 @@ func (s trackedStream) RecvMsg(req any) error {
 	return err
 }
 
-// untrackSmallRequest lets a call take any time if its request, which has arrived, needs little memory.
+// untrackSmallRequest lets a call take any time if its request, which has
+// arrived, needs little memory.
 func untrackSmallRequest(ctx context.Context, req any) {
 	if m, ok := req.(proto.Message); ok && proto.Size(m) <= smallMessageBytes {
 		limit.UntrackCall(ctx)
 	}
 }
 
-// unaryMethods contains the full names of the unary methods of chat.v1, chat.admin.v1 and grpc.health.v1.
+// unaryMethods contains the full names of the unary methods of chat.v1,
+// chat.admin.v1 and grpc.health.v1.
 var unaryMethods = func() map[string]bool {
 	methods := map[string]bool{}
 	for _, service := range append(slices.Clip(clientServices), &adminpb.AdminService_ServiceDesc, &healthpb.Health_ServiceDesc) {

@@ -1,8 +1,10 @@
-// Package rpc implements the gRPC services of chat.v1, which clients call, and of chat.admin.v1.
+// Package rpc implements the gRPC services of chat.v1, which clients call, and
+// of chat.admin.v1.
 //
-// A handler validates its request, proposes a command or reads the replicated state, and converts the
-// result. Service authenticates the callers of all methods, provides the consistency that a call asks for,
-// and converts errors to gRPC statuses.
+// A handler validates its request, proposes a command or reads the replicated
+// state, and converts the result. Service authenticates the callers of all
+// methods, provides the consistency that a call asks for, and converts errors
+// to gRPC statuses.
 package rpc
 
 import (
@@ -44,77 +46,93 @@ const (
 	consistencyKey   = "chat-consistency"
 )
 
-// serversKey is the key of the trailer metadata with the addresses of the servers. EventService documents it.
+// serversKey is the key of the trailer metadata with the addresses of the
+// servers. EventService documents it.
 const serversKey = "chat-servers"
 
 const (
-	// failurePause is the minimum time by which an error is delayed if the calls of an account fail more often than failuresPerSecond.
+	// failurePause is the minimum time by which an error is delayed if the
+	// calls of an account fail more often than failuresPerSecond.
 	failurePause = 500 * time.Millisecond
-	// unaryFailureCost is the number of failed sends on a stream that a failed unary call counts as.
+	// unaryFailureCost is the number of failed sends on a stream that a failed
+	// unary call counts as.
 	unaryFailureCost = 10
-	// maxAccountReads is the number of lists and searches of one account that run at a time. Further ones wait, up to
-	// maxWaitingReads of all accounts.
+	// maxAccountReads is the number of lists and searches of one account that
+	// run at a time. Further ones wait, up to maxWaitingReads of all accounts.
 	maxAccountReads, maxWaitingReads = 4, 1024
 )
 
 // Replica is the replicated state machine.
 type Replica interface {
-	// Propose replicates a command and returns its result after this node has applied it. No rates apply to a context
-	// of limit.Exempt.
+	// Propose replicates a command and returns its result after this node has
+	// applied it. No rates apply to a context of limit.Exempt.
 	Propose(ctx context.Context, c *state.Command) (*state.Result, error)
-	// Submit proposes several commands and does not wait for their results. It calls done once for each of them.
+	// Submit proposes several commands and does not wait for their results. It
+	// calls done once for each of them.
 	Submit(ctx context.Context, commands []*state.Command, done func(i int, r *state.Result, err error))
-	// Linearizable waits until this node has applied all commands that were acknowledged before the call.
+	// Linearizable waits until this node has applied all commands that were
+	// acknowledged before the call.
 	Linearizable(ctx context.Context) error
-	// WaitApplied waits until this node has applied the log entry with this index.
+	// WaitApplied waits until this node has applied the log entry with this
+	// index.
 	WaitApplied(ctx context.Context, index uint64) error
-	// Applied returns the index of the last log entry that this node has applied.
+	// Applied returns the index of the last log entry that this node has
+	// applied.
 	Applied() uint64
-	// LeaderlessFor returns how long this node has known no leader. It is 0 if the node knows one.
+	// LeaderlessFor returns how long this node has known no leader. It is 0 if
+	// the node knows one.
 	LeaderlessFor() time.Duration
 	View() (*state.View, error)
 }
 
-// Options are the dependencies of a Service. The functions of the host program, from Authenticator to BeforeCommit, can
-// be nil.
+// Options are the dependencies of a Service. The functions of the host program,
+// from Authenticator to BeforeCommit, can be nil.
 type Options struct {
 	Replica Replica
 	Hub     *fanout.Hub
 	Signals *signals.Exchange
-	// Authenticator returns the user who makes a call. nil means that callers need a session token from Login.
+	// Authenticator returns the user who makes a call. nil means that callers
+	// need a session token from Login.
 	Authenticator func(ctx context.Context) (user string, err error)
-	// UserExists reports whether the host program has a user with a canonical name. nil means that only users who have
-	// made a call have an account.
+	// UserExists reports whether the host program has a user with a canonical
+	// name. nil means that only users who have made a call have an account.
 	UserExists func(ctx context.Context, user string) (bool, error)
-	// Authorizer can refuse a call of a user. It must not change the attachments.
+	// Authorizer can refuse a call of a user. It must not change the
+	// attachments.
 	Authorizer func(ctx context.Context, a Action) error
-	// BeforeCommit can change the content of a message, which is in the fields of draft from text on, or refuse the
-	// message.
+	// BeforeCommit can change the content of a message, which is in the fields
+	// of draft from text on, or refuse the message.
 	BeforeCommit func(ctx context.Context, a Action, draft *chatpb.SendRequest) error
 	// ReservedNames are names that nobody can register.
 	ReservedNames []string
-	// PublicDirectory lets users list all accounts and public rooms. Otherwise they find only exact names.
+	// PublicDirectory lets users list all accounts and public rooms. Otherwise
+	// they find only exact names.
 	PublicDirectory bool
-	// ClientAddress returns the address of the client behind a proxy. It can be nil, and false means that the call did not
-	// come through the proxy.
+	// ClientAddress returns the address of the client behind a proxy. It can be
+	// nil, and false means that the call did not come through the proxy.
 	ClientAddress func(ctx context.Context) (netip.Addr, bool)
-	// FailedLoginsPerMinute and RegistrationsPerHour are the rates of one client address, with bursts of three minutes and
-	// of one hour. A negative value means no limit.
+	// FailedLoginsPerMinute and RegistrationsPerHour are the rates of one
+	// client address, with bursts of three minutes and of one hour. A negative
+	// value means no limit.
 	FailedLoginsPerMinute, RegistrationsPerHour int
-	// Failed is closed when the node has failed permanently, which ends all event streams.
+	// Failed is closed when the node has failed permanently, which ends all
+	// event streams.
 	Failed <-chan struct{}
 	// Stall returns an error while the node receives no new log entries, or
-	// cannot pass changes on. It must not block. nil means that it never stalls.
+	// cannot pass changes on. It must not block. nil means that it never
+	// stalls.
 	Stall func() error
-	// Status returns the status of the node with all fields, in a new message. It must not block.
+	// Status returns the status of the node with all fields, in a new message.
+	// It must not block.
 	Status func() *chatpb.GetStatusResponse
 	// Cluster returns the servers and the problems of the cluster.
 	Cluster func(context.Context) (*adminpb.GetClusterResponse, error)
 	// Retention is the lifetime of messages unless an operator has set one.
 	Retention time.Duration
 	Logger    *zap.Logger
-	// ObserveRequest receives the time of each unary call, and CountError the reason of each failed call and message. They
-	// must be fast, and may be nil.
+	// ObserveRequest receives the time of each unary call, and CountError the
+	// reason of each failed call and message. They must be fast, and may be
+	// nil.
 	ObserveRequest func(method string, d time.Duration)
 	CountError     func(reason string)
 }
@@ -125,35 +143,40 @@ type Service struct {
 	log        *zap.Logger
 	createTime time.Time
 
-	refusal      atomic.Pointer[refusal] // of new calls and of the calls that have begun since; never nil
-	stalled      atomic.Bool             // see updateStall
-	closes       *rate.Limiter           // see closeConnIfStalled
-	eventStreams atomic.Int64            // number of Subscribe streams
+	// of new calls and of the calls that have begun since; never nil
+	refusal      atomic.Pointer[refusal]
+	stalled      atomic.Bool   // see updateStall
+	closes       *rate.Limiter // see closeConnIfStalled
+	eventStreams atomic.Int64  // number of Subscribe streams
 	hostUsers    hostUserCache
 	passwords    *passwords
 	lastLogins   lastLogins
 	health       *healthReports
 
-	reads          *limit.Turns[uint64]        // lists and searches by account
-	failedCalls    *limit.Rates[uint64]        // unary calls and sends on Connect streams, by account
-	unread         *limit.Budget[uint64]       // responses by account
-	responseBytes  *limit.Rates[uint64]        // by account
-	userWaits      *limit.Shares[netip.Prefix] // see maxUserWaits; by client address
-	anonymousWaits *limit.Shares[netip.Prefix] // calls of waitLinearizableAnonymous by client address
-	newGuests      *limit.Rates[netip.Prefix]  // by client address
-	guestRenewals  *limit.Rates[uint64]        // by account
-	signalRates    *limit.Rates[uint64]        // by account
+	reads *limit.Turns[uint64] // lists and searches by account
+	// unary calls and sends on Connect streams, by account
+	failedCalls   *limit.Rates[uint64]
+	unread        *limit.Budget[uint64]       // responses by account
+	responseBytes *limit.Rates[uint64]        // by account
+	userWaits     *limit.Shares[netip.Prefix] // see maxUserWaits; by client address
+	// calls of waitLinearizableAnonymous by client address
+	anonymousWaits *limit.Shares[netip.Prefix]
+	newGuests      *limit.Rates[netip.Prefix] // by client address
+	guestRenewals  *limit.Rates[uint64]       // by account
+	signalRates    *limit.Rates[uint64]       // by account
 
 	scans       *limit.Turns[uint64] // see withScanView
 	replays     *limit.Turns[uint64] // see withReplayView
 	hostCalls   *limit.Turns[uint64] // see callHost
 	searchCache *search.Cache
 
-	mu               sync.Mutex          // guards the fields below
-	subscribeStreams map[state.Actor]int // number of Subscribe streams by session, and by account with the session 0
+	mu sync.Mutex // guards the fields below
+	// number of Subscribe streams by session, and by account with the session 0
+	subscribeStreams map[state.Actor]int
 	connectStreams   map[state.Actor]int // number of Connect streams, in the same way
 	activeCalls      int                 // includes streams
-	idle             chan struct{}       // closed when activeCalls is 0 after Drain; nil before Drain
+	// closed when activeCalls is 0 after Drain; nil before Drain
+	idle chan struct{}
 }
 
 // refusal ends calls when the node refuses them.
@@ -195,10 +218,12 @@ func New(o Options) *Service {
 	return s
 }
 
-// Register registers the services on the server of the host program. Authentication is part of each
-// method, so that the host needs no interceptor for it. The host's own interceptors run first. A stream
-// interceptor must not modify the event frames that it sees, because other streams send the same frames. The
-// requests that it sees have the descriptors of package chatpb, but other Go types.
+// Register registers the services on the server of the host program.
+// Authentication is part of each method, so that the host needs no interceptor
+// for it. The host's own interceptors run first. A stream interceptor must not
+// modify the event frames that it sees, because other streams send the same
+// frames. The requests that it sees have the descriptors of package chatpb, but
+// other Go types.
 func (s *Service) Register(r grpc.ServiceRegistrar) {
 	w := wrappingRegistrar{r, s, s.authenticateCall}
 	chatpb.RegisterAccountServiceServer(w, accountService{Service: s})
@@ -208,8 +233,9 @@ func (s *Service) Register(r grpc.ServiceRegistrar) {
 	chatpb.RegisterClusterServiceServer(w, clusterService{Service: s})
 }
 
-// Refuse rejects new calls and ends all streams with err, which must have a code that makes clients try
-// another node. It does not wait. If calls are refused already, it only replaces a temporary reason.
+// Refuse rejects new calls and ends all streams with err, which must have a
+// code that makes clients try another node. It does not wait. If calls are
+// refused already, it only replaces a temporary reason.
 func (s *Service) Refuse(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -225,7 +251,8 @@ func (s *Service) Refuse(err error) {
 	}
 }
 
-// AcceptAgain ends the refusal of calls if its reason was ErrNodeRemoved or ErrOtherCluster.
+// AcceptAgain ends the refusal of calls if its reason was ErrNodeRemoved or
+// ErrOtherCluster.
 func (s *Service) AcceptAgain() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -234,7 +261,8 @@ func (s *Service) AcceptAgain() {
 	}
 }
 
-// isTemporary reports whether calls are refused for a reason that can end: the removal of the node, or a second cluster.
+// isTemporary reports whether calls are refused for a reason that can end: the
+// removal of the node, or a second cluster.
 func (r *refusal) isTemporary() bool {
 	return errors.Is(r.reason(), chaterr.ErrNodeRemoved) || errors.Is(r.reason(), chaterr.ErrOtherCluster)
 }
@@ -257,8 +285,9 @@ func (s *Service) withRefusal(ctx context.Context) (context.Context, context.Can
 	return ctx, func() { stop(); cancel(nil) }
 }
 
-// servingContext returns a context that ends when the node refuses calls or has failed, with the reason as its cause. All streams
-// share the goroutine that waits for this.
+// servingContext returns a context that ends when the node refuses calls or has
+// failed, with the reason as its cause. All streams share the goroutine that
+// waits for this.
 func (s *Service) servingContext() context.Context {
 	r := s.refusal.Load()
 	r.once.Do(func() {
@@ -276,8 +305,8 @@ func (s *Service) servingContext() context.Context {
 	return r.serving
 }
 
-// Drain calls Refuse with ErrDraining and waits until all active calls have ended. It returns an error only
-// if ctx ends first.
+// Drain calls Refuse with ErrDraining and waits until all active calls have
+// ended. It returns an error only if ctx ends first.
 func (s *Service) Drain(ctx context.Context) error {
 	s.Refuse(chaterr.ErrDraining)
 	s.health.shutdown()
@@ -298,7 +327,8 @@ func (s *Service) Drain(ctx context.Context) error {
 	}
 }
 
-// beginCall counts a call, for which endCall must be called. It returns the reason if calls are refused.
+// beginCall counts a call, for which endCall must be called. It returns the
+// reason if calls are refused.
 func (s *Service) beginCall() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -317,14 +347,16 @@ func (s *Service) endCall() {
 	}
 }
 
-// wrappingRegistrar wraps the methods of each service with handleCall, and authorizes their callers.
+// wrappingRegistrar wraps the methods of each service with handleCall, and
+// authorizes their callers.
 type wrappingRegistrar struct {
 	registrar grpc.ServiceRegistrar
 	service   *Service
 	authorize authorizeFunc // for unary methods; streams use Service.authenticateCall
 }
 
-// authorizeFunc checks the caller of a method, and returns the context for its handler.
+// authorizeFunc checks the caller of a method, and returns the context for its
+// handler.
 type authorizeFunc func(ctx context.Context, method string) (context.Context, error)
 
 func (w wrappingRegistrar) RegisterService(d *grpc.ServiceDesc, impl any) {
@@ -390,15 +422,18 @@ func (s *Service) runUnary(ctx context.Context, method string, req any, handle g
 	return resp, nil
 }
 
-// pauseFailedCall delays an error if too many calls of the account have failed, so that a caller who repeats refused calls at
-// once does not occupy all processors. Calls that succeed are never delayed.
+// pauseFailedCall delays an error if too many calls of the account have failed,
+// so that a caller who repeats refused calls at once does not occupy all
+// processors. Calls that succeed are never delayed.
 func (s *Service) pauseFailedCall(ctx context.Context) {
 	if account := callerFromContext(ctx).Account; account == 0 || s.failedCalls.TakeN(account, unaryFailureCost) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, failurePause+rand.N(failurePause/2)) // random, so that the calls do not end together
+	// random, so that the calls do not end together
+	ctx, cancel := context.WithTimeout(ctx, failurePause+rand.N(failurePause/2))
 	defer cancel()
-	_ = s.waitInShare(ctx, s.userWaits, func(ctx context.Context) error { // an error only ends the pause
+	// an error only ends the pause
+	_ = s.waitInShare(ctx, s.userWaits, func(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	})
@@ -423,8 +458,9 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc) grpc.StreamDe
 	return desc
 }
 
-// setServersTrailer tells a client where to continue. It may know only servers that have left the cluster, and
-// may not be able to call GetStatus before this node stops.
+// setServersTrailer tells a client where to continue. It may know only servers
+// that have left the cluster, and may not be able to call GetStatus before this
+// node stops.
 func (s *Service) setServersTrailer(stream grpc.ServerStream) {
 	trailer := metadata.MD{}
 	for _, server := range s.options.Status().Servers {
@@ -440,14 +476,15 @@ type requestStream struct{ grpc.ServerStream }
 
 func (s requestStream) RecvMsg(req any) error {
 	if _, isFrame := req.(*chatpb.ConnectRequest); !isFrame {
-		defer limit.UntrackCall(s.Context()) // the number of streams of an account is limited from here on
+		// the number of streams of an account is limited from here on
+		defer limit.UntrackCall(s.Context())
 	}
 	return receiveRequest(s.ServerStream.RecvMsg, req)
 }
 
-// handleCall runs the handler of a call and converts its error to a gRPC status. It refuses the call after
-// Refuse, except for status methods. A panic becomes an error too, because the process belongs to the host
-// program.
+// handleCall runs the handler of a call and converts its error to a gRPC
+// status. It refuses the call after Refuse, except for status methods. A panic
+// becomes an error too, because the process belongs to the host program.
 func (s *Service) handleCall(ctx context.Context, method string, handle func() error) (err error) {
 	s.closeConnIfStalled(ctx)
 	if methodAccess[method] != accessStatus {
@@ -462,7 +499,8 @@ func (s *Service) handleCall(ctx context.Context, method string, handle func() e
 	return nil
 }
 
-// errPanic is the error of a call whose handler has panicked. The panic is already logged.
+// errPanic is the error of a call whose handler has panicked. The panic is
+// already logged.
 var errPanic = errors.New("panic")
 
 // runWithRecover logs a panic of run and returns errPanic instead.
@@ -486,8 +524,8 @@ func (s *Service) toStatus(method string, err error) error {
 	return statusErr
 }
 
-// publicError removes the cause of a node's failure from an error, because the cause may contain file names.
-// The operator finds it in the log.
+// publicError removes the cause of a node's failure from an error, because the
+// cause may contain file names. The operator finds it in the log.
 func publicError(err error) error {
 	for _, sentinel := range []error{chaterr.ErrUnknownOutcome, chaterr.ErrFault} {
 		if errors.Is(err, chaterr.ErrFault) && errors.Is(err, sentinel) {
@@ -506,9 +544,11 @@ func (s *Service) withView(read func(*state.View) error) error {
 	return errors.Join(read(v), v.Close())
 }
 
-// withCancelableView is withView for calls that read the data of users. It fails if the caller has lost access while the call
-// waited, and the reads fail when ctx ends. After every hundred reads, the goroutine yields the processor. Otherwise long reads
-// on all processors could delay the heartbeats of a leader until it loses its leadership.
+// withCancelableView is withView for calls that read the data of users. It
+// fails if the caller has lost access while the call waited, and the reads fail
+// when ctx ends. After every hundred reads, the goroutine yields the processor.
+// Otherwise long reads on all processors could delay the heartbeats of a leader
+// until it loses its leadership.
 func (s *Service) withCancelableView(ctx context.Context, read func(*state.View) error) error {
 	return s.withView(func(v *state.View) error {
 		if err := s.requireAccess(ctx, v); err != nil {
@@ -525,8 +565,9 @@ func (s *Service) withCancelableView(ctx context.Context, read func(*state.View)
 	})
 }
 
-// withViewInTurn is withCancelableView for lists and searches. Accounts take turns, so that one of them cannot occupy all
-// processors. read must not call functions of the host program, which may be slow.
+// withViewInTurn is withCancelableView for lists and searches. Accounts take
+// turns, so that one of them cannot occupy all processors. read must not call
+// functions of the host program, which may be slow.
 func (s *Service) withViewInTurn(ctx context.Context, read func(*state.View) error) error {
 	return s.reads.Do(ctx, callerFromContext(ctx).Account, func() error { return s.withCancelableView(ctx, read) })
 }

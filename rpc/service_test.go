@@ -54,8 +54,9 @@ func schemaMethods(t *testing.T) map[string]protoreflect.MethodDescriptor {
 	return methods
 }
 
-// TestMethodAccess_Reads: methodAccess has no methods that do not exist, and no method that reads is missing. Such a
-// method has a unary request without an operation ID.
+// TestMethodAccess_Reads: methodAccess has no methods that do not exist, and no
+// method that reads is missing. Such a method has a unary request without an
+// operation ID.
 func TestMethodAccess_Reads(t *testing.T) {
 	methods := schemaMethods(t)
 	for name, m := range methods {
@@ -89,8 +90,9 @@ func TestRegister_AllMethods(t *testing.T) {
 	}
 }
 
-// TestMethods_Refused: all methods except five refuse callers without a session, before they have any effect. So does a
-// method that is not in methodAccess.
+// TestMethods_Refused: all methods except five refuse callers without a
+// session, before they have any effect. So does a method that is not in
+// methodAccess.
 func TestMethods_Refused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -120,8 +122,9 @@ func TestMethods_Refused(t *testing.T) {
 	})
 }
 
-// TestHandleCall_Panic: if a handler panics, the process continues and the caller gets INTERNAL without details, which
-// are in the log. The call is no longer counted as active.
+// TestHandleCall_Panic: if a handler panics, the process continues and the
+// caller gets INTERNAL without details, which are in the log. The call is no
+// longer counted as active.
 func TestHandleCall_Panic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core, logs := observer.New(zapcore.ErrorLevel)
@@ -186,8 +189,9 @@ func TestHandleCall_HidesCause(t *testing.T) {
 	})
 }
 
-// TestInterceptors: interceptors of the host program run before authentication, see the errors that the caller gets, and
-// can refuse a call or change its context.
+// TestInterceptors: interceptors of the host program run before authentication,
+// see the errors that the caller gets, and can refuse a call or change its
+// context.
 func TestInterceptors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
@@ -203,7 +207,8 @@ func TestInterceptors(t *testing.T) {
 				if len(md.Get("barred")) > 0 {
 					return nil, grpcerr.ToStatus(chaterr.ErrOverloaded)
 				}
-				if token := md.Get("cookie"); len(token) > 0 { // the host program takes the token from a cookie
+				// the host program takes the token from a cookie
+				if token := md.Get("cookie"); len(token) > 0 {
 					ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(authorizationKey, "Bearer "+token[0]))
 				}
 				resp, err := handle(ctx, req)
@@ -237,8 +242,9 @@ func TestInterceptors(t *testing.T) {
 	})
 }
 
-// TestDrain: Drain waits for active calls. New calls and all streams fail with DRAINING, except GetStatus. A stream that
-// ends names the servers; a new one does not, because its caller is not authenticated.
+// TestDrain: Drain waits for active calls. New calls and all streams fail with
+// DRAINING, except GetStatus. A stream that ends names the servers; a new one
+// does not, because its caller is not authenticated.
 func TestDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -303,8 +309,8 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-// TestFault: when the node fails, all streams end at once with FAULT, even if they have sends in flight. GracefulStop
-// need not wait for them.
+// TestFault: when the node fails, all streams end at once with FAULT, even if
+// they have sends in flight. GracefulStop need not wait for them.
 func TestFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -343,8 +349,9 @@ func TestFault(t *testing.T) {
 	})
 }
 
-// TestLevels: a call gets the consistency that it asks for. If the node lags behind, the call fails with NO_LEADER after
-// catchUpTimeout, even without a deadline. Calls with local consistency do not wait.
+// TestLevels: a call gets the consistency that it asks for. If the node lags
+// behind, the call fails with NO_LEADER after catchUpTimeout, even without a
+// deadline. Calls with local consistency do not wait.
 func TestLevels(t *testing.T) {
 	for name, tt := range map[string]struct {
 		md       []string
@@ -395,7 +402,8 @@ func TestLevels(t *testing.T) {
 	}
 }
 
-// TestAuthenticate_NewerSession: a node accepts a session that is newer than its state.
+// TestAuthenticate_NewerSession: a node accepts a session that is newer than
+// its state.
 func TestAuthenticate_NewerSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -412,7 +420,8 @@ func TestAuthenticate_NewerSession(t *testing.T) {
 	})
 }
 
-// TestAuthenticate_BeforeWait: a call without a valid session does not wait for the log index that it asks for.
+// TestAuthenticate_BeforeWait: a call without a valid session does not wait for
+// the log index that it asks for.
 func TestAuthenticate_BeforeWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -446,7 +455,8 @@ func TestAuthenticate_BeforeWait(t *testing.T) {
 	})
 }
 
-// TestAuthenticate_SessionEndedDuringWait: a call is refused if its session has ended in the state that it waits for.
+// TestAuthenticate_SessionEndedDuringWait: a call is refused if its session has
+// ended in the state that it waits for.
 func TestAuthenticate_SessionEndedDuringWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -458,8 +468,9 @@ func TestAuthenticate_SessionEndedDuringWait(t *testing.T) {
 	})
 }
 
-// TestAuthenticate_AnonymousLimit: on a node that lags behind, the number of waiting callers without a session is
-// limited. They do not affect users with a session.
+// TestAuthenticate_AnonymousLimit: on a node that lags behind, the number of
+// waiting callers without a session is limited. They do not affect users with a
+// session.
 func TestAuthenticate_AnonymousLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -470,7 +481,8 @@ func TestAuthenticate_AnonymousLimit(t *testing.T) {
 		var goroutines sync.WaitGroup
 		for range maxAnonymousWaits {
 			goroutines.Go(func() {
-				_, _ = rooms.ListRooms(testUser{token: auth.NewToken()}.withToken(ctx), &chatpb.ListRoomsRequest{}) // ends with cancel
+				// ends with cancel
+				_, _ = rooms.ListRooms(testUser{token: auth.NewToken()}.withToken(ctx), &chatpb.ListRoomsRequest{})
 			})
 		}
 		synctest.Wait()
@@ -495,8 +507,8 @@ func TestAuthenticate_AnonymousLimit(t *testing.T) {
 	})
 }
 
-// TestAuthenticate_AnonymousFair: on a node that lags behind, one address cannot prevent the calls of others from waiting for the
-// newest state.
+// TestAuthenticate_AnonymousFair: on a node that lags behind, one address
+// cannot prevent the calls of others from waiting for the newest state.
 func TestAuthenticate_AnonymousFair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -538,8 +550,8 @@ type laggingReplica struct {
 
 func (r laggingReplica) Linearizable(context.Context) error { r.catchUp(); return nil }
 
-// TestCreateRoom_ClosedAfterCommit closes the node between the commit of a room and the answer. The answer must not say that
-// nothing was done.
+// TestCreateRoom_ClosedAfterCommit closes the node between the commit of a room
+// and the answer. The answer must not say that nothing was done.
 func TestCreateRoom_ClosedAfterCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

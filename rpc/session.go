@@ -25,7 +25,8 @@ func (s accountService) Logout(ctx context.Context, r *chatpb.LogoutRequest) (*c
 }
 
 func (s accountService) ListSessions(ctx context.Context, _ *chatpb.ListSessionsRequest) (*chatpb.ListSessionsResponse, error) {
-	if s.isIdentifiedByHost(ctx) { // the sessions of a host user belong to nodes, and not to devices
+	// the sessions of a host user belong to nodes, and not to devices
+	if s.isIdentifiedByHost(ctx) {
 		return nil, chaterr.ErrHostAccounts
 	}
 	caller, resp := callerFromContext(ctx), &chatpb.ListSessionsResponse{}

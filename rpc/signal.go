@@ -17,7 +17,8 @@ import (
 
 const (
 	maxSignalBytes = 1024
-	// signalsPerSecond is the rate of one account on one node, with a burst of signalBurst.
+	// signalsPerSecond is the rate of one account on one node, with a burst of
+	// signalBurst.
 	signalsPerSecond, signalBurst = 10, 5 * time.Second
 )
 
@@ -34,7 +35,8 @@ func (s eventService) SendSignal(ctx context.Context, r *chatpb.SendSignalReques
 		}
 		return err
 	})
-	if err == nil && signal.Room != 0 { // otherwise the direct room or the thread does not exist yet
+	// otherwise the direct room or the thread does not exist yet
+	if err == nil && signal.Room != 0 {
 		s.options.Signals.Send(signal)
 	}
 	return &chatpb.SendSignalResponse{}, s.ignoreMissingAccount(ctx, r.Target, err)
@@ -47,7 +49,8 @@ func checkSignal(r *chatpb.SendSignalRequest) error {
 	return checkSize("data", string(r.Data), maxSignalBytes)
 }
 
-// takeSignalRate counts a signal of the caller, or returns ErrRateLimited. The host program has no rate.
+// takeSignalRate counts a signal of the caller, or returns ErrRateLimited. The
+// host program has no rate.
 func (s *Service) takeSignalRate(ctx context.Context) error {
 	if _, local := localUser(ctx); local {
 		return nil
@@ -58,7 +61,8 @@ func (s *Service) takeSignalRate(ctx context.Context) error {
 	return nil
 }
 
-// collectSignals adds the queued signals and the changes of presence that the caller may see to s.signals.
+// collectSignals adds the queued signals and the changes of presence that the
+// caller may see to s.signals.
 func (s *eventStream) collectSignals(ctx context.Context, sub *fanout.Subscription) error {
 	if err := s.collectPresences(ctx, sub); err != nil {
 		return err

@@ -87,8 +87,9 @@ func TestSendSignal_Limits(t *testing.T) {
 	})
 }
 
-// TestSignal_FromLaggingNode: a node that does not know yet that a member is banned or silenced accepts the member's signals, but
-// the other nodes do not deliver them.
+// TestSignal_FromLaggingNode: a node that does not know yet that a member is
+// banned or silenced accepts the member's signals, but the other nodes do not
+// deliver them.
 func TestSignal_FromLaggingNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -106,8 +107,9 @@ func TestSignal_FromLaggingNode(t *testing.T) {
 	})
 }
 
-// TestSignal_SlowSubscriber: a client that does not read loses signals, but no message, and ends with the right presence. With many
-// messages, the stream also has to continue from the state.
+// TestSignal_SlowSubscriber: a client that does not read loses signals, but no
+// message, and ends with the right presence. With many messages, the stream
+// also has to continue from the state.
 func TestSignal_SlowSubscriber(t *testing.T) {
 	for _, messages := range []int{1, 100} {
 		synctest.Test(t, func(t *testing.T) {
@@ -133,7 +135,8 @@ func TestSignal_SlowSubscriber(t *testing.T) {
 	}
 }
 
-// TestPresence_Flapping: a user who connects and changes settings in a loop causes two frames per second for a watcher.
+// TestPresence_Flapping: a user who connects and changes settings in a loop
+// causes two frames per second for a watcher.
 func TestPresence_Flapping(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -150,8 +153,8 @@ func TestPresence_Flapping(t *testing.T) {
 	})
 }
 
-// TestPresence_HostileWatcher: the streams of an account that watches many users read only in the turns of this account, and do
-// not delay others.
+// TestPresence_HostileWatcher: the streams of an account that watches many
+// users read only in the turns of this account, and do not delay others.
 func TestPresence_HostileWatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -174,7 +177,8 @@ func TestPresence_HostileWatcher(t *testing.T) {
 			}()
 		}
 		other := h.subscribeFor(2*time.Second, alice, &chatpb.SubscribeRequest{PresenceUsers: []string{"mallory"}})
-		h.mustPropose(mallory.Actor, &state.UpdateAccount{HidePresence: new(true)}) // each stream must read all users again
+		// each stream must read all users again
+		h.mustPropose(mallory.Actor, &state.UpdateAccount{HidePresence: new(true)})
 		if got := readToEnd(streams[0]); len(got.presences) != maxPresenceUsers+1 {
 			t.Errorf("the watcher got %d presences, want the first ones, and alice online", len(got.presences))
 		}
@@ -184,7 +188,8 @@ func TestPresence_HostileWatcher(t *testing.T) {
 	})
 }
 
-// TestPresence_AfterRestart: a stream that resumes on a restarted node learns late, but does learn, that a user is offline.
+// TestPresence_AfterRestart: a stream that resumes on a restarted node learns
+// late, but does learn, that a user is offline.
 func TestPresence_AfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -208,7 +213,8 @@ type onlyServer struct{ *fakeReplica }
 
 func (onlyServer) Servers() ([]node.Server, uint64, error) { return nil, 0, nil }
 
-// TestPresence_SlowDrain: the users of a draining node have as much time to reconnect as those of a failed one.
+// TestPresence_SlowDrain: the users of a draining node have as much time to
+// reconnect as those of a failed one.
 func TestPresence_SlowDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -224,7 +230,8 @@ func TestPresence_SlowDrain(t *testing.T) {
 	})
 }
 
-// TestPresence_IdleCost: a silent account causes no log entry, and no frames besides the heartbeats.
+// TestPresence_IdleCost: a silent account causes no log entry, and no frames
+// besides the heartbeats.
 func TestPresence_IdleCost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

@@ -9,17 +9,18 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// A stalled node answers, but receives no new log entries or cannot pass changes
-// on to the leader. Its clients would wait in silence, so it sends them to other
-// nodes: it refuses changes and reads that would have to wait, and it ends its
-// streams. Other reads continue, because the other nodes may be stalled, too.
+// A stalled node answers, but receives no new log entries or cannot pass
+// changes on to the leader. Its clients would wait in silence, so it sends them
+// to other nodes: it refuses changes and reads that would have to wait, and it
+// ends its streams. Other reads continue, because the other nodes may be
+// stalled, too.
 
 // errStalled does not name nodes, because strangers can receive it.
 var errStalled = fmt.Errorf("%w: this node is cut off from the leader, or lags behind; continue on another node", chaterr.ErrNoLeader)
 
-// updateStall records whether the node is stalled, because checkStall would cost
-// too much for each delivery. Subscribe streams wait for events, so they are
-// woken when a stall begins.
+// updateStall records whether the node is stalled, because checkStall would
+// cost too much for each delivery. Subscribe streams wait for events, so they
+// are woken when a stall begins.
 func (s *Service) updateStall() {
 	stalled := s.options.Stall() != nil
 	if wasStalled := s.stalled.Swap(stalled); stalled && !wasStalled {
@@ -27,8 +28,8 @@ func (s *Service) updateStall() {
 	}
 }
 
-// checkStall returns errStalled if the caller should continue on another node. A
-// client in this process has no other node.
+// checkStall returns errStalled if the caller should continue on another node.
+// A client in this process has no other node.
 func (s *Service) checkStall(ctx context.Context) error {
 	if s.options.Stall() == nil {
 		return nil

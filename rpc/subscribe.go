@@ -24,32 +24,37 @@ import (
 )
 
 const (
-	// heartbeatInterval is the time after which a silent stream sends a frame without events. HTTP/2 pings
-	// could not replace these frames, because a server with default options closes connections that ping so
-	// often.
+	// heartbeatInterval is the time after which a silent stream sends a frame
+	// without events. HTTP/2 pings could not replace these frames, because a
+	// server with default options closes connections that ping so often.
 	heartbeatInterval = 5 * time.Second
-	// heartbeatSlot is the time by which a heartbeat may be early. The heartbeats of a slot are sent together, because waking
-	// the process for each of them costs much processor time.
+	// heartbeatSlot is the time by which a heartbeat may be early. The
+	// heartbeats of a slot are sent together, because waking the process for
+	// each of them costs much processor time.
 	heartbeatSlot = 100 * time.Millisecond
-	// minStreamTime is how long a new stream continues on a stalled node. Stored
-	// events and signals thus remain available if no node has a leader.
+	// minStreamTime is how long a new stream continues on a stalled node.
+	// Stored events and signals thus remain available if no node has a leader.
 	minStreamTime = 2 * time.Second
 	// timePerStream makes that time longer if a node has many streams, because
 	// their clients subscribe again and again.
 	timePerStream = time.Millisecond
-	// maxSubscribeStreams is the number of Subscribe streams that a session may have. The streams share their
-	// queued events, so that many of them need little more memory than one.
+	// maxSubscribeStreams is the number of Subscribe streams that a session may
+	// have. The streams share their queued events, so that many of them need
+	// little more memory than one.
 	maxSubscribeStreams = 32
-	// maxAccountStreams is the number of Subscribe streams, and of Connect streams, that an account may have.
+	// maxAccountStreams is the number of Subscribe streams, and of Connect
+	// streams, that an account may have.
 	maxAccountStreams = 64
 	// maxFrameEvents is the number of events in one frame.
 	maxFrameEvents = 256
-	// maxSubscribeBytes limits a request, which its stream keeps in memory. It suffices for maxPresenceUsers of the longest names.
+	// maxSubscribeBytes limits a request, which its stream keeps in memory. It
+	// suffices for maxPresenceUsers of the longest names.
 	maxSubscribeBytes = 40 << 10
 	// maxCursorBytes is longer than any cursor.
 	maxCursorBytes = 256
-	// sessionCheckInterval is the time between two checks whether the session of a stream has expired. A
-	// logout ends the stream at once, but there is no event for the expiry of a session.
+	// sessionCheckInterval is the time between two checks whether the session
+	// of a stream has expired. A logout ends the stream at once, but there is
+	// no event for the expiry of a session.
 	sessionCheckInterval = time.Minute
 )
 
@@ -61,8 +66,9 @@ type eventService struct {
 
 var _ chatpb.EventServiceServer = eventService{}
 
-// Subscribe and the functions down to sendLive leave most work to others, so that their stack frames are small. Go shrinks the
-// stack of a waiting stream only if it uses less than a quarter. internal/dev/webcost shows the effect.
+// Subscribe and the functions down to sendLive leave most work to others, so
+// that their stack frames are small. Go shrinks the stack of a waiting stream
+// only if it uses less than a quarter. internal/dev/webcost shows the effect.
 func (s eventService) Subscribe(r *chatpb.SubscribeRequest, stream grpc.ServerStreamingServer[chatpb.SubscribeResponse]) (err error) {
 	ctx, cancel := s.withRefusal(stream.Context())
 	defer cancel()
@@ -77,13 +83,16 @@ func (s eventService) Subscribe(r *chatpb.SubscribeRequest, stream grpc.ServerSt
 // errAuthenticateAgain makes clients resume a subscription with a new stream.
 var errAuthenticateAgain = gstatus.Error(codes.Unavailable, "the stream must be authenticated again; subscribe with the last cursor")
 
-// resumeIfHostUser returns the error for a stream that has ended with err. The devices of a host user share their sessions, so only
-// the Authenticator knows which device has logged out. The streams of a deleted account do not resume: that would create it again.
+// resumeIfHostUser returns the error for a stream that has ended with err. The
+// devices of a host user share their sessions, so only the Authenticator knows
+// which device has logged out. The streams of a deleted account do not resume:
+// that would create it again.
 func (s *eventStream) resumeIfHostUser(ctx context.Context, err error) error {
 	if _, local := localUser(ctx); local || s.options.Authenticator == nil || !errors.Is(err, chaterr.ErrUnauthenticated) {
 		return err
 	}
-	if s.withView(func(v *state.View) error { return requireSession(v, s.caller) }) == nil { // the Authenticator has refused
+	// the Authenticator has refused
+	if s.withView(func(v *state.View) error { return requireSession(v, s.caller) }) == nil {
 		return err
 	}
 	a, readErr := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.Account(s.caller.Account) })
@@ -93,9 +102,11 @@ func (s *eventStream) resumeIfHostUser(ctx context.Context, err error) error {
 	return errAuthenticateAgain
 }
 
-// openEventStream checks a request, and makes the caller online or away. The stream must be closed.
+// openEventStream checks a request, and makes the caller online or away. The
+// stream must be closed.
 func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeRequest, stream grpc.ServerStreamingServer[chatpb.SubscribeResponse]) (*eventStream, error) {
-	if size := proto.Size(r); size > maxSubscribeBytes && len(r.Cursor) <= maxCursorBytes { // a longer cursor fails with its own error
+	// a longer cursor fails with its own error
+	if size := proto.Size(r); size > maxSubscribeBytes && len(r.Cursor) <= maxCursorBytes {
 		return nil, grpcerr.Invalid("request", "has %d bytes, at most %d are allowed", size, maxSubscribeBytes)
 	}
 	ctx, err := s.authorizeByHost(ctx, chatpb.EventService_Subscribe_FullMethodName, r)
@@ -120,7 +131,8 @@ func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeReques
 	return events, nil
 }
 
-// close undoes openEventStream. reason is the error with which the stream has ended.
+// close undoes openEventStream. reason is the error with which the stream has
+// ended.
 func (s *eventStream) close(reason error) {
 	delay := signals.ResumeTime
 	if s.refusal.Load().reason() != nil || errors.Is(reason, chaterr.ErrFault) || errors.Is(reason, chaterr.ErrNoLeader) {
@@ -147,8 +159,8 @@ func countSessionStreams(streams map[state.Actor]int) (count int) {
 	return count
 }
 
-// openStream counts a new stream of a session and of its account, or returns ErrLimit. streams is
-// s.subscribeStreams or s.connectStreams.
+// openStream counts a new stream of a session and of its account, or returns
+// ErrLimit. streams is s.subscribeStreams or s.connectStreams.
 func (s *Service) openStream(streams map[state.Actor]int, caller state.Actor, limit int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -177,12 +189,14 @@ func (s *Service) closeStream(streams map[state.Actor]int, caller state.Actor) {
 // eventStream is one Subscribe stream.
 type eventStream struct {
 	*Service
-	caller     state.Actor
-	stream     grpc.ServerStreamingServer[chatpb.SubscribeResponse]
-	clusterID  string
-	position   state.Position // events up to here are sent
-	blocks     state.Blocks   // of the caller
-	hasHidden  bool           // the caller has hidden messages; other streams need no view for a changed message
+	caller    state.Actor
+	stream    grpc.ServerStreamingServer[chatpb.SubscribeResponse]
+	clusterID string
+	position  state.Position // events up to here are sent
+	blocks    state.Blocks   // of the caller
+	// the caller has hidden messages; other streams need no view for a changed
+	// message
+	hasHidden  bool
 	visibility *visibility
 
 	earliestEnd                     time.Time // on a stalled node; see minStreamTime
@@ -193,11 +207,16 @@ type eventStream struct {
 	signals            []*chatpb.Signal // for the next call of sendEvents
 	watched            []*watchedUser
 	nextPresenceUpdate time.Time // see presenceInterval
-	updateAll          bool      // the next update must read all users, for example because the caller hides presence now
-	omitOffline        bool      // the client may know better than this node who is connected; see Exchange.Recovering
+	// the next update must read all users, for example because the caller hides
+	// presence now
+	updateAll bool
+	// the client may know better than this node who is connected; see
+	// Exchange.Recovering
+	omitOffline bool
 }
 
-// run sends the events after a cursor, until ctx or the session ends. Without a cursor, it starts with new events.
+// run sends the events after a cursor, until ctx or the session ends. Without a
+// cursor, it starts with new events.
 func (s *eventStream) run(ctx context.Context, cursor string) error {
 	if err := s.setStartPosition(ctx, cursor); err != nil {
 		return err
@@ -217,8 +236,9 @@ func (s *eventStream) run(ctx context.Context, cursor string) error {
 	}
 }
 
-// setStartPosition sets the position to that of a cursor. If the cursor is newer than the state of this node,
-// it waits for that state. It refuses the cursor of another cluster, which could make it wait in vain.
+// setStartPosition sets the position to that of a cursor. If the cursor is
+// newer than the state of this node, it waits for that state. It refuses the
+// cursor of another cluster, which could make it wait in vain.
 func (s *eventStream) setStartPosition(ctx context.Context, cursorText string) error {
 	if err := s.setPositionToNow(); err != nil || cursorText == "" {
 		return err
@@ -244,8 +264,9 @@ func (s *eventStream) setPositionToNow() error {
 	})
 }
 
-// sendFromPosition sends the stored events after s.position, and then new events as they are committed. It
-// returns fanout.ErrLagged if the hub has left out events. Call it again then.
+// sendFromPosition sends the stored events after s.position, and then new
+// events as they are committed. It returns fanout.ErrLagged if the hub has left
+// out events. Call it again then.
 func (s *eventStream) sendFromPosition(ctx context.Context) error {
 	sub := s.options.Hub.Subscribe(s.caller)
 	defer sub.Close()
@@ -258,7 +279,8 @@ func (s *eventStream) sendFromPosition(ctx context.Context) error {
 	return s.sendLive(ctx, sub)
 }
 
-// setUpSubscription makes a new subscription receive the events of the caller's rooms, and the signals of the request.
+// setUpSubscription makes a new subscription receive the events of the caller's
+// rooms, and the signals of the request.
 func (s *eventStream) setUpSubscription(ctx context.Context, sub *fanout.Subscription) error {
 	var rooms []uint64
 	if err := s.withReplayView(ctx, func(v *state.View) (err error) {
@@ -275,12 +297,13 @@ func (s *eventStream) setUpSubscription(ctx context.Context, sub *fanout.Subscri
 	return s.watchUsers(ctx, sub, s.watched)
 }
 
-// sendStored sends the stored events after s.position. It sends at least one frame, which may be empty, so that
-// the client gets a cursor at once.
+// sendStored sends the stored events after s.position. It sends at least one
+// frame, which may be empty, so that the client gets a cursor at once.
 func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) error {
 	var backlog state.Backlog
 	for more := true; more; {
-		if err := s.checkCaller(ctx, sub, time.Now()); err != nil { // a slow stream may never reach sendLive
+		// a slow stream may never reach sendLive
+		if err := s.checkCaller(ctx, sub, time.Now()); err != nil {
 			return err
 		}
 		var events []state.Event
@@ -296,7 +319,8 @@ func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) 
 				return err
 			}
 			events = slices.DeleteFunc(events, func(e state.Event) bool {
-				hidden, _ := v.ChangesHiddenMessage(s.caller.Account, &e) // the next call returns the error
+				// the next call returns the error
+				hidden, _ := v.ChangesHiddenMessage(s.caller.Account, &e)
 				return hidden
 			})
 			s.hasHidden, err = v.HasHiddenMessages(s.caller.Account)
@@ -315,7 +339,8 @@ func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) 
 	return nil
 }
 
-// requireSession returns ErrUnauthenticated if the session of the caller has ended.
+// requireSession returns ErrUnauthenticated if the session of the caller has
+// ended.
 func requireSession(v *state.View, caller state.Actor) error {
 	ok, err := v.SessionActive(caller)
 	if err == nil && !ok {
@@ -324,8 +349,9 @@ func requireSession(v *state.View, caller state.Actor) error {
 	return err
 }
 
-// sendLive sends new events as they are committed, signals and heartbeats. A frame has all events that are ready. To be
-// fast, the loop waits only in sub.Next. The heartbeat timer and the end of ctx wake it there.
+// sendLive sends new events as they are committed, signals and heartbeats. A
+// frame has all events that are ready. To be fast, the loop waits only in
+// sub.Next. The heartbeat timer and the end of ctx wake it there.
 func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) error {
 	defer context.AfterFunc(ctx, sub.Wake)()
 	s.nextHeartbeat = s.heartbeatAfter(time.Now())
@@ -339,7 +365,8 @@ func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) er
 		}
 		now := time.Now()
 		if err := s.sendReady(ctx, sub, batches, now); err != nil || ctx.Err() != nil {
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) { // a client that polls must learn of a stall, too
+			// a client that polls must learn of a stall, too
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 				err = s.checkStall(ctx)
 			}
 			return cmp.Or(err, context.Cause(ctx))
@@ -351,8 +378,8 @@ func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) er
 	}
 }
 
-// nextWake returns when the stream must wake without an event. updateStall wakes
-// it only once, which may be before earliestEnd.
+// nextWake returns when the stream must wake without an event. updateStall
+// wakes it only once, which may be before earliestEnd.
 func (s *eventStream) nextWake(now time.Time) time.Time {
 	if now.Before(s.earliestEnd) && s.earliestEnd.Before(s.nextHeartbeat) {
 		return s.earliestEnd
@@ -404,8 +431,9 @@ func (s *Service) heartbeatAfter(sent time.Time) time.Time {
 	return sent.Add(heartbeatInterval - sent.Sub(s.createTime)%heartbeatSlot)
 }
 
-// sendBatches sends the events of batches. If there is one batch that fits into a frame and has only new events, it
-// sends the frame that all streams with this batch share.
+// sendBatches sends the events of batches. If there is one batch that fits into
+// a frame and has only new events, it sends the frame that all streams with
+// this batch share.
 func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) error {
 	batches, err := s.omitUnreadable(ctx, batches)
 	if err != nil {
@@ -419,7 +447,8 @@ func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) 
 	for _, b := range batches {
 		shared := s.sharedFrame(b)
 		for i := range b.Events {
-			if !b.Events[i].After(s.position) || s.blocks.Hides(&b.Events[i]) { // sendStored has sent the earlier ones
+			// sendStored has sent the earlier ones
+			if !b.Events[i].After(s.position) || s.blocks.Hides(&b.Events[i]) {
 				continue
 			}
 			if len(frame.Events) == maxFrameEvents {
@@ -438,8 +467,10 @@ func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) 
 	return s.sendUpTo(ctx, frame, s.position)
 }
 
-// omitUnreadable removes the events that the rules of their room or the Authorizer hide from the caller, and the changes of
-// hidden messages. If the blocks of the caller have changed, it reads them again. It also sets updateAll and hasHidden.
+// omitUnreadable removes the events that the rules of their room or the
+// Authorizer hide from the caller, and the changes of hidden messages. If the
+// blocks of the caller have changed, it reads them again. It also sets
+// updateAll and hasHidden.
 func (s *eventStream) omitUnreadable(ctx context.Context, batches []*fanout.Batch) (readable []*fanout.Batch, err error) {
 	readable = slices.DeleteFunc(batches, func(b *fanout.Batch) bool {
 		e := &b.Events[0] // further events of a batch are messages in the same room
@@ -454,7 +485,8 @@ func (s *eventStream) omitUnreadable(ctx context.Context, batches []*fanout.Batc
 		}
 		canRead, hidden := true, false
 		err = s.withView(func(v *state.View) (err error) {
-			hidden, err = v.ChangesHiddenMessage(s.caller.Account, e) // later calls return the same error
+			// later calls return the same error
+			hidden, err = v.ChangesHiddenMessage(s.caller.Account, e)
 			if e.Restricted {
 				canRead, err = v.CanRead(s.caller.Account, e)
 			} else if e.Kind == state.BlocksChanged {
@@ -467,12 +499,14 @@ func (s *eventStream) omitUnreadable(ctx context.Context, batches []*fanout.Batc
 	return readable, cmp.Or(err, s.visibility.Err())
 }
 
-// sharedFrame returns the frame of a batch, which all streams share. Do not modify it.
+// sharedFrame returns the frame of a batch, which all streams share. Do not
+// modify it.
 func (s *eventStream) sharedFrame(b *fanout.Batch) *chatpb.SubscribeResponse {
 	return b.Once(func(events []state.Event) any { return s.toFrame(events) }).(*chatpb.SubscribeResponse)
 }
 
-// sendUpTo sets the position to that of the frame's last event and sends the frame.
+// sendUpTo sets the position to that of the frame's last event and sends the
+// frame.
 func (s *eventStream) sendUpTo(ctx context.Context, frame *chatpb.SubscribeResponse, position state.Position) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -481,7 +515,8 @@ func (s *eventStream) sendUpTo(ctx context.Context, frame *chatpb.SubscribeRespo
 	return s.stream.Send(frame)
 }
 
-// sendEvents sends a frame that no other stream shares, with s.signals. Without events, the frame is a heartbeat.
+// sendEvents sends a frame that no other stream shares, with s.signals. Without
+// events, the frame is a heartbeat.
 func (s *eventStream) sendEvents(ctx context.Context, events []state.Event) error {
 	frame := s.toFrame(events)
 	frame.Cursor = s.cursorAt(s.position)

@@ -58,7 +58,8 @@ func messageSeqs(frame *chatpb.SubscribeResponse) (seqs []uint64) {
 	return seqs
 }
 
-// TestSubscribe_Omitted: a resumed stream omits the events that the schema names, and no others.
+// TestSubscribe_Omitted: a resumed stream omits the events that the schema
+// names, and no others.
 func TestSubscribe_Omitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -103,16 +104,18 @@ func TestSubscribe_Omitted(t *testing.T) {
 	})
 }
 
-// TestSubscribe_NoGapNoRepeat: streams get every message once and in order. They start while messages are sent, from the
-// start of the log or from now, and are interrupted and resumed from their cursor. Some messages are committed while a
-// stream changes from stored to live events.
+// TestSubscribe_NoGapNoRepeat: streams get every message once and in order.
+// They start while messages are sent, from the start of the log or from now,
+// and are interrupted and resumed from their cursor. Some messages are
+// committed while a stream changes from stored to live events.
 func TestSubscribe_NoGapNoRepeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const senders, each = 4, 60
 		h := newTestHost(t, zap.NewNop())
 		alice := h.newUser("alice")
 		room := h.createLobby(alice)
-		h.delay = 700 * time.Microsecond // views are newer than the published events, and older than the log
+		// views are newer than the published events, and older than the log
+		h.delay = 700 * time.Microsecond
 		var goroutines sync.WaitGroup
 		for i := range senders {
 			goroutines.Go(func() {
@@ -169,8 +172,8 @@ func TestSubscribe_NoGapNoRepeat(t *testing.T) {
 	})
 }
 
-// TestSubscribe_Lagged: a slow reader gets all events, even those that the hub has left out because the queue was full.
-// It does not delay senders.
+// TestSubscribe_Lagged: a slow reader gets all events, even those that the hub
+// has left out because the queue was full. It does not delay senders.
 func TestSubscribe_Lagged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const count = 3000
@@ -207,7 +210,8 @@ func TestSubscribe_Lagged(t *testing.T) {
 	})
 }
 
-// TestSubscribe_Skipped: after the node has installed a snapshot, the stream continues with the stored events.
+// TestSubscribe_Skipped: after the node has installed a snapshot, the stream
+// continues with the stored events.
 func TestSubscribe_Skipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -235,8 +239,9 @@ func TestSubscribe_Skipped(t *testing.T) {
 	})
 }
 
-// TestSubscribe_Revoked: a stream ends when its session ends, for whatever reason. It delivers no later messages, even if
-// its reader is slow or the hub has left out events.
+// TestSubscribe_Revoked: a stream ends when its session ends, for whatever
+// reason. It delivers no later messages, even if its reader is slow or the hub
+// has left out events.
 func TestSubscribe_Revoked(t *testing.T) {
 	for name, tt := range map[string]struct {
 		before int // number of unread messages
@@ -291,8 +296,8 @@ func TestSubscribe_Revoked(t *testing.T) {
 	}
 }
 
-// TestSubscribe_Expired: a stream ends within sessionCheckInterval after its session has expired. There is no log entry
-// for that.
+// TestSubscribe_Expired: a stream ends within sessionCheckInterval after its
+// session has expired. There is no log entry for that.
 func TestSubscribe_Expired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -316,7 +321,8 @@ func TestSubscribe_Expired(t *testing.T) {
 	})
 }
 
-// TestSubscribe_Left: a user who leaves a room gets an event for that, and no later events of the room.
+// TestSubscribe_Left: a user who leaves a room gets an event for that, and no
+// later events of the room.
 func TestSubscribe_Left(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -328,7 +334,8 @@ func TestSubscribe_Left(t *testing.T) {
 		}
 		h.mustPropose(bob.Actor, &state.LeaveRoom{Room: room})
 		h.sendMessage(alice, room, "bob is gone")
-		h.mustPropose(bob.Actor, &state.OpenDirectRoom{Name: "bob"}) // the last event that the test waits for
+		// the last event that the test waits for
+		h.mustPropose(bob.Actor, &state.OpenDirectRoom{Name: "bob"})
 		resumed, firstResumed, err := h.subscribe(t.Context(), bob, first.Cursor)
 		if err != nil {
 			t.Fatal(err)
@@ -351,8 +358,8 @@ func TestSubscribe_Left(t *testing.T) {
 	})
 }
 
-// TestSubscribe_Heartbeats: the first frame comes at once and has a cursor. A silent stream sends a frame with the server
-// time every heartbeatInterval.
+// TestSubscribe_Heartbeats: the first frame comes at once and has a cursor. A
+// silent stream sends a frame with the server time every heartbeatInterval.
 func TestSubscribe_Heartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -387,7 +394,8 @@ func TestSubscribe_Heartbeats(t *testing.T) {
 	})
 }
 
-// TestSubscribe_Cursors: a stream accepts valid cursors, and refuses others at once or after catchUpTimeout.
+// TestSubscribe_Cursors: a stream accepts valid cursors, and refuses others at
+// once or after catchUpTimeout.
 func TestSubscribe_Cursors(t *testing.T) {
 	for name, tt := range map[string]struct {
 		from     string
@@ -423,7 +431,8 @@ func TestSubscribe_Cursors(t *testing.T) {
 	}
 }
 
-// TestSubscribe_Limit: a session has at most maxSubscribeStreams streams. Streams that have ended are not counted.
+// TestSubscribe_Limit: a session has at most maxSubscribeStreams streams.
+// Streams that have ended are not counted.
 func TestSubscribe_Limit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -458,8 +467,9 @@ func TestSubscribe_Limit(t *testing.T) {
 	})
 }
 
-// TestSession_CutOff: a node without a leader accepts session tokens for an hour. Then it ends the streams, and refuses calls until
-// it has a leader again.
+// TestSession_CutOff: a node without a leader accepts session tokens for an
+// hour. Then it ends the streams, and refuses calls until it has a leader
+// again.
 func TestSession_CutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -492,7 +502,8 @@ func TestSession_CutOff(t *testing.T) {
 	})
 }
 
-// TestSubscribe_AccountLimit: the sessions of an account together have at most maxAccountStreams streams.
+// TestSubscribe_AccountLimit: the sessions of an account together have at most
+// maxAccountStreams streams.
 func TestSubscribe_AccountLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -513,8 +524,8 @@ func TestSubscribe_AccountLimit(t *testing.T) {
 	})
 }
 
-// TestSubscribe_HiddenHistory: if a room hides its history, new members do not receive changes of earlier messages, neither
-// live nor after a disconnect.
+// TestSubscribe_HiddenHistory: if a room hides its history, new members do not
+// receive changes of earlier messages, neither live nor after a disconnect.
 func TestSubscribe_HiddenHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -557,7 +568,8 @@ func TestSubscribe_HiddenHistory(t *testing.T) {
 	})
 }
 
-// TestSubscribe_HeartbeatAfterBusyTime: heartbeats continue after their timer has expired while events were waiting.
+// TestSubscribe_HeartbeatAfterBusyTime: heartbeats continue after their timer
+// has expired while events were waiting.
 func TestSubscribe_HeartbeatAfterBusyTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -579,7 +591,8 @@ func TestSubscribe_HeartbeatAfterBusyTime(t *testing.T) {
 	})
 }
 
-// TestSubscribe_HiddenMessage: the change of a hidden message does not bring it back, on an open, a new or a resumed stream.
+// TestSubscribe_HiddenMessage: the change of a hidden message does not bring it
+// back, on an open, a new or a resumed stream.
 func TestSubscribe_HiddenMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -604,7 +617,8 @@ func TestSubscribe_HiddenMessage(t *testing.T) {
 	})
 }
 
-// TestSubscribe_RemovedReaction: a resumed stream reports that the caller has removed the only reaction to a message.
+// TestSubscribe_RemovedReaction: a resumed stream reports that the caller has
+// removed the only reaction to a message.
 func TestSubscribe_RemovedReaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -629,7 +643,8 @@ func (h *testHost) mustSubscribe(u testUser, from string) (subscribeClient, *cha
 	return stream, first
 }
 
-// firstChange returns the first changed message in a frame, which may be nil, or in the next frames of a stream.
+// firstChange returns the first changed message in a frame, which may be nil,
+// or in the next frames of a stream.
 func (h *testHost) firstChange(stream subscribeClient, frame *chatpb.SubscribeResponse) *chatpb.MessageChanged {
 	h.t.Helper()
 	var err error
@@ -644,7 +659,8 @@ func (h *testHost) firstChange(stream subscribeClient, frame *chatpb.SubscribeRe
 	return nil
 }
 
-// TestSubscribe_NoLeader: a stream ends when its node stalls, but a new one works for a while.
+// TestSubscribe_NoLeader: a stream ends when its node stalls, but a new one
+// works for a while.
 func TestSubscribe_NoLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

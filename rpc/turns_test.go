@@ -16,8 +16,9 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// TestTurns_Room: calls that return a room wait for a turn, because its last message and its unread counts need many reads.
-// Without a turn, the error must not say that a change was not made.
+// TestTurns_Room: calls that return a room wait for a turn, because its last
+// message and its unread counts need many reads. Without a turn, the error must
+// not say that a change was not made.
 func TestTurns_Room(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
@@ -30,7 +31,8 @@ func TestTurns_Room(t *testing.T) {
 	wantStatus(t, "JoinRoom", err, codes.DeadlineExceeded, "UNKNOWN_OUTCOME")
 }
 
-// TestTurns_Replay: a stream reads its stored events after the other streams of its account, and waits for no other account.
+// TestTurns_Replay: a stream reads its stored events after the other streams of
+// its account, and waits for no other account.
 func TestTurns_Replay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -53,7 +55,8 @@ func TestTurns_Replay(t *testing.T) {
 	})
 }
 
-// TestResponses_Rate: large responses of one account have a rate, because they are encoded after the end of their turn.
+// TestResponses_Rate: large responses of one account have a rate, because they
+// are encoded after the end of their turn.
 func TestResponses_Rate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

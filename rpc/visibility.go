@@ -9,13 +9,16 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// refusalLifetime is the time for which a stream omits the events of a refused room without asking again. It is short, because
-// the host program may not know a new room yet.
+// refusalLifetime is the time for which a stream omits the events of a refused
+// room without asking again. It is short, because the host program may not know
+// a new room yet.
 const refusalLifetime = time.Second
 
-// visibility asks the Authorizer about the rooms and users in the results of a call. The nil visibility hides nothing.
+// visibility asks the Authorizer about the rooms and users in the results of a
+// call. The nil visibility hides nothing.
 //
-// Its methods call the host program, so no view may be open. After an error they hide everything.
+// Its methods call the host program, so no view may be open. After an error
+// they hide everything.
 type visibility struct {
 	service *Service
 	call    Action
@@ -37,8 +40,9 @@ func (s *Service) newVisibility(ctx context.Context) *visibility {
 	return &visibility{service: s, call: call.action}
 }
 
-// omitHidden removes the hidden rooms, their messages and the hidden users from a response. SearchMessages does not read hidden
-// rooms, because its page tokens would reveal matches.
+// omitHidden removes the hidden rooms, their messages and the hidden users from
+// a response. SearchMessages does not read hidden rooms, because its page
+// tokens would reveal matches.
 func (v *visibility) omitHidden(ctx context.Context, resp any) error {
 	if v == nil {
 		return nil
@@ -68,7 +72,8 @@ func (v *visibility) omitHidden(ctx context.Context, resp any) error {
 	return v.err
 }
 
-// hidesEvent is false for the end of the caller's membership, so that clients discard the room.
+// hidesEvent is false for the end of the caller's membership, so that clients
+// discard the room.
 func (v *visibility) hidesEvent(ctx context.Context, e *state.Event) bool {
 	if v == nil || e.Room == 0 {
 		return false
@@ -118,7 +123,8 @@ func (v *visibility) forgetRooms() {
 	}
 }
 
-// Err returns the first error that has prevented a decision. The call must then fail, because its results are incomplete.
+// Err returns the first error that has prevented a decision. The call must then
+// fail, because its results are incomplete.
 func (v *visibility) Err() error {
 	if v == nil {
 		return nil

@@ -38,7 +38,8 @@ type secretCall struct {
 	alice  testUser
 }
 
-// secretCalls returns several calls of each method that has a result and needs a session.
+// secretCalls returns several calls of each method that has a result and needs
+// a session.
 func secretCalls(t *testing.T) iter.Seq[secretCall] {
 	return func(yield func(secretCall) bool) {
 		for path, method := range schemaMethods(t) {
@@ -72,8 +73,9 @@ func (c secretCall) revealsSecret(u testUser) (bool, error) {
 	return err == nil && hasSecret(resp), err
 }
 
-// TestVisibility_AllMethods: no method of the schema returns the content of a hidden room or account. Each call is made twice,
-// so that the second one is also the retry of a change that the Authorizer has allowed before.
+// TestVisibility_AllMethods: no method of the schema returns the content of a
+// hidden room or account. Each call is made twice, so that the second one is
+// also the retry of a change that the Authorizer has allowed before.
 func TestVisibility_AllMethods(t *testing.T) {
 	revealing := map[protoreflect.Name]bool{}
 	for c := range secretCalls(t) {
@@ -113,7 +115,8 @@ func TestVisibility_Export(t *testing.T) {
 	}
 }
 
-// addSecrets creates a user who can read the word "secret" in the lobby, in a direct room with bob, and in his profile.
+// addSecrets creates a user who can read the word "secret" in the lobby, in a
+// direct room with bob, and in his profile.
 func (h *testHost) addSecrets() (alice testUser, lobby string) {
 	alice, bob := h.newUser("alice"), h.newUser("bob")
 	room := h.createLobby(alice, bob)
@@ -129,8 +132,9 @@ func (h *testHost) addSecrets() (alice testUser, lobby string) {
 
 func hasSecret(m proto.Message) bool { return strings.Contains(protojson.Format(m), "secret") }
 
-// TestVisibility_Stream: a stream omits the stored events, new events and signals of a hidden room, also if the Authorizer has
-// allowed the room before. A temporary error ends the stream, so that the client misses no event.
+// TestVisibility_Stream: a stream omits the stored events, new events and
+// signals of a hidden room, also if the Authorizer has allowed the room before.
+// A temporary error ends the stream, so that the client misses no event.
 func TestVisibility_Stream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -194,7 +198,8 @@ func TestVisibility_Stream(t *testing.T) {
 	})
 }
 
-// TestJoinRoom_CreatedMeanwhile: a user cannot join another room than the one that the Authorizer has allowed.
+// TestJoinRoom_CreatedMeanwhile: a user cannot join another room than the one
+// that the Authorizer has allowed.
 func TestJoinRoom_CreatedMeanwhile(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice, bob := h.newUser("alice"), h.newUser("bob")
@@ -207,7 +212,8 @@ func TestJoinRoom_CreatedMeanwhile(t *testing.T) {
 	wantStatus(t, "JoinRoom", err, codes.NotFound, "NO_SUCH_ROOM")
 }
 
-// TestVisibility_Presence: an open stream stops reporting a user whom the Authorizer has begun to refuse.
+// TestVisibility_Presence: an open stream stops reporting a user whom the
+// Authorizer has begun to refuse.
 func TestVisibility_Presence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -230,7 +236,8 @@ func TestVisibility_Presence(t *testing.T) {
 	})
 }
 
-// TestVisibility_KnownRoom: the check of an event allocates nothing, because it runs for each subscriber.
+// TestVisibility_KnownRoom: the check of an event allocates nothing, because it
+// runs for each subscriber.
 func TestVisibility_KnownRoom(t *testing.T) {
 	v, e := &visibility{rooms: map[uint64]roomDecision{1000: {}}}, &state.Event{Room: 1000}
 	if n := testing.AllocsPerRun(100, func() { v.hidesEvent(t.Context(), e) }); n != 0 {

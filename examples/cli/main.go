@@ -1,5 +1,6 @@
-// Command cli is a chat client for the terminal. Without a command, it is interactive. With a command, it executes only this
-// command, as the user of the last login command. "standalone client" is the same program.
+// Command cli is a chat client for the terminal. Without a command, it is
+// interactive. With a command, it executes only this command, as the user of
+// the last login command. "standalone client" is the same program.
 package main
 
 import (

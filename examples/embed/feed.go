@@ -10,15 +10,17 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// feed receives everything that happens in the chat. Its log stands for the mail server and the support desk of the shop.
+// feed receives everything that happens in the chat. Its log stands for the
+// mail server and the support desk of the shop.
 type feed struct {
 	node  *chat.Node
 	index searchIndex
 	log   *slog.Logger
 }
 
-// deliver is the sink of the shop: it indexes, moderates and notifies. After an error or a change of the leader, it receives
-// events again, so each step must tolerate a repetition.
+// deliver is the sink of the shop: it indexes, moderates and notifies. After an
+// error or a change of the leader, it receives events again, so each step must
+// tolerate a repetition.
 func (f *feed) deliver(ctx context.Context, events []chat.Event) (err error) {
 	for _, e := range events {
 		switch e.Kind {
@@ -40,7 +42,8 @@ func (f *feed) deliver(ctx context.Context, events []chat.Event) (err error) {
 	return err
 }
 
-// notify writes to the users who are not online. A mail server recognizes a repetition by the recipient and the cursor.
+// notify writes to the users who are not online. A mail server recognizes a
+// repetition by the recipient and the cursor.
 func (f *feed) notify(ctx context.Context, e chat.Event) error {
 	for r, err := range f.node.Recipients(ctx, e.Message) {
 		if err != nil {
@@ -51,8 +54,10 @@ func (f *feed) notify(ctx context.Context, e chat.Event) error {
 	return nil
 }
 
-// searchIndex has the texts of messages by room and number. It stands for a search engine that all nodes share, because the
-// sink moves with the leadership. Load the results of a search with Client.Messages of the user, which checks the permissions.
+// searchIndex has the texts of messages by room and number. It stands for a
+// search engine that all nodes share, because the sink moves with the
+// leadership. Load the results of a search with Client.Messages of the user,
+// which checks the permissions.
 type searchIndex map[string]map[uint64]string
 
 // put adds or replaces a message. A deleted message has no text.

@@ -12,8 +12,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// TestHost runs the checks of chattest.TestHost on the server of the shop, with its TLS, interceptors, service and
-// users.
+// TestHost runs the checks of chattest.TestHost on the server of the shop, with
+// its TLS, interceptors, service and users.
 func TestHost(t *testing.T) {
 	cert, roots, err := newCertificate()
 	if err != nil {

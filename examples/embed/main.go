@@ -1,24 +1,30 @@
-// Command embed shows how to add chat to a program that already has a gRPC server, a web site and users.
+// Command embed shows how to add chat to a program that already has a gRPC
+// server, a web site and users.
 //
-// The program is a shop. Its users chat in the browser and with gRPC clients without a second password, because chat
-// accepts the sessions of the shop. The shop confirms each order with a chat message.
+// The program is a shop. Its users chat in the browser and with gRPC clients
+// without a second password, because chat accepts the sessions of the shop. The
+// shop confirms each order with a chat message.
 //
 //	go run ./examples/embed
 //
-// The program prints a link. Log in there with any name, and order a book. Safari cannot log in, because it needs HTTPS for
-// the cookie of the shop.
+// The program prints a link. Log in there with any name, and order a book.
+// Safari cannot log in, because it needs HTTPS for the cookie of the shop.
 //
 // Read the files in this order:
 //
 //   - main.go starts the chat node and the servers, and shuts them down.
-//   - sessions.go authenticates the users of the shop, in its own services and in chat.
-//   - site.go contains the pages of the shop, the chat for browsers, and the logout.
+//   - sessions.go authenticates the users of the shop, in its own services and
+//     in chat.
+//   - site.go contains the pages of the shop, the chat for browsers, and the
+//     logout.
 //   - orders.go sends chat messages from a service of the shop.
-//   - feed.go indexes and moderates all messages, and notifies users who are not online.
+//   - feed.go indexes and moderates all messages, and notifies users who are
+//     not online.
 //   - moderation.go deletes messages of the users of the shop.
 //   - tls.go creates a certificate for this example.
 //
-// host_test.go checks this setup with chattest.TestHost. Write the same test for your own server.
+// host_test.go checks this setup with chattest.TestHost. Write the same test
+// for your own server.
 package main
 
 import (
@@ -53,10 +59,12 @@ func main() {
 	}
 }
 
-// run starts the shop with a chat cluster of one node, and stops it when ctx ends.
+// run starts the shop with a chat cluster of one node, and stops it when ctx
+// ends.
 func run(ctx context.Context, out io.Writer) (err error) {
-	// A real program has a permanent data directory, fixed addresses, and a certificate and a cluster secret that it
-	// loads from files. All nodes of a cluster have the same secret.
+	// A real program has a permanent data directory, fixed addresses, and a
+	// certificate and a cluster secret that it loads from files. All nodes of a
+	// cluster have the same secret.
 	dir, err := os.MkdirTemp("", "embed-")
 	if err != nil {
 		return err
@@ -90,9 +98,10 @@ func run(ctx context.Context, out io.Writer) (err error) {
 		ClusterSecret:   secret,
 		PeerTLS:         &tls.Config{RootCAs: roots}, // for connections to other nodes
 		Authenticator:   userFromContext,             // the users of the shop are the users of chat
-		UserExists:      sessions.userExists,         // they receive messages before they have used chat
-		ReservedNames:   []string{"orders"},          // the shop writes as this user
-		Sinks:           map[string]chat.Sink{"shop": {Deliver: feed.deliver}},
+		// they receive messages before they have used chat
+		UserExists:    sessions.userExists,
+		ReservedNames: []string{"orders"}, // the shop writes as this user
+		Sinks:         map[string]chat.Sink{"shop": {Deliver: feed.deliver}},
 	})
 	if err != nil {
 		return err
@@ -105,8 +114,9 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	node.Register(server)
 	go func() { _ = server.Serve(chat.LimitListener(listener)) }() // returns after shutdown
 
-	// Step 3: add chat to the web site of the shop, see site.go. Like most programs, the shop has different ports for
-	// gRPC and HTTP. If yours has only one port, use web.Split.
+	// Step 3: add chat to the web site of the shop, see site.go. Like most
+	// programs, the shop has different ports for gRPC and HTTP. If yours has
+	// only one port, use web.Split.
 	site := &site{node: node, sessions: sessions, orders: orders}
 	siteServer := web.NewServer(site.newHandler())
 	go func() { _ = siteServer.Serve(chat.LimitListener(siteListener)) }() // returns after shutdown
@@ -128,9 +138,11 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	}
 }
 
-// newServer creates the gRPC server of the shop. Three parts of it are there for chat: the limits of chat.ServerOptions protect the
-// program from strangers, the stream interceptor does not authenticate other chat nodes (see streamInterceptor), and the health
-// service has the service "chat". The shop itself stays available while chat is not ready.
+// newServer creates the gRPC server of the shop. Three parts of it are there
+// for chat: the limits of chat.ServerOptions protect the program from
+// strangers, the stream interceptor does not authenticate other chat nodes (see
+// streamInterceptor), and the health service has the service "chat". The shop
+// itself stays available while chat is not ready.
 func newServer(sessions *sessionStore, orders *orderService, node *chat.Node, opts ...grpc.ServerOption) *grpc.Server {
 	server := grpc.NewServer(append(append(chat.ServerOptions(), opts...),
 		grpc.UnaryInterceptor(sessions.unaryInterceptor),
@@ -140,8 +152,9 @@ func newServer(sessions *sessionStore, orders *orderService, node *chat.Node, op
 	return server
 }
 
-// shutdown stops the node and the servers. Calls in progress have five seconds to finish. Node.Drain ends the event streams,
-// for which the servers would wait, and makes clients continue on another node.
+// shutdown stops the node and the servers. Calls in progress have five seconds
+// to finish. Node.Drain ends the event streams, for which the servers would
+// wait, and makes clients continue on another node.
 func shutdown(node *chat.Node, orders *orderService, site *http.Server, server *grpc.Server) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

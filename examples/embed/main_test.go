@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestRun checks that the program prints a link that works, and ends without an error.
+// TestRun checks that the program prints a link that works, and ends without an
+// error.
 func TestRun(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()

@@ -13,8 +13,9 @@ import (
 // isFraud stands for a classifier that is too slow for Options.BeforeCommit.
 func isFraud(m client.Message) bool { return strings.Contains(strings.ToLower(m.Text), "gift card") }
 
-// deleteMessage deletes any message for everybody, for example after a complaint. If the message no longer exists, it returns
-// nil, because a sink would otherwise repeat the call and receive no later event.
+// deleteMessage deletes any message for everybody, for example after a
+// complaint. If the message no longer exists, it returns nil, because a sink
+// would otherwise repeat the call and receive no later event.
 func deleteMessage(ctx context.Context, node *chat.Node, m client.Message) error {
 	_, err := node.Cluster().Admin().DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{RoomId: m.RoomID, Seqs: []uint64{m.Seq}})
 	if errors.Is(err, client.ErrNoSuchMessage) {

@@ -11,7 +11,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// TestDeleteMessage checks that the shop can delete a message whose author has left the room.
+// TestDeleteMessage checks that the shop can delete a message whose author has
+// left the room.
 func TestDeleteMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions := newSessionStore()

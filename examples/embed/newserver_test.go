@@ -11,7 +11,8 @@ import (
 	"example.com/chat/rpc/chattest"
 )
 
-// TestNewServer_SilentConnection checks that a connection without a handshake does not delay the shutdown.
+// TestNewServer_SilentConnection checks that a connection without a handshake
+// does not delay the shutdown.
 func TestNewServer_SilentConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions := newSessionStore()

@@ -15,7 +15,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// orderService is the gRPC service of the shop. It confirms each order with a chat message from the user "orders".
+// orderService is the gRPC service of the shop. It confirms each order with a
+// chat message from the user "orders".
 type orderService struct {
 	node *chat.Node
 
@@ -37,7 +38,8 @@ func (s *orderService) placeOrder(ctx context.Context, item string) (*wrapperspb
 	return wrapperspb.String("placed"), err
 }
 
-// chatClient returns a client of the user "orders", which it marks as a bot. Node.Client needs no token and no network connection.
+// chatClient returns a client of the user "orders", which it marks as a bot.
+// Node.Client needs no token and no network connection.
 func (s *orderService) chatClient(ctx context.Context) (_ *client.Client, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,7 +62,8 @@ func (s *orderService) close() error {
 	return s.sender.Close()
 }
 
-// orderServiceDesc describes the service to gRPC. A real program generates this code from a .proto file.
+// orderServiceDesc describes the service to gRPC. A real program generates this
+// code from a .proto file.
 var orderServiceDesc = grpc.ServiceDesc{
 	ServiceName: "shop.v1.OrderService", HandlerType: (*any)(nil),
 	Methods: []grpc.MethodDesc{{MethodName: "Place", Handler: func(srv any, ctx context.Context, decode func(any) error, interceptor grpc.UnaryServerInterceptor) (any, error) {

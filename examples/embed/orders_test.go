@@ -14,8 +14,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// TestOrders_LeaderDies checks that a customer receives one message for each order, also if the leader of the chat
-// cluster fails between two orders.
+// TestOrders_LeaderDies checks that a customer receives one message for each
+// order, also if the leader of the chat cluster fails between two orders.
 func TestOrders_LeaderDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions := newSessionStore()

@@ -18,9 +18,10 @@ import (
 // sessionCookie is the name of the cookie that contains the token of a browser.
 const sessionCookie = "session"
 
-// sessionStore contains the sessions of the shop. gRPC clients send the token of their session as a bearer token, and
-// browsers as a cookie. For both, the user is in the context of the call. A real shop stores the sessions in its database,
-// which all nodes share.
+// sessionStore contains the sessions of the shop. gRPC clients send the token
+// of their session as a bearer token, and browsers as a cookie. For both, the
+// user is in the context of the call. A real shop stores the sessions in its
+// database, which all nodes share.
 type sessionStore struct {
 	mu     sync.Mutex        // guards the maps
 	users  map[string]bool   // everybody who has logged in
@@ -31,7 +32,8 @@ func newSessionStore() *sessionStore {
 	return &sessionStore{users: map[string]bool{}, tokens: map[string]string{}}
 }
 
-// signIn returns the token of a new session. A real shop checks the password before.
+// signIn returns the token of a new session. A real shop checks the password
+// before.
 func (s *sessionStore) signIn(user string) (token string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,11 +48,13 @@ func (s *sessionStore) signOut(token string) {
 	delete(s.tokens, token)
 }
 
-// userKey is the context key of a function that returns the name of the user, or an empty name.
+// userKey is the context key of a function that returns the name of the user,
+// or an empty name.
 type userKey struct{}
 
-// withUser returns ctx with the user of a token. It does not refuse other tokens: userFromContext does. Each call of
-// userFromContext looks the token up again, so that a stream does not outlive its session.
+// withUser returns ctx with the user of a token. It does not refuse other
+// tokens: userFromContext does. Each call of userFromContext looks the token up
+// again, so that a stream does not outlive its session.
 func (s *sessionStore) withUser(ctx context.Context, token string) context.Context {
 	return context.WithValue(ctx, userKey{}, func() string {
 		s.mu.Lock()
@@ -59,9 +63,11 @@ func (s *sessionStore) withUser(ctx context.Context, token string) context.Conte
 	})
 }
 
-// userFromContext returns the user who makes a call. The services and pages of the shop call it. It is also the
-// chat.Options.Authenticator: chat calls it for each call, and creates an account when a user calls for the first time.
-// A shop in which names can change, or can pass to another customer, must return a permanent ID instead.
+// userFromContext returns the user who makes a call. The services and pages of
+// the shop call it. It is also the chat.Options.Authenticator: chat calls it
+// for each call, and creates an account when a user calls for the first time. A
+// shop in which names can change, or can pass to another customer, must return
+// a permanent ID instead.
 func userFromContext(ctx context.Context) (string, error) {
 	if lookUp, ok := ctx.Value(userKey{}).(func() string); ok {
 		if user := lookUp(); user != "" {
@@ -71,8 +77,8 @@ func userFromContext(ctx context.Context) (string, error) {
 	return "", status.Error(codes.Unauthenticated, "you are not logged in to the shop")
 }
 
-// userExists is the chat.Options.UserExists of the shop. A real shop asks its database. The user "orders" is the shop
-// itself.
+// userExists is the chat.Options.UserExists of the shop. A real shop asks its
+// database. The user "orders" is the shop itself.
 func (s *sessionStore) userExists(_ context.Context, user string) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,9 +19,11 @@ type site struct {
 	orders   *orderService
 }
 
-// newHandler serves the pages of the shop and the chat. The middleware authenticates the users of both. The protection from
-// other origins is for the forms of the shop: the handler of chat has its own. With several nodes, a load balancer gives them
-// one address, so that browsers send the cookie to each of them.
+// newHandler serves the pages of the shop and the chat. The middleware
+// authenticates the users of both. The protection from other origins is for the
+// forms of the shop: the handler of chat has its own. With several nodes, a
+// load balancer gives them one address, so that browsers send the cookie to
+// each of them.
 func (s *site) newHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", s.serveShop)
@@ -79,7 +81,8 @@ func (s *site) serveShop(w http.ResponseWriter, r *http.Request) {
 func serveUser(w http.ResponseWriter, r *http.Request) {
 	user, _ := userFromContext(r.Context())
 	w.Header().Set("Cache-Control", "no-store")
-	_ = json.NewEncoder(w).Encode(map[string]string{"user": user}) // fails if the browser has disconnected
+	// fails if the browser has disconnected
+	_ = json.NewEncoder(w).Encode(map[string]string{"user": user})
 }
 
 func (s *site) signIn(w http.ResponseWriter, r *http.Request) {
@@ -92,8 +95,9 @@ func (s *site) signIn(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
-// signOut ends the session of the browser, and then the chat of the user on all nodes. Otherwise an event stream
-// would continue for up to a minute. The other devices of the user authenticate again, and continue.
+// signOut ends the session of the browser, and then the chat of the user on all
+// nodes. Otherwise an event stream would continue for up to a minute. The other
+// devices of the user authenticate again, and continue.
 func (s *site) signOut(w http.ResponseWriter, r *http.Request) {
 	user, _ := userFromContext(r.Context())
 	cookie, _ := r.Cookie(sessionCookie)
@@ -111,5 +115,6 @@ func (s *site) placeOrder(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	w.WriteHeader(http.StatusNoContent) // the browser keeps the page, and the confirmation arrives in the chat
+	// the browser keeps the page, and the confirmation arrives in the chat
+	w.WriteHeader(http.StatusNoContent)
 }

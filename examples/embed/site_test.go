@@ -18,8 +18,8 @@ import (
 	"example.com/chat/rpc/chattest"
 )
 
-// TestSite: a browser uses the shop and chat with one cookie, until the user logs out. Pages of other origins cannot
-// use the cookie.
+// TestSite: a browser uses the shop and chat with one cookie, until the user
+// logs out. Pages of other origins cannot use the cookie.
 func TestSite(t *testing.T) {
 	sessions := newSessionStore()
 	orders := &orderService{}
@@ -43,7 +43,8 @@ func TestSite(t *testing.T) {
 	browser.Jar, _ = cookiejar.New(nil)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	// call returns the response to a GET request, or to a POST request if there is a form.
+	// call returns the response to a GET request, or to a POST request if there
+	// is a form.
 	call := func(path, origin string, form url.Values) *http.Response {
 		t.Helper()
 		method := http.MethodGet

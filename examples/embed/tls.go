@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// newCertificate returns a certificate for 127.0.0.1 and a pool of roots that contains it. A real program loads its
-// certificate from files.
+// newCertificate returns a certificate for 127.0.0.1 and a pool of roots that
+// contains it. A real program loads its certificate from files.
 func newCertificate() (tls.Certificate, *x509.CertPool, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -41,7 +41,8 @@ This command makes the first operator:
   standalone admin update-account alice --operator --servers localhost:8001
 `
 
-// adminCommand is a command of the tool admin. It has the name of its method in chat.admin.v1.
+// adminCommand is a command of the tool admin. It has the name of its method in
+// chat.admin.v1.
 type adminCommand struct {
 	name, usage, description string
 	run                      func(context.Context, *adminCall) error
@@ -89,7 +90,8 @@ func runAdmin(ctx context.Context, args []string, in io.Reader, out io.Writer) e
 	}
 }
 
-// suggestName returns a question with the name that is most similar to a word, or "" if none is similar.
+// suggestName returns a question with the name that is most similar to a word,
+// or "" if none is similar.
 func suggestName(word string, names []string) string {
 	if near := nearest.Name(word, names); near != "" {
 		return " (did you mean " + near + "?)"
@@ -97,7 +99,8 @@ func suggestName(word string, names []string) string {
 	return ""
 }
 
-// adminFlags contains the flags of the commands of admin. Pointers are nil for absent flags.
+// adminFlags contains the flags of the commands of admin. Pointers are nil for
+// absent flags.
 type adminFlags struct {
 	kind                                   chatpb.AccountKind
 	role                                   chatpb.MemberRole
@@ -176,7 +179,8 @@ func (c adminCommand) call(ctx context.Context, t *toolFlags, in io.Reader, out 
 	if _, err := io.WriteString(out, text.String()); err != nil {
 		return err
 	}
-	if errors.Is(err, client.ErrUnknownOutcome) { // ErrNoLeader from another node would say that nothing was done
+	// ErrNoLeader from another node would say that nothing was done
+	if errors.Is(err, client.ErrUnknownOutcome) {
 		err = client.ErrUnknownOutcome
 	}
 	for cause, next := range adminAdvice {
@@ -190,10 +194,12 @@ func (c adminCommand) call(ctx context.Context, t *toolFlags, in io.Reader, out 
 // pattern returns the optional argument of a list.
 func (a *adminCall) pattern() string { return strings.Join(a.arguments, "") }
 
-// printRow prints a line of a table or, with --json, an object unless it is nil. The cells may contain text of users.
+// printRow prints a line of a table or, with --json, an object unless it is
+// nil. The cells may contain text of users.
 func (a *adminCall) printRow(object any, cells ...string) {
 	if m, ok := object.(proto.Message); ok {
-		text, _ := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true}.Marshal(m) // cannot fail for a response
+		// cannot fail for a response
+		text, _ := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true}.Marshal(m)
 		object = json.RawMessage(text)
 	}
 	for i := range cells {
@@ -204,7 +210,8 @@ func (a *adminCall) printRow(object any, cells ...string) {
 	}
 }
 
-// confirm prints a step that cannot be undone, and returns errNotConfirmed without --yes.
+// confirm prints a step that cannot be undone, and returns errNotConfirmed
+// without --yes.
 func (a *adminCall) confirm(step string) error {
 	a.printRow(map[string]any{"text": step}, step+"; this cannot be undone")
 	if !a.yes {
@@ -213,7 +220,8 @@ func (a *adminCall) confirm(step string) error {
 	return nil
 }
 
-// printDone prints the success of a call whose response is empty, or returns its error.
+// printDone prints the success of a call whose response is empty, or returns
+// its error.
 func (a *adminCall) printDone(_ proto.Message, err error) error {
 	if err == nil {
 		a.printRow(map[string]any{"done": true}, "done")
@@ -221,7 +229,8 @@ func (a *adminCall) printDone(_ proto.Message, err error) error {
 	return err
 }
 
-// listAll returns the items of all pages of a list. token points to the page token in req.
+// listAll returns the items of all pages of a list. token points to the page
+// token in req.
 func listAll[Request any, Page interface{ GetNextPageToken() string }, Item any](
 	ctx context.Context, list func(context.Context, Request, ...grpc.CallOption) (Page, error), req Request, token *string, items func(Page) []Item,
 ) (all []Item, err error) {
@@ -237,7 +246,8 @@ func listAll[Request any, Page interface{ GetNextPageToken() string }, Item any]
 	}
 }
 
-// formatEnum returns the last word of the name of a value: "owner" for MEMBER_ROLE_OWNER, and "-" if it is unspecified.
+// formatEnum returns the last word of the name of a value: "owner" for
+// MEMBER_ROLE_OWNER, and "-" if it is unspecified.
 func formatEnum(value fmt.Stringer) string {
 	name := strings.Replace(value.String(), "UNSPECIFIED", "-", 1)
 	return strings.ToLower(name[strings.LastIndexByte(name, '_')+1:])

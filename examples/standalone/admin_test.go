@@ -22,7 +22,8 @@ type adminTest struct {
 	succeeded map[string]bool // names of commands, without hyphens
 }
 
-// want runs a command. Its output, followed by its error, must match a pattern. It returns the last group of the pattern.
+// want runs a command. Its output, followed by its error, must match a pattern.
+// It returns the last group of the pattern.
 func (t *adminTest) want(line, pattern string) string {
 	t.Helper()
 	var out strings.Builder

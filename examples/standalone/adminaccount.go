@@ -71,7 +71,8 @@ func updateAccount(ctx context.Context, a *adminCall) error {
 	return err
 }
 
-// readPassword returns the new password, which is empty only without --password.
+// readPassword returns the new password, which is empty only without
+// --password.
 func readPassword(ctx context.Context, a *adminCall) (string, error) {
 	if !a.password {
 		return "", nil

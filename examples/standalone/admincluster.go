@@ -66,7 +66,8 @@ func printSettings(a *adminCall, s *chatpb.Settings) {
 // parseTimeLimit is time.ParseDuration, but also accepts a number of days.
 func parseTimeLimit(text string) (*durationpb.Duration, error) {
 	digits, hasUnit := strings.CutSuffix(text, "d")
-	if n, err := strconv.ParseUint(digits, 10, 16); err == nil && hasUnit { // 16 bits cannot overflow a Duration
+	// 16 bits cannot overflow a Duration
+	if n, err := strconv.ParseUint(digits, 10, 16); err == nil && hasUnit {
 		return durationpb.New(time.Duration(n) * day), nil
 	}
 	d, err := time.ParseDuration(text)

@@ -39,7 +39,8 @@ func describeRoom(r *chatpb.Room) string {
 	return "#" + r.Name
 }
 
-// findRoomID returns the ID for an argument ROOM. Names need a #, because a user can name a room like the ID of another one.
+// findRoomID returns the ID for an argument ROOM. Names need a #, because a
+// user can name a room like the ID of another one.
 func findRoomID(ctx context.Context, a *adminCall, room string) (string, error) {
 	name, isName := strings.CutPrefix(room, "#")
 	if !isName {
@@ -101,7 +102,8 @@ func confirmLastMember(ctx context.Context, a *adminCall, room, user string) err
 			return a.confirm("remove the last member of " + describeRoom(r) + ", which deletes this private room")
 		}
 	}
-	if errors.Is(err, client.ErrNoSuchUser) { // SetRole creates the account for a user of a host program
+	// SetRole creates the account for a user of a host program
+	if errors.Is(err, client.ErrNoSuchUser) {
 		return nil
 	}
 	return err

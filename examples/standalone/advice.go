@@ -29,7 +29,8 @@ var advice = []struct {
 		"move its data directory away and start it with --join; otherwise the command recover shows what it can save"},
 }
 
-// flagNames replaces the options of package chat in its advice by the flags of this program.
+// flagNames replaces the options of package chat in its advice by the flags of
+// this program.
 var flagNames = strings.NewReplacer(
 	"in Seeds and without BootstrapExpect", "in --join", "in Seeds", "in --join", "set Advertise", "set --host",
 	"set Options.ClientAddress", "set --proxies", "with Retention", "with admin update-settings --retention",

@@ -15,10 +15,12 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// standardFile is the name of the standard output in --to, and of the standard input in --from and in the arguments of verify.
+// standardFile is the name of the standard output in --to, and of the standard
+// input in --from and in the arguments of verify.
 const standardFile = "-"
 
-// writeBackup writes a backup. It fails afterwards if the backup may be from the wrong one of two clusters.
+// writeBackup writes a backup. It fails afterwards if the backup may be from
+// the wrong one of two clusters.
 func writeBackup(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
 	status, err := t.requestStatus(ctx)
 	switch {
@@ -37,12 +39,14 @@ func writeBackup(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 	return err
 }
 
-// writeBackupFile writes a backup to a temporary file, verifies it, and then gives it its name.
+// writeBackupFile writes a backup to a temporary file, verifies it, and then
+// gives it its name.
 func writeBackupFile(ctx context.Context, t *toolFlags, out io.Writer) (err error) {
 	if _, err := os.Lstat(t.to); err == nil {
 		return fmt.Errorf("%s already exists; choose another name, or delete it", t.to)
 	}
-	f, err := os.CreateTemp(filepath.Dir(t.to), filepath.Base(t.to)+".*.tmp") // only this user can read it, and no other process has its name
+	// only this user can read it, and no other process has its name
+	f, err := os.CreateTemp(filepath.Dir(t.to), filepath.Base(t.to)+".*.tmp")
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("the directory %s does not exist; create it, or choose another one", filepath.Dir(t.to))
 	}

@@ -8,7 +8,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// bot is a user that answers direct messages, so that a single person can try the chat.
+// bot is a user that answers direct messages, so that a single person can try
+// the chat.
 type bot struct {
 	client    *client.Client
 	goroutine sync.WaitGroup
@@ -40,7 +41,8 @@ func startBot(ctx context.Context, addrs []string) (*bot, error) {
 				return // botCtx has ended, or the account was deleted
 			}
 			if m := e.Message; e.Kind == client.MessageSent && m.Sender != botName && m.RoomID != lobby.ID {
-				_, _ = c.Send(botCtx, client.ToRoom(m.RoomID), client.Draft{Text: answerTo(m.Text)}) // after an error, the user can ask again
+				// after an error, the user can ask again
+				_, _ = c.Send(botCtx, client.ToRoom(m.RoomID), client.Draft{Text: answerTo(m.Text)})
 			}
 		}
 	})

@@ -8,7 +8,8 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
-// waitForOutput waits for a text in the output after a position, and returns the position after the text.
+// waitForOutput waits for a text in the output after a position, and returns
+// the position after the text.
 func (c *console) waitForOutput(after int, text string) int {
 	c.t.Helper()
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
@@ -22,8 +23,9 @@ func (c *console) waitForOutput(after int, text string) int {
 	}
 }
 
-// TestDemo_Chat chats in the terminal of the demo and returns to the screen, twice. No typed character may be lost, and the keys of
-// the screen must work again, with Ctrl-C at the end.
+// TestDemo_Chat chats in the terminal of the demo and returns to the screen,
+// twice. No typed character may be lost, and the keys of the screen must work
+// again, with Ctrl-C at the end.
 func TestDemo_Chat(t *testing.T) {
 	heavy.OrRace(t)
 	c := openConsole(t, 80, 24)

@@ -49,7 +49,8 @@ func writeCertificate(t *testing.T, certFile, keyFile string) {
 	}
 }
 
-// toolCluster is a cluster of node processes with TLS, and a way to run tools on it.
+// toolCluster is a cluster of node processes with TLS, and a way to run tools
+// on it.
 type toolCluster struct {
 	t     *testing.T
 	dir   string
@@ -65,7 +66,8 @@ func (c *toolCluster) run(args ...string) (string, error) {
 	return out.String(), err
 }
 
-// want runs a tool until its output contains a text. An empty text stands for no error.
+// want runs a tool until its output contains a text. An empty text stands for
+// no error.
 func (c *toolCluster) want(text string, args ...string) {
 	c.t.Helper()
 	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
@@ -79,8 +81,8 @@ func (c *toolCluster) want(text string, args ...string) {
 	}
 }
 
-// TestTools_Cluster runs the tools on a cluster with TLS. Then the cluster loses its majority, and the error of each
-// tool must name the next step.
+// TestTools_Cluster runs the tools on a cluster with TLS. Then the cluster
+// loses its majority, and the error of each tool must name the next step.
 func TestTools_Cluster(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
@@ -129,7 +131,8 @@ func TestTools_Cluster(t *testing.T) {
 	for _, tool := range []struct{ args, want, problem string }{
 		{"status", "tolerates 1 further failure", ""},
 		{"status --json", `"failures_tolerated":1,`, ""},
-		{"diagnose", "the certificate of four expires in 0 days", ""}, // four is not the leader, so status does not have it
+		// four is not the leader, so status does not have it
+		{"diagnose", "the certificate of four expires in 0 days", ""},
 		{"diagnose --json", `{"code":"CERTIFICATE_EXPIRES","node":"four","critical":false,`, ""},
 		{"members --json", `"id":"two","address":"` + c.addrs[1] + `"`, ""},
 		{"transfer two", "two is the leader", ""},

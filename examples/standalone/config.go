@@ -16,7 +16,8 @@ import (
 	"example.com/chat/examples/internal/nearest"
 )
 
-// setFromFile reads --config-file, and sets the named flags that neither the command line nor the environment has set.
+// setFromFile reads --config-file, and sets the named flags that neither the
+// command line nor the environment has set.
 func (f *flags) setFromFile(s *flag.FlagSet, names []string) error {
 	c, err := config.Read(f.configFile)
 	if err != nil {
@@ -29,7 +30,8 @@ func (f *flags) setFromFile(s *flag.FlagSet, names []string) error {
 	return nil
 }
 
-// unknownCommandError returns an error that names the most similar command, if there is one.
+// unknownCommandError returns an error that names the most similar command, if
+// there is one.
 func unknownCommandError(word string) error {
 	names := []string{"node", "client"}
 	for _, t := range tools() {
@@ -84,7 +86,9 @@ func (f flags) nodeOptions() (chat.Options, error) {
 			if host, port, err = net.SplitHostPort(addr); err != nil {
 				return o, usageError{fmt.Errorf("%s: server %q: %w", f.configFile, f.id, err)}
 			}
-			if f.join == "" { // otherwise the servers would form a second cluster while the first one does not answer
+			// otherwise the servers would form a second cluster while the first
+			// one does not answer
+			if f.join == "" {
 				o.BootstrapExpect = len(f.servers)
 			}
 		}

@@ -42,7 +42,8 @@ type conversations struct {
 	rooms map[string]string
 }
 
-// openConversations logs the users in. At the first start of a cluster, it also creates the rooms and their messages.
+// openConversations logs the users in. At the first start of a cluster, it also
+// creates the rooms and their messages.
 func openConversations(ctx context.Context, addrs []string) (c conversations, err error) {
 	c = conversations{users: map[string]*client.Client{}, rooms: map[string]string{}}
 	for _, name := range []string{"alice", "bob", "carol", "dave"} {

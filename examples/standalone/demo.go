@@ -20,11 +20,13 @@ import (
 )
 
 const (
-	// repairDelay is the time until a killed node is restarted and a paused node is resumed.
+	// repairDelay is the time until a killed node is restarted and a paused
+	// node is resumed.
 	repairDelay = 4 * time.Second
 	// statusInterval is the time between two status requests to a node.
 	statusInterval = 200 * time.Millisecond
-	// clusterStatusInterval is the time between two status requests to the cluster.
+	// clusterStatusInterval is the time between two status requests to the
+	// cluster.
 	clusterStatusInterval = time.Second
 	// maxEvents is the number of events that are kept for the screen.
 	maxEvents = 100
@@ -32,8 +34,8 @@ const (
 	guestName = "guest"
 )
 
-// demo runs a cluster on this machine, injects faults and reports their effect. Its fields belong to the goroutine of
-// runDemo, except for those behind mu.
+// demo runs a cluster on this machine, injects faults and reports their effect.
+// Its fields belong to the goroutine of runDemo, except for those behind mu.
 type demo struct {
 	cluster       *localCluster
 	page          *demoPage
@@ -147,7 +149,8 @@ func shellCommand(arg string) string {
 	return "go run example.com/chat/examples/standalone@latest"
 }
 
-// ignoreInterrupt returns err, or nil if ctx has ended: then the user has stopped the program.
+// ignoreInterrupt returns err, or nil if ctx has ended: then the user has
+// stopped the program.
 func ignoreInterrupt(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return nil
@@ -185,8 +188,9 @@ func (d *demo) reportStart() {
 	d.report(event{kind: "chat"}, "chat in other terminals (the user %s answers): %s --servers %s", botName, d.clientCommand, d.cluster.nodes[0].addr)
 }
 
-// finish reports the message counts. It returns an error if messages were lost or duplicated. It resumes paused nodes
-// first: a subscription to a paused node takes longer to switch to another node than the verifier waits for messages,
+// finish reports the message counts. It returns an error if messages were lost
+// or duplicated. It resumes paused nodes first: a subscription to a paused node
+// takes longer to switch to another node than the verifier waits for messages,
 // which would then count as lost.
 func (d *demo) finish() error {
 	for n := range d.pausedSince {
@@ -248,7 +252,8 @@ func (d *demo) latestStatuses() map[*nodeProcess]polledStatus {
 	return maps.Clone(d.statuses)
 }
 
-// handleKeys handles keys, and reports changes of the nodes, until the user presses q or ctx ends.
+// handleKeys handles keys, and reports changes of the nodes, until the user
+// presses q or ctx ends.
 func (d *demo) handleKeys(ctx context.Context) {
 	tick := time.NewTicker(statusInterval / 2)
 	defer tick.Stop()
@@ -314,7 +319,8 @@ func (d *demo) handleKey(ctx context.Context, key string) {
 	}
 }
 
-// chat lets a user of its own chat in the terminal. It closes keyboard at the end.
+// chat lets a user of its own chat in the terminal. It closes keyboard at the
+// end.
 func (d *demo) chat(ctx context.Context, addrs []string, keyboard io.ReadCloser) (err error) {
 	defer func() { _ = keyboard.Close() }() // never fails
 	c, err := registerAndLogin(ctx, guestName, addrs)
@@ -362,7 +368,8 @@ func (d *demo) failLeader(key string) {
 	d.report(event{kind: "paused", node: n.id, warning: true}, "paused the leader, %s (kill -STOP)", n.id)
 }
 
-// startOutage records a leader failure and starts to measure the time without acknowledged writes.
+// startOutage records a leader failure and starts to measure the time without
+// acknowledged writes.
 func (d *demo) startOutage(failure string) {
 	d.verifier.startOutage()
 	d.faults++
@@ -370,7 +377,8 @@ func (d *demo) startOutage(failure string) {
 	d.faultTime, d.recovered, d.leader = time.Now(), false, nil
 }
 
-// checkNode reports changes of a node, restarts it if it is down, and resumes it if it is paused.
+// checkNode reports changes of a node, restarts it if it is down, and resumes
+// it if it is paused.
 func (d *demo) checkNode(n *nodeProcess) {
 	since, paused := d.pausedSince[n]
 	if paused && time.Since(since) > repairDelay {
@@ -408,8 +416,8 @@ func (d *demo) checkNode(n *nodeProcess) {
 	}
 }
 
-// checkLeader reports a new leader. After a leader failure, it waits until a write is acknowledged, and reports the time
-// without acknowledged writes, too.
+// checkLeader reports a new leader. After a leader failure, it waits until a
+// write is acknowledged, and reports the time without acknowledged writes, too.
 func (d *demo) checkLeader() {
 	var leader *nodeProcess
 	var term uint64
@@ -436,11 +444,13 @@ func (d *demo) checkLeader() {
 	}
 }
 
-// checkServers reports a change of the number of voters or standby servers, and what it means.
+// checkServers reports a change of the number of voters or standby servers, and
+// what it means.
 func (d *demo) checkServers() {
 	s := d.latestClusterStatus()
 	standbys := len(s.Servers) - s.Voters
-	if s.Role != cluster.Leader || s.Voters == 4 || s.Voters == d.voters && standbys == d.standbys { // four is a step to five
+	// four is a step to five
+	if s.Role != cluster.Leader || s.Voters == 4 || s.Voters == d.voters && standbys == d.standbys {
 		return
 	}
 	switch {
@@ -453,8 +463,9 @@ func (d *demo) checkServers() {
 	d.voters, d.standbys = s.Voters, standbys
 }
 
-// failuresTolerated returns how many further failures the cluster tolerates. It subtracts the failures that the leader
-// has not noticed yet, because that takes some seconds.
+// failuresTolerated returns how many further failures the cluster tolerates. It
+// subtracts the failures that the leader has not noticed yet, because that
+// takes some seconds.
 func (d *demo) failuresTolerated() int {
 	s := d.latestClusterStatus()
 	failures := s.FailuresTolerated

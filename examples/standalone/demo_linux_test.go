@@ -60,7 +60,8 @@ func openConsole(t *testing.T, width, height int, env ...string) *console {
 		t.Fatal(err)
 	}
 	c.cmd = exec.Command(self)
-	c.cmd.Args[0], c.cmd.Dir = "/tmp/go-build1/b001/exe/standalone", "../.." // as with go run ./examples/standalone
+	// as with go run ./examples/standalone
+	c.cmd.Args[0], c.cmd.Dir = "/tmp/go-build1/b001/exe/standalone", "../.."
 	c.cmd.Stdin, c.cmd.Stdout, c.cmd.Stderr = tty, tty, tty
 	c.cmd.Env = append(append(os.Environ(), "TERM=xterm", "NO_COLOR=", "TMPDIR="+c.tmp), env...)
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
@@ -125,7 +126,8 @@ func (c *console) latestFrame() string {
 	return ""
 }
 
-// waitForFrame waits for a frame that matches a pattern, and returns it. It ignores colours.
+// waitForFrame waits for a frame that matches a pattern, and returns it. It
+// ignores colours.
 func (c *console) waitForFrame(pattern string) string {
 	c.t.Helper()
 	re := regexp.MustCompile(pattern)
@@ -150,9 +152,10 @@ func (c *console) waitForExit() int {
 	return c.cmd.ProcessState.ExitCode()
 }
 
-// TestDemo kills the leader in a terminal with 80 columns, adds a node and pauses the leader with 120 columns, and continues
-// with 40 columns. No message may be lost or duplicated, and no process may remain. With
-// -update, it draws the picture of the README.
+// TestDemo kills the leader in a terminal with 80 columns, adds a node and
+// pauses the leader with 120 columns, and continues with 40 columns. No message
+// may be lost or duplicated, and no process may remain. With -update, it draws
+// the picture of the README.
 func TestDemo(t *testing.T) {
 	if !*update {
 		heavy.Only(t) // TestRunDemo_ClosedInput runs the demo, too
@@ -246,7 +249,8 @@ func childProcesses(t *testing.T, pid int) (pids []int) {
 	return pids
 }
 
-// TestDemo_Interrupted checks that Ctrl-C ends the demo during its start, with exit code 0 and without a panic.
+// TestDemo_Interrupted checks that Ctrl-C ends the demo during its start, with
+// exit code 0 and without a panic.
 func TestDemo_Interrupted(t *testing.T) {
 	heavy.Only(t) // TestDemo_Chat presses Ctrl-C, too, but later
 	c := openConsole(t, 80, 24)
@@ -257,8 +261,9 @@ func TestDemo_Interrupted(t *testing.T) {
 	}
 }
 
-// TestRunDemo_ClosedInput checks that the demo without a terminal continues after the end of its input, and that its
-// output is text without escape codes, or JSON.
+// TestRunDemo_ClosedInput checks that the demo without a terminal continues
+// after the end of its input, and that its output is text without escape codes,
+// or JSON.
 func TestRunDemo_ClosedInput(t *testing.T) {
 	heavy.OrRace(t)
 	for _, asJSON := range []bool{false, true} {
@@ -274,7 +279,8 @@ func TestRunDemo_ClosedInput(t *testing.T) {
 	}
 }
 
-// runWithoutInput runs the demo with one node until it has printed how to chat, and returns the output.
+// runWithoutInput runs the demo with one node until it has printed how to chat,
+// and returns the output.
 func runWithoutInput(t *testing.T, asJSON bool) string {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())

@@ -25,7 +25,8 @@ var demoFiles embed.FS
 const demoPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self' %s; " +
 	"frame-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
 
-// demoPage serves a web page with two users side by side, and with the state of the demo cluster above them.
+// demoPage serves a web page with two users side by side, and with the state of
+// the demo cluster above them.
 //
 //	GET  /              the page
 //	GET  /me/           the chat of one person: a user of the demo with ?as=alice, otherwise with a form to log in
@@ -64,7 +65,8 @@ func (p *demoPage) hosts() []string {
 
 func (p *demoPage) url() string { return "http://" + p.hosts()[0] }
 
-// origins returns the value of --origins with which the nodes accept calls of the page.
+// origins returns the value of --origins with which the nodes accept calls of
+// the page.
 func (p *demoPage) origins() string { return "http://" + strings.Join(p.hosts(), ",http://") }
 
 func (p *demoPage) newHandler() http.Handler {
@@ -93,8 +95,9 @@ func (p *demoPage) newHandler() http.Handler {
 	return mux
 }
 
-// checkHost refuses other host names, with which a hostile web page could reach a server on this machine (DNS rebinding), and
-// requests of pages from other origins.
+// checkHost refuses other host names, with which a hostile web page could reach
+// a server on this machine (DNS rebinding), and requests of pages from other
+// origins.
 func (p *demoPage) checkHost(next http.Handler) http.Handler {
 	next = http.NewCrossOriginProtection().Handler(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -112,8 +115,10 @@ func (p *demoPage) serveSession(w http.ResponseWriter, r *http.Request) {
 	s := pageSession{Endpoints: chatURLs(p.nodeURLs())}
 	name := r.FormValue("as")
 	if c := p.conversations.users[name]; c != nil {
-		if _, err := c.Room(r.Context(), p.conversations.rooms[launch]); errors.Is(err, client.ErrUnauthenticated) { // logged out on the page
-			_, _ = c.Login(r.Context(), name, password) // if it fails, the page shows the error of its first call
+		// logged out on the page
+		if _, err := c.Room(r.Context(), p.conversations.rooms[launch]); errors.Is(err, client.ErrUnauthenticated) {
+			// if it fails, the page shows the error of its first call
+			_, _ = c.Login(r.Context(), name, password)
 		}
 		s.User, s.Token = name, c.Token()
 	}
@@ -149,10 +154,11 @@ type pageNode struct {
 
 // pageStatus is the state of the cluster on the page.
 type pageStatus struct {
-	Nodes  []pageNode `json:"nodes"`
-	News   string     `json:"news"` // the last leader failure and its effect; empty before the first one
-	Counts counts     `json:"counts"`
-	Room   string     `json:"room"`
+	Nodes []pageNode `json:"nodes"`
+	// the last leader failure and its effect; empty before the first one
+	News   string `json:"news"`
+	Counts counts `json:"counts"`
+	Room   string `json:"room"`
 }
 
 func (p *demoPage) status() pageStatus {
@@ -172,7 +178,8 @@ func (p *demoPage) nodeURLs() (urls []string) {
 	return urls
 }
 
-// describeFailure describes the last leader failure and its effect in one or two sentences.
+// describeFailure describes the last leader failure and its effect in one or
+// two sentences.
 func (v view) describeFailure() string {
 	switch {
 	case v.faults == 0:

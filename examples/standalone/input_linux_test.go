@@ -24,7 +24,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// mountSmallDisk mounts a file system with a limited size. It skips the test if the user may not mount one.
+// mountSmallDisk mounts a file system with a limited size. It skips the test if
+// the user may not mount one.
 func mountSmallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -39,7 +40,8 @@ func mountSmallDisk(t *testing.T, size string) string {
 	return dir
 }
 
-// checkRefused checks that a program has failed with a single error that contains words.
+// checkRefused checks that a program has failed with a single error that
+// contains words.
 func checkRefused(t *testing.T, code int, out string, words ...string) {
 	t.Helper()
 	if code != 1 || strings.Count(out, "standalone: ") != 1 || strings.Contains(out, "goroutine ") {
@@ -52,7 +54,8 @@ func checkRefused(t *testing.T, code int, out string, words ...string) {
 	}
 }
 
-// TestRun_ReadOnly checks that a node and the demo name a directory without write permission, and give advice.
+// TestRun_ReadOnly checks that a node and the demo name a directory without
+// write permission, and give advice.
 func TestRun_ReadOnly(t *testing.T) {
 	dir, advice := t.TempDir(), "run the program as a user with read and write permission"
 	if os.Getuid() == 0 { // root may write to all directories of a writable file system
@@ -95,8 +98,9 @@ func fillDisk(t *testing.T, name string, free int64) {
 	}
 }
 
-// TestRun_Full checks that a node refuses messages before its disk is full. If another program fills the disk, the node ends
-// with advice, at its start and later. It has all acknowledged messages after space has been freed.
+// TestRun_Full checks that a node refuses messages before its disk is full. If
+// another program fills the disk, the node ends with advice, at its start and
+// later. It has all acknowledged messages after space has been freed.
 func TestRun_Full(t *testing.T) {
 	heavy.OrRace(t)
 	const advice = "free some space there, and repeat this command"
@@ -158,13 +162,16 @@ func TestRun_Full(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	operator, err := chat.DialCluster(ctx, chat.DialOptions{Addresses: []string{addr}, ClusterSecret: secrets.current}) // has no rates
+	// has no rates
+	operator, err := chat.DialCluster(ctx, chat.DialOptions{Addresses: []string{addr}, ClusterSecret: secrets.current})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer operator.Close()
 	fillDisk(t, fill, 0)
-	for ctx.Err() == nil { // the raft log has reserved some space, and a refused command of 1 KB fills it, too
+	// the raft log has reserved some space, and a refused command of 1 KB fills
+	// it, too
+	for ctx.Err() == nil {
 		_, _ = operator.Admin().DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{RoomId: "r1", Seqs: slices.Repeat([]uint64{1 << 63}, 100)})
 	}
 	_, last, _ := strings.Cut(output.String(), "standalone: ")
@@ -193,7 +200,8 @@ func TestRun_Full(t *testing.T) {
 	}
 }
 
-// TestRunNode_SilentConnection checks that a connection without a handshake does not prevent the shutdown of a node.
+// TestRunNode_SilentConnection checks that a connection without a handshake
+// does not prevent the shutdown of a node.
 func TestRunNode_SilentConnection(t *testing.T) {
 	heavy.Only(t) // it waits for the timeout of the handshake
 	ports, err := freePorts(randomPort(), 1)

@@ -1,7 +1,8 @@
 // Command standalone runs nodes of a chat cluster.
 //
-// Without flags, it starts a cluster of three node processes on this machine and shows their state. With --smoke, it
-// also kills the leader and checks that no message is lost. With --id, it runs one node. Subcommands are a terminal
+// Without flags, it starts a cluster of three node processes on this machine
+// and shows their state. With --smoke, it also kills the leader and checks that
+// no message is lost. With --id, it runs one node. Subcommands are a terminal
 // client and the tools of an operator; --help lists them.
 package main
 
@@ -52,7 +53,8 @@ func main() {
 	}
 }
 
-// printError prints an error without the name of package chat, which means nothing to the user of this program.
+// printError prints an error without the name of package chat, which means
+// nothing to the user of this program.
 func printError(err error) {
 	fmt.Fprintf(os.Stderr, "standalone: %s\n", strings.TrimPrefix(err.Error(), "chat: "))
 }
@@ -71,7 +73,8 @@ type flags struct {
 	smoke, verbose, stopWithStdin, json                                        bool
 	leave, readReplica                                                         bool
 	tls                                                                        config.TLS
-	servers                                                                    map[string]string // from --config-file: addresses by node ID
+	// from --config-file: addresses by node ID
+	servers map[string]string
 }
 
 const help = `standalone runs nodes of a chat cluster, a terminal client, and the tools of an
@@ -238,8 +241,8 @@ func run(ctx context.Context, args []string, in io.Reader, out, log io.Writer) e
 	return withAdvice(err)
 }
 
-// ignoreHangup ignores SIGHUP unless out is a terminal. The signal then does not
-// mean that the user has left: tools send it after they have renewed a
+// ignoreHangup ignores SIGHUP unless out is a terminal. The signal then does
+// not mean that the user has left: tools send it after they have renewed a
 // certificate, which a node notices by itself.
 func ignoreHangup(out io.Writer) {
 	if file, ok := out.(*os.File); ok && !term.IsTerminal(int(file.Fd())) {

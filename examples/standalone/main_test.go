@@ -28,7 +28,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// asProgram is an environment variable that makes the test binary run the program instead of the tests.
+// asProgram is an environment variable that makes the test binary run the
+// program instead of the tests.
 const asProgram = "CHAT_TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
@@ -40,11 +41,13 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// randomPort returns the first port to try for a test, so that tests rarely try the same ports.
+// randomPort returns the first port to try for a test, so that tests rarely try
+// the same ports.
 func randomPort() int { return 10_000 + 10*rand.IntN(2000) }
 
-// TestKill9 kills the leader with SIGKILL and restarts it, while four clients send messages. Every node must have every
-// acknowledged message once, and in the same order.
+// TestKill9 kills the leader with SIGKILL and restarts it, while four clients
+// send messages. Every node must have every acknowledged message once, and in
+// the same order.
 func TestKill9(t *testing.T) {
 	heavy.OrRace(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -59,7 +62,8 @@ func TestKill9(t *testing.T) {
 	t.Logf("%+v", r)
 }
 
-// TestRunDemo_ParentKilled checks that the nodes exit after the process that started them was killed.
+// TestRunDemo_ParentKilled checks that the nodes exit after the process that
+// started them was killed.
 func TestRunDemo_ParentKilled(t *testing.T) {
 	heavy.OrRace(t)
 	self, err := os.Executable()
@@ -115,8 +119,8 @@ func TestRunDemo_ParentKilled(t *testing.T) {
 	}
 }
 
-// TestSmoke_Interrupted checks that Ctrl-C ends --smoke with an error, also in the report on its last line, and that no
-// files remain.
+// TestSmoke_Interrupted checks that Ctrl-C ends --smoke with an error, also in
+// the report on its last line, and that no files remain.
 func TestSmoke_Interrupted(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
@@ -140,15 +144,16 @@ func TestSmoke_Interrupted(t *testing.T) {
 	}
 }
 
-// isZombie reports whether a process has exited, but its parent has not waited for it. This happens to orphans on systems
-// without an init process.
+// isZombie reports whether a process has exited, but its parent has not waited
+// for it. This happens to orphans on systems without an init process.
 func isZombie(pid int) bool {
 	stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
 	_, state, _ := bytes.Cut(stat, []byte(") "))
 	return err == nil && bytes.HasPrefix(state, []byte("Z"))
 }
 
-// TestRun_Refuses checks the errors for invalid flags, configuration files, directories and ports.
+// TestRun_Refuses checks the errors for invalid flags, configuration files,
+// directories and ports.
 func TestRun_Refuses(t *testing.T) {
 	write := func(text string) string {
 		name := filepath.Join(t.TempDir(), "config.json")
@@ -353,8 +358,9 @@ func TestVerifyViews(t *testing.T) {
 	}
 }
 
-// TestParseFlags_Environment checks that the command line has priority over the environment, and the environment over the
-// configuration file. Only the subcommand node and the tools use the environment.
+// TestParseFlags_Environment checks that the command line has priority over the
+// environment, and the environment over the configuration file. Only the
+// subcommand node and the tools use the environment.
 func TestParseFlags_Environment(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "config.json")
 	if err := os.WriteFile(file, []byte(`{"servers":{"f":"h:1"},"id":"f","port":7001,"host":"filehost","join":"f:1"}`), 0o600); err != nil {
@@ -425,7 +431,8 @@ func TestParseFlags_ThreeSources(t *testing.T) {
 	})
 }
 
-// wordTrigger is a writer that calls do once, when the written text contains word, also across several writes.
+// wordTrigger is a writer that calls do once, when the written text contains
+// word, also across several writes.
 type wordTrigger struct {
 	word string
 	do   func()

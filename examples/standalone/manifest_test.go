@@ -18,8 +18,9 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
-// podCluster runs the pods of deploy/chat.yaml as processes with the arguments and variables of the manifest. Only ports, host
-// names and files differ, because the processes share the network and the disk of this machine.
+// podCluster runs the pods of deploy/chat.yaml as processes with the arguments
+// and variables of the manifest. Only ports, host names and files differ,
+// because the processes share the network and the disk of this machine.
 type podCluster struct {
 	t            *testing.T
 	dir          string
@@ -96,7 +97,8 @@ func (c *podCluster) loseVolume(pod int) {
 	}
 }
 
-// waitForProbe calls a probe of a pod until it has this status, and a text that contains this one.
+// waitForProbe calls a probe of a pod until it has this status, and a text that
+// contains this one.
 func (c *podCluster) waitForProbe(probe string, pod, status int, text string) {
 	c.t.Helper()
 	url := fmt.Sprintf("http://localhost:%d%s", c.ports[pod], c.probes[probe])
@@ -116,7 +118,8 @@ func (c *podCluster) waitForProbe(probe string, pod, status int, text string) {
 	c.t.Fatalf("%s probe of chat-%d: the last answer is %s; want %d, %q", probe, pod, last, status, text)
 }
 
-// checkOneCluster waits until pods are ready, and checks that all of them are in the same cluster.
+// checkOneCluster waits until pods are ready, and checks that all of them are
+// in the same cluster.
 func (c *podCluster) checkOneCluster(pods ...int) {
 	c.t.Helper()
 	for _, pod := range pods {
@@ -139,7 +142,8 @@ func (c *podCluster) checkOneCluster(pods ...int) {
 	}
 }
 
-// checkAlerts checks that a pod with a problem has all metrics that the rules in deploy/alerts.yaml use.
+// checkAlerts checks that a pod with a problem has all metrics that the rules
+// in deploy/alerts.yaml use.
 func (c *podCluster) checkAlerts(pod int) {
 	c.t.Helper()
 	rules, err := os.ReadFile(filepath.Join("deploy", "alerts.yaml"))
@@ -182,15 +186,17 @@ func TestManifest_Variables(t *testing.T) {
 	}
 }
 
-// TestManifest_Starts starts the pods of the manifest in several orders. They must form one cluster. A pod with an empty
-// volume, new or replaced, must join this cluster.
+// TestManifest_Starts starts the pods of the manifest in several orders. They
+// must form one cluster. A pod with an empty volume, new or replaced, must join
+// this cluster.
 func TestManifest_Starts(t *testing.T) {
 	t.Parallel()
 	t.Run("one after the other", func(t *testing.T) {
 		t.Parallel()
 		c := newPodCluster(t, 4)
 		c.start(0)
-		c.waitForProbe("readiness", 0, http.StatusServiceUnavailable, "gossip sees 1 of the 3 nodes") // forever, with podManagementPolicy OrderedReady
+		// forever, with podManagementPolicy OrderedReady
+		c.waitForProbe("readiness", 0, http.StatusServiceUnavailable, "gossip sees 1 of the 3 nodes")
 		c.waitForProbe("liveness", 0, http.StatusOK, "")
 		c.waitForProbe("startup", 0, http.StatusOK, "")
 		c.checkAlerts(0)

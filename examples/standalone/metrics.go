@@ -13,12 +13,14 @@ import (
 	"example.com/chat/rpc/web"
 )
 
-// serveMetrics serves the metrics of a node and its process at /metrics. It has a port of its own, because the port for clients
-// is open to everybody. The caller must close the server.
+// serveMetrics serves the metrics of a node and its process at /metrics. It has
+// a port of its own, because the port for clients is open to everybody. The
+// caller must close the server.
 func serveMetrics(address string, node *chat.Node) (*http.Server, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		// Not %w, because withAdvice would add advice about files if the permission is denied.
+		// Not %w, because withAdvice would add advice about files if the
+		// permission is denied.
 		return nil, fmt.Errorf("--metrics %s: %v; want a free address of this machine, such as localhost:9100", address, err)
 	}
 	registry := prometheus.NewRegistry()

@@ -27,10 +27,12 @@ import (
 const (
 	// shutdownTimeout limits the graceful shutdown of a node.
 	shutdownTimeout = 10 * time.Second
-	// leaveTimeout limits the time until the node has left its cluster. After that, the other nodes remove it alone.
+	// leaveTimeout limits the time until the node has left its cluster. After
+	// that, the other nodes remove it alone.
 	leaveTimeout = 15 * time.Second
-	// stateInterval is the pause between two checks of the state of a node, and notReadyTime the shortest time between two
-	// lines that say why it is not ready.
+	// stateInterval is the pause between two checks of the state of a node, and
+	// notReadyTime the shortest time between two lines that say why it is not
+	// ready.
 	stateInterval, notReadyTime = 100 * time.Millisecond, 3 * time.Second
 )
 
@@ -54,7 +56,8 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 		return fmt.Errorf("%s is in use by another program; choose another --port, or stop that program", cmp.Or(f.listen, o.Advertise))
 	}
 	if err != nil {
-		// Not %w, because withAdvice would add advice about files if the permission is denied.
+		// Not %w, because withAdvice would add advice about files if the
+		// permission is denied.
 		return fmt.Errorf("%v; --host or, behind NAT, --listen must be an address of this machine, with a port that this user may use", err)
 	}
 	defer func() { _ = listener.Close() }() // Serve closes it, too; this is for earlier errors
@@ -135,12 +138,16 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	}
 	ctx, cancel = context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
-	_ = node.Drain(ctx) // ends the event streams, for which the web server would wait; Shutdown ignores its error, too
+	// ends the event streams, for which the web server would wait; Shutdown
+	// ignores its error, too
+	_ = node.Drain(ctx)
 	return errors.Join(err, webServer.Shutdown(ctx), node.Shutdown(ctx, server))
 }
 
-// listenAddress returns the address to listen on. If the host is a name, these are all addresses of the machine: the name may
-// lead to another one, as on Debian, where a machine resolves its own name to 127.0.1.1, or to none, as in a pod that starts.
+// listenAddress returns the address to listen on. If the host is a name, these
+// are all addresses of the machine: the name may lead to another one, as on
+// Debian, where a machine resolves its own name to 127.0.1.1, or to none, as in
+// a pod that starts.
 func listenAddress(advertised string) string {
 	host, port, _ := net.SplitHostPort(advertised) // nodeOptions has joined them
 	if host == "localhost" || net.ParseIP(host) != nil {
@@ -168,8 +175,8 @@ func isRemoved(s cluster.Status) bool {
 	return slices.ContainsFunc(s.Findings, func(f cluster.Finding) bool { return f.Code == cluster.NodeRemoved })
 }
 
-// reportState prints when the node becomes ready, why it does not, and when an operator has removed it from its
-// cluster. It returns when ctx ends.
+// reportState prints when the node becomes ready, why it does not, and when an
+// operator has removed it from its cluster. It returns when ctx ends.
 func reportState(ctx context.Context, node *chat.Node, dataDir string, out io.Writer) {
 	ready, removed, detail, reported := false, false, "", time.Now()
 	for sleep(ctx, stateInterval) == nil {
@@ -189,7 +196,8 @@ func reportState(ctx context.Context, node *chat.Node, dataDir string, out io.Wr
 	}
 }
 
-// newLogger returns a logger for warnings, errors and the lines of the logger "audit", and for all infos if verbose is true.
+// newLogger returns a logger for warnings, errors and the lines of the logger
+// "audit", and for all infos if verbose is true.
 func newLogger(w io.Writer, verbose bool) *zap.Logger {
 	c := zap.NewProductionEncoderConfig()
 	c.EncodeTime = zapcore.ISO8601TimeEncoder

@@ -2,5 +2,6 @@
 
 package main
 
-// checkOwner accepts all files, because they have no numeric owner on this system.
+// checkOwner accepts all files, because they have no numeric owner on this
+// system.
 func checkOwner(string) error { return nil }

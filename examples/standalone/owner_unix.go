@@ -9,7 +9,8 @@ import (
 	"syscall"
 )
 
-// checkOwner refuses a path that leads through a file of another user in a directory in which all users can create files.
+// checkOwner refuses a path that leads through a file of another user in a
+// directory in which all users can create files.
 func checkOwner(name string) error {
 	name, err := filepath.Abs(name)
 	if err != nil {
@@ -18,7 +19,8 @@ func checkOwner(name string) error {
 	for dir := filepath.Dir(name); dir != name; name, dir = dir, filepath.Dir(dir) {
 		parent, parentErr := os.Stat(dir)
 		info, err := os.Lstat(name)
-		if parentErr != nil || err != nil { // the caller creates the file, or gets the error when it opens the file
+		// the caller creates the file, or gets the error when it opens the file
+		if parentErr != nil || err != nil {
 			continue
 		}
 		owner := int(info.Sys().(*syscall.Stat_t).Uid)

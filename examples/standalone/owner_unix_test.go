@@ -10,8 +10,9 @@ import (
 	"testing"
 )
 
-// TestNodeSecret_OtherOwner: a node uses no secret and no data directory that another user has put into a shared directory, directly
-// or within a directory of that user.
+// TestNodeSecret_OtherOwner: a node uses no secret and no data directory that
+// another user has put into a shared directory, directly or within a directory
+// of that user.
 func TestNodeSecret_OtherOwner(t *testing.T) {
 	for _, tt := range []struct{ dataDir, secretFile, planted string }{
 		{"n1", "", secretName},

@@ -9,15 +9,18 @@ import (
 	"testing"
 )
 
-// update makes TestDemo draw the picture of the README: go test ./examples/standalone -run 'TestDemo$' -update
+// update makes TestDemo draw the picture of the README: go test
+// ./examples/standalone -run 'TestDemo$' -update
 var update = flag.Bool("update", false, "write .github/demo.svg")
 
 const picture = "../../.github/demo.svg"
 
-// fills maps ANSI codes at the beginning of a line to the colours of the picture.
+// fills maps ANSI codes at the beginning of a line to the colours of the
+// picture.
 var fills = map[string]string{bold: "#ffffff", dim: "#8b949e", red: "#ff7b72", green: "#7ee787", yellow: "#e3b341"}
 
-// drawPicture writes an animated picture that shows screens one after the other.
+// drawPicture writes an animated picture that shows screens one after the
+// other.
 func drawPicture(t *testing.T, width, height int, screens []string) {
 	t.Helper()
 	const column, row, seconds = 8.4, 18, 4
@@ -54,7 +57,8 @@ func drawPicture(t *testing.T, width, height int, screens []string) {
 	}
 }
 
-// TestPicture checks that the picture of the README is valid, and shows a leader failure without lost messages.
+// TestPicture checks that the picture of the README is valid, and shows a
+// leader failure without lost messages.
 func TestPicture(t *testing.T) {
 	text, err := os.ReadFile(picture)
 	if err != nil {

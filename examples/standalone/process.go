@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	// defaultNodes is the number of nodes of the demo cluster, and maxNodes its largest number.
+	// defaultNodes is the number of nodes of the demo cluster, and maxNodes its
+	// largest number.
 	defaultNodes, maxNodes = 3, 7
 	// firstPort is the port of the first node, if it is free.
 	firstPort = 8001
@@ -42,7 +43,8 @@ type localCluster struct {
 	nodes      []*nodeProcess
 }
 
-// nodeProcess is a node in a process of its own. It can be started again after it has exited.
+// nodeProcess is a node in a process of its own. It can be started again after
+// it has exited.
 type nodeProcess struct {
 	cluster          *localCluster
 	id, addr         string
@@ -56,9 +58,10 @@ type nodeProcess struct {
 	client *client.Client // for requestStatus, which creates it
 }
 
-// startCluster starts n nodes and waits until all are ready. The first node listens on port, or on a later one if port is
-// in use. If dir is empty, the nodes use a temporary directory. If dir contains more than n nodes of an earlier cluster,
-// all of them are started.
+// startCluster starts n nodes and waits until all are ready. The first node
+// listens on port, or on a later one if port is in use. If dir is empty, the
+// nodes use a temporary directory. If dir contains more than n nodes of an
+// earlier cluster, all of them are started.
 func startCluster(ctx context.Context, port, n int, dir, origin string) (p *localCluster, err error) {
 	keep := dir != ""
 	if keep {
@@ -125,9 +128,10 @@ func (p *localCluster) startNodes(ctx context.Context, port, n int) error {
 	return nil
 }
 
-// freePorts returns n successive free ports. They are below the range from which the system takes the ports of outgoing
-// connections, so that no connection occupies the port of a node while the node is down. They are also free on the IPv6 address
-// of localhost, which browsers try first.
+// freePorts returns n successive free ports. They are below the range from
+// which the system takes the ports of outgoing connections, so that no
+// connection occupies the port of a node while the node is down. They are also
+// free on the IPv6 address of localhost, which browsers try first.
 func freePorts(first, n int) ([]int, error) {
 next:
 	for ; first+n < 32768; first += 10 {
@@ -138,7 +142,8 @@ next:
 				switch {
 				case err == nil:
 					_ = l.Close() // nobody has connected
-				case host == "127.0.0.1" || errors.Is(err, syscall.EADDRINUSE): // other errors mean that there is no IPv6
+				case host == "127.0.0.1" || errors.Is(err, syscall.EADDRINUSE):
+					// other errors mean that there is no IPv6
 					continue next
 				}
 			}
@@ -149,7 +154,8 @@ next:
 	return nil, errors.New("no free ports on 127.0.0.1")
 }
 
-// addNode starts another node, which joins the cluster. It does not wait until the node is ready.
+// addNode starts another node, which joins the cluster. It does not wait until
+// the node is ready.
 func (p *localCluster) addNode() (*nodeProcess, error) {
 	if len(p.nodes) == maxNodes {
 		return nil, fmt.Errorf("the demo has at most %d nodes", maxNodes)
@@ -187,7 +193,8 @@ func (p *localCluster) addrs() (addrs []string) {
 	return addrs
 }
 
-// requestStatus returns the status of the cluster from the leader, to which the nodes at addrs forward the request.
+// requestStatus returns the status of the cluster from the leader, to which the
+// nodes at addrs forward the request.
 func (p *localCluster) requestStatus(ctx context.Context, addrs []string) (s cluster.Status, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -215,7 +222,8 @@ func (p *localCluster) waitForLeader(ctx context.Context) (*nodeProcess, error) 
 	}
 }
 
-// findLeader returns the node that reports to be the leader in the highest term, or nil if there is none.
+// findLeader returns the node that reports to be the leader in the highest
+// term, or nil if there is none.
 func (p *localCluster) findLeader(ctx context.Context) (leader *nodeProcess) {
 	var newest uint64
 	for _, n := range p.nodes {
@@ -268,8 +276,8 @@ func (n *nodeProcess) start() error {
 	return nil
 }
 
-// handles returns the running command, its standard input, and a channel that is closed when it exits. They are nil
-// before the first start.
+// handles returns the running command, its standard input, and a channel that
+// is closed when it exits. They are nil before the first start.
 func (n *nodeProcess) handles() (*exec.Cmd, io.Closer, <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -360,7 +368,8 @@ func (n *nodeProcess) requestStatus(ctx context.Context) (client.ClusterStatus, 
 	return current.Status(ctx)
 }
 
-// closeClientLocked closes the client. After a restart, a new client connects sooner than the old one.
+// closeClientLocked closes the client. After a restart, a new client connects
+// sooner than the old one.
 func (n *nodeProcess) closeClientLocked() {
 	if n.client != nil {
 		_ = n.client.Close()

@@ -15,11 +15,13 @@ import (
 	"example.com/chat/examples/webpush"
 )
 
-// pushSecretName is the file with the secret for Web Push, beside the cluster secret. It is a secret of its own, because a change
-// of it ends all subscriptions.
+// pushSecretName is the file with the secret for Web Push, beside the cluster
+// secret. It is a secret of its own, because a change of it ends all
+// subscriptions.
 const pushSecretName = "push.secret"
 
-// addPushSink adds a sink for Web Push to the options of a node. node returns that node after its start.
+// addPushSink adds a sink for Web Push to the options of a node. node returns
+// that node after its start.
 func addPushSink(o *chat.Options, contact string, node func() *chat.Node, out io.Writer) (*webpush.Sender, error) {
 	secret, err := findPushSecret(o.DataDir, out)
 	if err != nil {
@@ -29,7 +31,8 @@ func addPushSink(o *chat.Options, contact string, node func() *chat.Node, out io
 	if err != nil {
 		return nil, err
 	}
-	// The name contains a part of the key, so that the finding OPTIONS_DIFFER reports a node with another secret.
+	// The name contains a part of the key, so that the finding OPTIONS_DIFFER
+	// reports a node with another secret.
 	o.Sinks = map[string]chat.Sink{"push-" + push.PublicKey()[2:10]: {
 		MaxLag:  time.Hour,
 		Deliver: func(ctx context.Context, events []chat.Event) error { return push.Deliver(ctx, node(), events) },
@@ -37,7 +40,8 @@ func addPushSink(o *chat.Options, contact string, node func() *chat.Node, out io
 	return push, nil
 }
 
-// findPushSecret reads the secret from the environment, or else from the file, which it creates if necessary.
+// findPushSecret reads the secret from the environment, or else from the file,
+// which it creates if necessary.
 func findPushSecret(dataDir string, out io.Writer) ([]byte, error) {
 	if text := os.Getenv("CHAT_PUSH_SECRET"); text != "" {
 		return []byte(strings.TrimRight(text, "\r\n")), nil

@@ -13,7 +13,8 @@ import (
 	"example.com/chat"
 )
 
-// recoverNode shows what a recovery would do. It recovers the node if --lost contains all other servers.
+// recoverNode shows what a recovery would do. It recovers the node if --lost
+// contains all other servers.
 func recoverNode(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
 	var lost []string
 	if t.lost != "" {

@@ -9,17 +9,21 @@ import (
 
 // view is the content of the screen.
 type view struct {
-	uptime, readyAfter time.Duration // time since the start of the demo; time until all nodes were ready
+	// time since the start of the demo; time until all nodes were ready
+	uptime, readyAfter time.Duration
 	nodes              []nodeView
 	tolerance          string // such as "tolerates 1 further failure"
 	counts             counts
 	faults             int           // number of leader failures
 	sinceFault         time.Duration // time since the last leader failure
-	outage             time.Duration // time without acknowledged writes after it; 0 until a write is acknowledged
-	failure, newLeader string        // such as "server1 was killed", and the ID of the leader after it
-	url                string        // of the web page
-	clientCommand      string        // command that starts the chat client
-	addr               string        // of a node
+	// time without acknowledged writes after it; 0 until a write is
+	// acknowledged
+	outage time.Duration
+	// such as "server1 was killed", and the ID of the leader after it
+	failure, newLeader string
+	url                string // of the web page
+	clientCommand      string // command that starts the chat client
+	addr               string // of a node
 	dir                string
 	events             []event // in order of time
 }
@@ -59,7 +63,8 @@ func renderFrame(v view, width, height int, colour bool) []string {
 	b.addLine("", "")
 	b.addCounts(v)
 	b.addLine("", "")
-	if line := fmt.Sprintf("Other terminals: %s --servers %s", v.clientCommand, v.addr); len(line) <= width { // a part of a command has no use
+	// a part of a command has no use
+	if line := fmt.Sprintf("Other terminals: %s --servers %s", v.clientCommand, v.addr); len(line) <= width {
 		b.addLine("", "%s", line)
 	}
 	b.addLine(dim, "Logs: %s/*.log", v.dir)
@@ -110,7 +115,8 @@ func (b *frameBuilder) addLine(style, format string, args ...any) {
 	b.lines = append(b.lines, text)
 }
 
-// addNodes adds the table of nodes. The narrow layout has no addresses and process IDs.
+// addNodes adds the table of nodes. The narrow layout has no addresses and
+// process IDs.
 func (b *frameBuilder) addNodes(nodes []nodeView) {
 	if b.wide {
 		b.addLine(dim, "  %-8s %-15s %8s  %-22s %5s %8s %4s", "node", "address", "pid", "role", "term", "applied", "lag")
@@ -138,7 +144,8 @@ func (b *frameBuilder) addNodes(nodes []nodeView) {
 	}
 }
 
-// addCounts adds the number of messages, their latency, and the effect of the last leader failure.
+// addCounts adds the number of messages, their latency, and the effect of the
+// last leader failure.
 func (b *frameBuilder) addCounts(v view) {
 	c, style := v.counts, green
 	if c.Lost+c.Duplicated > 0 {

@@ -73,7 +73,8 @@ Logs: /tmp/chat-1/*.log
 
 c chat  k kill  p pause  a add  q quit`
 
-// TestShellCommand checks that the command uses go run if go run has built the program.
+// TestShellCommand checks that the command uses go run if go run has built the
+// program.
 func TestShellCommand(t *testing.T) {
 	const run = "/tmp/go-build1234/b001/exe/standalone"
 	for arg, want := range map[string]string{
@@ -100,8 +101,8 @@ func TestRenderFrame(t *testing.T) {
 	}
 }
 
-// TestRenderFrame_Fits checks for many screen sizes that the frame fits, that it shows the keys, and that colours do not
-// change the text.
+// TestRenderFrame_Fits checks for many screen sizes that the frame fits, that
+// it shows the keys, and that colours do not change the text.
 func TestRenderFrame_Fits(t *testing.T) {
 	v := exampleView()
 	for range 200 {
@@ -132,7 +133,8 @@ func TestRenderFrame_Fits(t *testing.T) {
 	}
 }
 
-// TestVerifier_Counts checks the counts for each kind of lost and duplicated messages.
+// TestVerifier_Counts checks the counts for each kind of lost and duplicated
+// messages.
 func TestVerifier_Counts(t *testing.T) {
 	acked := func(n int, seq uint64) func(*verifier) { return func(v *verifier) { v.recordReceipt(n, seq) } }
 	delivered := func(n int, seq uint64) func(*verifier) { return func(v *verifier) { v.recordDelivery(n, seq) } }
@@ -162,7 +164,8 @@ func TestVerifier_Counts(t *testing.T) {
 	}
 }
 
-// TestVerifier_Outage checks that an outage lasts until the first send after the fault is acknowledged.
+// TestVerifier_Outage checks that an outage lasts until the first send after
+// the fault is acknowledged.
 func TestVerifier_Outage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVerifier()
@@ -184,7 +187,8 @@ func TestVerifier_Outage(t *testing.T) {
 	})
 }
 
-// TestVerifier_Percentiles checks that old latencies are not part of the percentiles.
+// TestVerifier_Percentiles checks that old latencies are not part of the
+// percentiles.
 func TestVerifier_Percentiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newVerifier()

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	// secretName is the file with the cluster secret, in the parent of the nodes' data directories. Nodes prove
-	// with it that they belong to the cluster. A copy of the file admits nodes on other machines.
+	// secretName is the file with the cluster secret, in the parent of the
+	// nodes' data directories. Nodes prove with it that they belong to the
+	// cluster. A copy of the file admits nodes on other machines.
 	secretName = "cluster.secret"
 	// minSecret is the length of a secret, in bytes.
 	minSecret = 32
@@ -25,8 +26,9 @@ const (
 // clusterSecrets are the cluster secret and, while it is changed, the old one.
 type clusterSecrets struct{ current, old []byte }
 
-// parseSecrets splits the content of a file or a variable. The second line, if there is one, is the old secret. Random bytes that
-// are not text are one secret.
+// parseSecrets splits the content of a file or a variable. The second line, if
+// there is one, is the old secret. Random bytes that are not text are one
+// secret.
 func parseSecrets(text []byte) (s clusterSecrets, err error) {
 	text = bytes.TrimRight(text, "\r\n") // so that CHAT_CLUSTER_SECRET="$(cat FILE)" is the same
 	lines := [][]byte{text}
@@ -47,8 +49,9 @@ func parseSecrets(text []byte) (s clusterSecrets, err error) {
 	return s, nil
 }
 
-// nodeSecret returns the cluster secret for the node with a data directory. It creates the file if there is none, and
-// neither --secret-file nor the environment names a secret.
+// nodeSecret returns the cluster secret for the node with a data directory. It
+// creates the file if there is none, and neither --secret-file nor the
+// environment names a secret.
 func (f flags) nodeSecret(dataDir string, out io.Writer) (clusterSecrets, error) {
 	if err := checkOwner(dataDir); err != nil {
 		return clusterSecrets{}, err
@@ -65,8 +68,8 @@ func (f flags) nodeSecret(dataDir string, out io.Writer) (clusterSecrets, error)
 	return findSecret("", name)
 }
 
-// findSecret reads a cluster secret: from the file that --secret-file names, else from the environment, else from
-// the file standard.
+// findSecret reads a cluster secret: from the file that --secret-file names,
+// else from the environment, else from the file standard.
 func findSecret(named, standard string) (clusterSecrets, error) {
 	if text := os.Getenv("CHAT_CLUSTER_SECRET"); text != "" && named == "" {
 		s, err := parseSecrets([]byte(text))
@@ -77,7 +80,9 @@ func findSecret(named, standard string) (clusterSecrets, error) {
 	}
 	name := cmp.Or(named, standard)
 	s, err := readSecret(name)
-	if err == nil { // afterwards, because another user could create the file between a check and the read
+	// afterwards, because another user could create the file between a check
+	// and the read
+	if err == nil {
 		err = checkOwner(name)
 	}
 	return s, err
@@ -88,8 +93,8 @@ func readSecret(name string) (s clusterSecrets, err error) {
 	if err != nil {
 		return s, err
 	}
-	// Group access is allowed, because some service managers need it. On Windows,
-	// the mode says nothing about other users.
+	// Group access is allowed, because some service managers need it. On
+	// Windows, the mode says nothing about other users.
 	if info.Mode().Perm()&0o007 != 0 && runtime.GOOS != "windows" {
 		return s, fmt.Errorf("%s is accessible to all users of this machine, who could join the cluster; run chmod 600 on it", name)
 	}
@@ -103,8 +108,9 @@ func readSecret(name string) (s clusterSecrets, err error) {
 	return s, err
 }
 
-// createSecret writes a new secret to a file. It never changes an existing file, and the file appears with its whole
-// content, so that nodes that start at the same time all read the same secret.
+// createSecret writes a new secret to a file. It never changes an existing
+// file, and the file appears with its whole content, so that nodes that start
+// at the same time all read the same secret.
 func createSecret(name string) error {
 	dir := filepath.Dir(name)
 	if err := os.MkdirAll(dir, 0o700); err != nil {

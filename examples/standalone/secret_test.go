@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestNodeSecret_AtOnce checks that nodes that start at the same time in a new directory get the same secret.
+// TestNodeSecret_AtOnce checks that nodes that start at the same time in a new
+// directory get the same secret.
 func TestNodeSecret_AtOnce(t *testing.T) {
 	t.Setenv("CHAT_CLUSTER_SECRET", "")
 	dir := filepath.Join(t.TempDir(), "data")
@@ -39,8 +40,9 @@ func TestNodeSecret_AtOnce(t *testing.T) {
 	}
 }
 
-// TestNodeSecret_Named checks that --secret-file has priority over the environment, and the environment over the file in
-// the parent of the data directory.
+// TestNodeSecret_Named checks that --secret-file has priority over the
+// environment, and the environment over the file in the parent of the data
+// directory.
 func TestNodeSecret_Named(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string, mode os.FileMode) string {

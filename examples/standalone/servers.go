@@ -63,7 +63,8 @@ type stepObject struct {
 	Completed         bool   `json:"completed"`
 }
 
-// remove prints the steps of a removal. With --yes, it executes them, and prints each when it is completed.
+// remove prints the steps of a removal. With --yes, it executes them, and
+// prints each when it is completed.
 func (t *toolFlags) remove(ctx context.Context, ids []string, out io.Writer) error {
 	steps, err := t.cluster.PlanRemoval(ctx, ids...)
 	if errors.Is(err, chat.ErrNoSuchServer) {
@@ -102,8 +103,8 @@ func (t *toolFlags) remove(ctx context.Context, ids []string, out io.Writer) err
 	}
 }
 
-// reportProgress prints the completed steps, and the reason if the leader has to wait. reported contains the texts that
-// it has printed before.
+// reportProgress prints the completed steps, and the reason if the leader has
+// to wait. reported contains the texts that it has printed before.
 func (t *toolFlags) reportProgress(ctx context.Context, steps []cluster.Step, reported map[string]bool, out io.Writer) {
 	s, err := t.cluster.Status(ctx)
 	if err != nil || s.Role != cluster.Leader {

@@ -17,14 +17,16 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// maxSendTime is the longest time until a message may be acknowledged. An election takes less than a second on an idle
-// machine, but the race detector and other tests slow it down.
+// maxSendTime is the longest time until a message may be acknowledged. An
+// election takes less than a second on an idle machine, but the race detector
+// and other tests slow it down.
 const maxSendTime = 10 * time.Second
 
-// TestChangeServers changes the servers of a cluster of processes while users send messages: from three to five and
-// back, then a new node replaces one that has failed, and three new nodes replace all others. It kills the leader
-// during each change. The clients know only the first three addresses. No send may fail, and each acknowledged message
-// must exist once.
+// TestChangeServers changes the servers of a cluster of processes while users
+// send messages: from three to five and back, then a new node replaces one that
+// has failed, and three new nodes replace all others. It kills the leader
+// during each change. The clients know only the first three addresses. No send
+// may fail, and each acknowledged message must exist once.
 func TestChangeServers(t *testing.T) {
 	heavy.Only(t) // TestRemove_EveryStep of package chat is the small form
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
@@ -49,7 +51,8 @@ func TestChangeServers(t *testing.T) {
 	c.checkMessages()
 }
 
-// changingCluster is a cluster of processes whose servers change while users send messages.
+// changingCluster is a cluster of processes whose servers change while users
+// send messages.
 type changingCluster struct {
 	*localCluster
 	t        *testing.T
@@ -59,8 +62,8 @@ type changingCluster struct {
 	voters   string // after the last change
 }
 
-// newChangingCluster starts three nodes, and users that know only these nodes. With the flag -artifacts, go test keeps
-// the data and the logs of all nodes.
+// newChangingCluster starts three nodes, and users that know only these nodes.
+// With the flag -artifacts, go test keeps the data and the logs of all nodes.
 func newChangingCluster(ctx context.Context, t *testing.T) *changingCluster {
 	t.Helper()
 	p, err := startCluster(ctx, randomPort(), defaultNodes, t.ArtifactDir(), "")
@@ -85,7 +88,8 @@ func newChangingCluster(ctx context.Context, t *testing.T) *changingCluster {
 	return &changingCluster{localCluster: p, t: t, ctx: ctx, operator: operator, messages: messages, voters: "server1 server2 server3"}
 }
 
-// join starts nodes, and waits until all running nodes are servers of the cluster.
+// join starts nodes, and waits until all running nodes are servers of the
+// cluster.
 func (c *changingCluster) join(ids ...string) {
 	c.t.Helper()
 	ports, err := freePorts(randomPort(), len(ids))
@@ -108,7 +112,8 @@ func (c *changingCluster) join(ids ...string) {
 	})
 }
 
-// remove removes servers and kills the leader meanwhile. Then it stops the processes of these servers.
+// remove removes servers and kills the leader meanwhile. Then it stops the
+// processes of these servers.
 func (c *changingCluster) remove(remaining string, ids ...string) {
 	c.t.Helper()
 	result := make(chan error, 1)
@@ -126,8 +131,8 @@ func (c *changingCluster) remove(remaining string, ids ...string) {
 	})
 }
 
-// killLeaderUntil kills the leader when the voters begin to change. Then it waits until the voters are as wanted, and
-// all answer.
+// killLeaderUntil kills the leader when the voters begin to change. Then it
+// waits until the voters are as wanted, and all answer.
 func (c *changingCluster) killLeaderUntil(voters string) {
 	c.t.Helper()
 	c.killLeader(c.waitForStatus("the voters change", func(s cluster.Status) bool { return voterIDs(s) != c.voters }))
@@ -137,8 +142,9 @@ func (c *changingCluster) killLeaderUntil(voters string) {
 	c.voters = voters
 }
 
-// killLeader kills the leader, which has reported s, and restarts it unless it leaves the cluster. If the cluster
-// tolerates a failure, a message must be acknowledged before the restart.
+// killLeader kills the leader, which has reported s, and restarts it unless it
+// leaves the cluster. If the cluster tolerates a failure, a message must be
+// acknowledged before the restart.
 func (c *changingCluster) killLeader(s cluster.Status) {
 	c.t.Helper()
 	leader := c.nodes[slices.IndexFunc(c.nodes, func(n *nodeProcess) bool { return n.id == s.NodeID })]
@@ -169,7 +175,8 @@ func (c *changingCluster) leaderStatus() cluster.Status {
 	return c.waitForStatus("there is a leader", func(cluster.Status) bool { return true })
 }
 
-// waitForStatus waits until the status of the leader meets a condition, and returns the status.
+// waitForStatus waits until the status of the leader meets a condition, and
+// returns the status.
 func (c *changingCluster) waitForStatus(condition string, isMet func(cluster.Status) bool) cluster.Status {
 	c.t.Helper()
 	for {
@@ -195,8 +202,8 @@ func voterIDs(s cluster.Status) string {
 	return strings.Join(ids, " ")
 }
 
-// checkMessages stops the users and compares their receipts with the messages on all nodes, and with those that the
-// subscriber has received.
+// checkMessages stops the users and compares their receipts with the messages
+// on all nodes, and with those that the subscriber has received.
 func (c *changingCluster) checkMessages() {
 	c.t.Helper()
 	c.messages.stop()
@@ -216,7 +223,8 @@ func (c *changingCluster) checkMessages() {
 	c.t.Logf("%d messages; the longest send took %v", c.messages.sent, c.messages.longestSend)
 }
 
-// TestTools_SecondCluster: commands that cannot be undone fail while two clusters run.
+// TestTools_SecondCluster: commands that cannot be undone fail while two
+// clusters run.
 func TestTools_SecondCluster(t *testing.T) {
 	heavy.Only(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

@@ -18,19 +18,22 @@ const (
 
 // report is the last line of --smoke.
 type report struct {
-	Nodes      int   `json:"nodes"`
-	Sent       int   `json:"sent"`      // messages sent, acknowledged or not
-	Acked      int   `json:"acked"`     // acknowledged messages
-	Delivered  int   `json:"delivered"` // messages delivered to the subscriber
-	Lost       int   `json:"lost"`      // acknowledged messages that the subscriber or the history of a node lacks
-	Duplicated int   `json:"duplicated"`
-	FailoverMS int64 `json:"failover_ms"` // longest time from a kill until a later message was acknowledged
-	ReadyMS    int64 `json:"ready_ms"`    // time until all nodes were ready
+	Nodes     int `json:"nodes"`
+	Sent      int `json:"sent"`      // messages sent, acknowledged or not
+	Acked     int `json:"acked"`     // acknowledged messages
+	Delivered int `json:"delivered"` // messages delivered to the subscriber
+	// acknowledged messages that the subscriber or the history of a node lacks
+	Lost       int `json:"lost"`
+	Duplicated int `json:"duplicated"`
+	// longest time from a kill until a later message was acknowledged
+	FailoverMS int64 `json:"failover_ms"`
+	ReadyMS    int64 `json:"ready_ms"` // time until all nodes were ready
 	// Error is the reason of a failure. The fields of later steps are 0 then.
 	Error string `json:"error,omitempty"`
 }
 
-// runSmoke starts three nodes, kills the leader under load once, and checks the messages. It prints a report at the end.
+// runSmoke starts three nodes, kills the leader under load once, and checks the
+// messages. It prints a report at the end.
 func runSmoke(ctx context.Context, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, smokeTimeout)
 	defer cancel()
@@ -43,8 +46,9 @@ func runSmoke(ctx context.Context, out io.Writer) error {
 	return err
 }
 
-// killLeaders starts a cluster, and kills and restarts its leader several times while users send messages. port is the
-// preferred port of the first node. The error describes lost, duplicated and misplaced messages.
+// killLeaders starts a cluster, and kills and restarts its leader several times
+// while users send messages. port is the preferred port of the first node. The
+// error describes lost, duplicated and misplaced messages.
 func killLeaders(ctx context.Context, out io.Writer, port, kills int) (r report, err error) {
 	printLine := func(format string, args ...any) { _, _ = fmt.Fprintf(out, format+"\n", args...) }
 	r.Nodes = defaultNodes

@@ -16,7 +16,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// errReported is the error of a tool whose output describes the problem already.
+// errReported is the error of a tool whose output describes the problem
+// already.
 var errReported = errors.New("the cluster has a problem")
 
 // statusObject is the output of status --json.
@@ -84,8 +85,9 @@ func listMembers(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 	return nil
 }
 
-// showStatus prints the status of the cluster as the leader knows it or, without a leader, as another node knows it. It
-// returns an error if there is no leader or a critical finding.
+// showStatus prints the status of the cluster as the leader knows it or,
+// without a leader, as another node knows it. It returns an error if there is
+// no leader or a critical finding.
 func showStatus(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
 	if t.ready {
 		return t.checkReady(ctx)
@@ -168,8 +170,9 @@ func hasCritical(findings []cluster.Finding) bool {
 	return slices.ContainsFunc(findings, func(f cluster.Finding) bool { return f.Critical })
 }
 
-// diagnoseCluster prints all problems of the cluster, one JSON object per line with --json. It returns an error if one is critical,
-// or if there is no leader.
+// diagnoseCluster prints all problems of the cluster, one JSON object per line
+// with --json. It returns an error if one is critical, or if there is no
+// leader.
 func diagnoseCluster(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
 	findings, err := t.cluster.Diagnose(ctx)
 	for _, f := range findings {

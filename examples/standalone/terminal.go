@@ -13,8 +13,8 @@ import (
 	"golang.org/x/term"
 )
 
-// display is the output of the demo: a full screen in a terminal, otherwise lines of text or JSON. Without a terminal, only keys
-// has an effect.
+// display is the output of the demo: a full screen in a terminal, otherwise
+// lines of text or JSON. Without a terminal, only keys has an effect.
 type display struct {
 	keys    <-chan string
 	chats   <-chan io.ReadCloser // the keyboard for a chat in the terminal, after the key c
@@ -79,7 +79,8 @@ func (s *display) close() {
 	}
 }
 
-// printEvents returns a function that prints an event as a line of text or JSON.
+// printEvents returns a function that prints an event as a line of text or
+// JSON.
 func printEvents(out io.Writer, asJSON bool) func(event, counts) {
 	return func(e event, c counts) {
 		if !asJSON {
@@ -98,7 +99,8 @@ func printEvents(out io.Writer, asJSON bool) func(event, counts) {
 	}
 }
 
-// readLineKeys returns each line of the input as a key. The demo continues after the end of the input.
+// readLineKeys returns each line of the input as a key. The demo continues
+// after the end of the input.
 func readLineKeys(ctx context.Context, in io.Reader) <-chan string {
 	keys := make(chan string)
 	go func() { // ends with the input, or with the program
@@ -109,8 +111,9 @@ func readLineKeys(ctx context.Context, in io.Reader) <-chan string {
 	return keys
 }
 
-// readKeys returns each byte of the input as a key. It returns q for Ctrl-C, Ctrl-D and the end of the input. The key c opens a
-// chat: chats returns a reader for the bytes that follow, until that reader is closed.
+// readKeys returns each byte of the input as a key. It returns q for Ctrl-C,
+// Ctrl-D and the end of the input. The key c opens a chat: chats returns a
+// reader for the bytes that follow, until that reader is closed.
 func readKeys(ctx context.Context, in io.Reader) (<-chan string, <-chan io.ReadCloser) {
 	keys, chats := make(chan string), make(chan io.ReadCloser)
 	go func() { // ends with the terminal, or with the program

@@ -34,7 +34,8 @@ const (
 	answerTimeout = 2 * time.Second
 )
 
-// connectionFlags are the flags of online tools that variables such as CHAT_SERVERS can replace.
+// connectionFlags are the flags of online tools that variables such as
+// CHAT_SERVERS can replace.
 var connectionFlags = []string{"servers", "secret-file", "tls-ca", "tls-cert", "tls-key"}
 
 const connectionHelp = `
@@ -42,8 +43,8 @@ CHAT_SERVERS, CHAT_SECRET_FILE, CHAT_TLS_CA, CHAT_TLS_CERT and CHAT_TLS_KEY
 replace the flags of these names.
 `
 
-// tool is a subcommand for operators. It accepts the flags that usage contains and, if it is online, those for
-// connections.
+// tool is a subcommand for operators. It accepts the flags that usage contains
+// and, if it is online, those for connections.
 type tool struct {
 	name, usage, description string
 	online                   bool // it connects to a running cluster
@@ -61,7 +62,8 @@ func tools() []tool {
 		{"keep", "ID...", "cancel the removal of servers", true, keepServers},
 		{"transfer", "[ID]", "make a voter the leader; without an ID, select one", true, transferLeadership},
 		{"backup", "--to FILE", "write a backup", true, writeBackup},
-		{"admin", "COMMAND", "manage accounts, rooms, reports and settings", true, nil}, // see runAdmin
+		// see runAdmin
+		{"admin", "COMMAND", "manage accounts, rooms, reports and settings", true, nil},
 		{"verify", "PATH", "check a backup (- reads it from the input) or a stopped node's data", false, verifyData},
 		{"restore", "--from FILE --id ID --port PORT --data-dir DIR [--host HOST] [--reset-time]",
 			"create the first node of a new cluster from a backup", false, restoreBackup},
@@ -87,7 +89,8 @@ type toolFlags struct {
 	yes, ready, resetTime       bool
 }
 
-// runTool runs the tool that args[0] names. ok is false if there is no such tool.
+// runTool runs the tool that args[0] names. ok is false if there is no such
+// tool.
 func runTool(ctx context.Context, args []string, in io.Reader, out io.Writer) (ok bool, err error) {
 	if len(args) == 0 {
 		return false, nil
@@ -132,13 +135,15 @@ func (selected tool) execute(ctx context.Context, args []string, in io.Reader, o
 	case errors.Is(err, errNotConfirmed):
 		err = t.print(out, map[string]any{"done": false}, "nothing was done; add --yes to execute the steps")
 	case errors.Is(err, client.ErrNoLeader):
-		err = fmt.Errorf("%w; the command status shows which nodes to start", client.ErrNoLeader) // without the answer of each node
+		// without the answer of each node
+		err = fmt.Errorf("%w; the command status shows which nodes to start", client.ErrNoLeader)
 	}
 	return err
 }
 
-// checkOneCluster fails if a command that cannot be undone may have reached the wrong one of two clusters. The command change can
-// report success without --yes.
+// checkOneCluster fails if a command that cannot be undone may have reached the
+// wrong one of two clusters. The command change can report success without
+// --yes.
 func (t *toolFlags) checkOneCluster(ctx context.Context) error {
 	if !t.yes && t.name != "change" {
 		return nil
@@ -154,7 +159,8 @@ func (t *toolFlags) synopsis() string {
 	return strings.TrimSpace("standalone " + t.name + " " + t.usage)
 }
 
-// breakSynopsis breaks a line before optional flags, so that it fits into 80 columns.
+// breakSynopsis breaks a line before optional flags, so that it fits into 80
+// columns.
 func breakSynopsis(line string) string {
 	if len(line) > 80 {
 		if i := strings.LastIndex(line[:81], " ["); i > 4 {
@@ -200,7 +206,8 @@ func newToolFlags(selected tool) *toolFlags {
 	return t
 }
 
-// parse parses flags and arguments in any order, and checks that the required ones are there.
+// parse parses flags and arguments in any order, and checks that the required
+// ones are there.
 func (t *toolFlags) parse(args []string) error {
 	for {
 		if err := t.FlagSet.Parse(args); err != nil {
@@ -230,8 +237,8 @@ func (t *toolFlags) parse(args []string) error {
 	return t.checkUsage()
 }
 
-// checkUsage compares the flags and the number of arguments with those that usage contains. Those in brackets are
-// optional.
+// checkUsage compares the flags and the number of arguments with those that
+// usage contains. Those in brackets are optional.
 func (t *toolFlags) checkUsage() error {
 	most := 0
 	for i, w := range strings.Fields(t.usage) {
@@ -303,8 +310,8 @@ func (t *toolFlags) connect(ctx context.Context) (*chat.Cluster, error) {
 	return c, nil
 }
 
-// requestStatus returns the status of the leader or, if no leader is elected within electionTime, that of another node
-// with an empty Leader.
+// requestStatus returns the status of the leader or, if no leader is elected
+// within electionTime, that of another node with an empty Leader.
 func (t *toolFlags) requestStatus(ctx context.Context) (cluster.Status, error) {
 	for start := time.Now(); ; {
 		s, err := t.cluster.Status(ctx)
@@ -322,8 +329,9 @@ func (t *toolFlags) requestStatus(ctx context.Context) (cluster.Status, error) {
 	}
 }
 
-// callServers clears Alive for those servers that accept no connection. Without a leader, a node knows only from gossip
-// which servers answer, with a delay of some seconds.
+// callServers clears Alive for those servers that accept no connection. Without
+// a leader, a node knows only from gossip which servers answer, with a delay of
+// some seconds.
 func (t *toolFlags) callServers(ctx context.Context, servers []cluster.Server) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()

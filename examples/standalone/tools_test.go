@@ -36,13 +36,15 @@ func runProgram(t *testing.T, args ...string) (code int, out string) {
 	return code, string(b)
 }
 
-// startNodeProcess starts the program with an output, and kills it at the end of the test.
+// startNodeProcess starts the program with an output, and kills it at the end
+// of the test.
 func startNodeProcess(t *testing.T, out io.Writer, args ...string) *exec.Cmd {
 	t.Helper()
 	return startProcessWithEnv(t, out, nil, args...)
 }
 
-// startProcessWithEnv is startNodeProcess with additional environment variables.
+// startProcessWithEnv is startNodeProcess with additional environment
+// variables.
 func startProcessWithEnv(t *testing.T, out io.Writer, env []string, args ...string) *exec.Cmd {
 	t.Helper()
 	self, err := os.Executable()
@@ -74,8 +76,10 @@ func dial(t *testing.T, addr string) *client.Client {
 	return c
 }
 
-// TestTools backs up a running node and kills it. It then verifies its data, replays a copy, recovers the node, and
-// restores the backup with the subcommands of the program. The recovered and the restored node must have the message.
+// TestTools backs up a running node and kills it. It then verifies its data,
+// replays a copy, recovers the node, and restores the backup with the
+// subcommands of the program. The recovered and the restored node must have the
+// message.
 func TestTools(t *testing.T) {
 	heavy.OrRace(t)
 	t.Parallel()
@@ -108,7 +112,8 @@ func TestTools(t *testing.T) {
 	if _, err := c.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: "kept"}); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(backup+".tmp", nil, 0o644); err != nil { // writeBackup must not use this file, which others can read
+	// writeBackup must not use this file, which others can read
+	if err := os.WriteFile(backup+".tmp", nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	want(1, "use --secret-file", "backup", "--servers", addr, "--to", backup)

@@ -18,7 +18,8 @@ const (
 	password    = "correct horse battery"
 )
 
-// traffic consists of users that send numbered messages to a room, and one that receives them.
+// traffic consists of users that send numbered messages to a room, and one that
+// receives them.
 type traffic struct {
 	room          string
 	listener      *client.Client
@@ -39,7 +40,8 @@ type traffic struct {
 	changed     chan struct{}    // closed when latestAcked or received changes
 }
 
-// startTraffic creates the users and starts sending. Each sender waits for pause between two messages.
+// startTraffic creates the users and starts sending. Each sender waits for
+// pause between two messages.
 func startTraffic(ctx context.Context, addrs []string, pause time.Duration) (*traffic, error) {
 	t := &traffic{pause: pause, acked: map[string]client.Receipt{}, changed: make(chan struct{}), cancelSending: func() {}}
 	err := t.start(ctx, addrs)
@@ -89,7 +91,8 @@ func (t *traffic) addUser(ctx context.Context, name string, addrs []string) (*cl
 	return c, err
 }
 
-// registerAndLogin returns a client that is logged in as a user. It registers the user if necessary.
+// registerAndLogin returns a client that is logged in as a user. It registers
+// the user if necessary.
 func registerAndLogin(ctx context.Context, name string, addrs []string) (*client.Client, error) {
 	c, err := client.Dial(ctx, addrs)
 	if err != nil {
@@ -104,7 +107,8 @@ func registerAndLogin(ctx context.Context, name string, addrs []string) (*client
 	return c, nil
 }
 
-// sendMessages sends one message after the other until sendCtx ends. It waits for the result of the last one.
+// sendMessages sends one message after the other until sendCtx ends. It waits
+// for the result of the last one.
 func (t *traffic) sendMessages(sendCtx, ctx context.Context, c *client.Client, name string) {
 	for n := 1; sendCtx.Err() == nil; n++ {
 		time.Sleep(t.pause)
@@ -128,14 +132,16 @@ func (t *traffic) sendMessages(sendCtx, ctx context.Context, c *client.Client, n
 	}
 }
 
-// measureSendsFrom excludes messages that are sent before an instant from longestSend.
+// measureSendsFrom excludes messages that are sent before an instant from
+// longestSend.
 func (t *traffic) measureSendsFrom(start time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.measureFrom = start
 }
 
-// receiveMessages collects the messages that the listener receives, until ctx ends or the listener is closed.
+// receiveMessages collects the messages that the listener receives, until ctx
+// ends or the listener is closed.
 func (t *traffic) receiveMessages(ctx context.Context, events *client.Subscription) {
 	for e, err := range events.All(ctx) {
 		t.mu.Lock()
@@ -155,7 +161,8 @@ func (t *traffic) notifyLocked() {
 	t.changed = make(chan struct{})
 }
 
-// waitForReceipt waits until a message is acknowledged that was sent after an instant. It returns the time since then.
+// waitForReceipt waits until a message is acknowledged that was sent after an
+// instant. It returns the time since then.
 func (t *traffic) waitForReceipt(ctx context.Context, after time.Time) (time.Duration, error) {
 	for {
 		t.mu.Lock()
@@ -199,8 +206,8 @@ func (t *traffic) receipts() map[string]client.Receipt {
 	return maps.Clone(t.acked)
 }
 
-// collectViews returns the messages of the room as the subscriber has received them, and as the history of each node
-// contains them. Call it after stop.
+// collectViews returns the messages of the room as the subscriber has received
+// them, and as the history of each node contains them. Call it after stop.
 func (t *traffic) collectViews(ctx context.Context, p *localCluster) (map[string][]client.Message, error) {
 	views := map[string][]client.Message{}
 	for _, n := range p.nodes {
@@ -218,8 +225,9 @@ func (t *traffic) collectViews(ctx context.Context, p *localCluster) (map[string
 	return views, nil
 }
 
-// waitForDelivery waits until the listener has received the message with a sequence number, but not longer than a subscription
-// needs to switch to another node. It returns the received messages.
+// waitForDelivery waits until the listener has received the message with a
+// sequence number, but not longer than a subscription needs to switch to
+// another node. It returns the received messages.
 func (t *traffic) waitForDelivery(ctx context.Context, last uint64) []client.Message {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
@@ -238,7 +246,8 @@ func (t *traffic) waitForDelivery(ctx context.Context, last uint64) []client.Mes
 	}
 }
 
-// readHistory reads the messages of the room from one node, after the node has applied all acknowledged messages.
+// readHistory reads the messages of the room from one node, after the node has
+// applied all acknowledged messages.
 func (t *traffic) readHistory(ctx context.Context, n *nodeProcess) (all []client.Message, err error) {
 	dialNode := func(ctx context.Context, addr string) (net.Conn, error) {
 		if addr != n.addr { // the client knows the other nodes, but only this one may answer

@@ -11,15 +11,18 @@ import (
 )
 
 const (
-	// sendInterval is the time between two messages of the verifier. A user may send 50 a second.
+	// sendInterval is the time between two messages of the verifier. A user may
+	// send 50 a second.
 	sendInterval = 25 * time.Millisecond
-	// maxLatencies is the number of acknowledgements from which the percentiles are calculated.
+	// maxLatencies is the number of acknowledgements from which the percentiles
+	// are calculated.
 	maxLatencies = 1000
 	// deliveryTimeout limits the time until the last messages are delivered.
 	deliveryTimeout = 5 * time.Second
 )
 
-// verifier continuously sends numbered messages, and counts lost and duplicated ones.
+// verifier continuously sends numbered messages, and counts lost and duplicated
+// ones.
 type verifier struct {
 	clients       []*client.Client
 	cancel        context.CancelFunc
@@ -39,9 +42,10 @@ type verifier struct {
 	outage    time.Duration // from faultTime until a later send was acknowledged; 0 before
 }
 
-// counts contains numbers of messages. A message is lost if it was acknowledged, but a later one was delivered before it
-// or it was not delivered until the end. It is duplicated if it was delivered twice, or with another sequence number than
-// that of its receipt.
+// counts contains numbers of messages. A message is lost if it was
+// acknowledged, but a later one was delivered before it or it was not delivered
+// until the end. It is duplicated if it was delivered twice, or with another
+// sequence number than that of its receipt.
 type counts struct {
 	Sent         int     `json:"sent"`
 	Acknowledged int     `json:"acknowledged"`
@@ -52,8 +56,8 @@ type counts struct {
 	P99          float64 `json:"p99_ms"`
 }
 
-// startVerifier starts to send messages to a room as one user and to receive them as another. The verifier runs until
-// close, also after ctx has ended.
+// startVerifier starts to send messages to a room as one user and to receive
+// them as another. The verifier runs until close, also after ctx has ended.
 func startVerifier(ctx context.Context, addrs []string) (*verifier, error) {
 	ctxUntilClose, cancel := context.WithCancel(context.Background())
 	v := newVerifier()
@@ -105,7 +109,8 @@ func createOrJoinRoom(ctx context.Context, c *client.Client, name string) (clien
 	return room, err
 }
 
-// sendMessages sends a message every sendInterval. It waits for the result of each message before it sends the next one.
+// sendMessages sends a message every sendInterval. It waits for the result of
+// each message before it sends the next one.
 func (v *verifier) sendMessages(ctx context.Context, c *client.Client, room string) {
 	tick := time.NewTicker(sendInterval)
 	defer tick.Stop()
@@ -127,7 +132,8 @@ func (v *verifier) sendMessages(ctx context.Context, c *client.Client, room stri
 	}
 }
 
-// recordLatency records the latency of an acknowledged send. The first one that was started after a fault ends the outage.
+// recordLatency records the latency of an acknowledged send. The first one that
+// was started after a fault ends the outage.
 func (v *verifier) recordLatency(started time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -143,7 +149,8 @@ func (v *verifier) recordLatency(started time.Time) {
 	v.nextLatency = (v.nextLatency + 1) % maxLatencies
 }
 
-// recordReceipt records the acknowledgement of message n, and compares it with the delivered messages.
+// recordReceipt records the acknowledgement of message n, and compares it with
+// the delivered messages.
 func (v *verifier) recordReceipt(n int, seq uint64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -160,7 +167,8 @@ func (v *verifier) recordReceipt(n int, seq uint64) {
 	delete(v.unacknowledged, n)
 }
 
-// receiveMessages records the messages of the verifier that are delivered to the other user.
+// receiveMessages records the messages of the verifier that are delivered to
+// the other user.
 func (v *verifier) receiveMessages(ctx context.Context, events *client.Subscription, room string) {
 	for e, err := range events.All(ctx) {
 		if err != nil {
@@ -172,8 +180,9 @@ func (v *verifier) receiveMessages(ctx context.Context, events *client.Subscript
 	}
 }
 
-// recordDelivery records the delivery of message n. Each message is sent after the result of the previous one, so they
-// must be delivered in the order of their numbers.
+// recordDelivery records the delivery of message n. Each message is sent after
+// the result of the previous one, so they must be delivered in the order of
+// their numbers.
 func (v *verifier) recordDelivery(n int, seq uint64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -200,7 +209,8 @@ func (v *verifier) recordDelivery(n int, seq uint64) {
 	delete(v.undelivered, n)
 }
 
-// finish stops sending, and waits up to deliveryTimeout for acknowledged messages. It counts the missing ones as lost.
+// finish stops sending, and waits up to deliveryTimeout for acknowledged
+// messages. It counts the missing ones as lost.
 func (v *verifier) finish() counts {
 	v.cancelSending()
 	v.sender.Wait()
@@ -212,7 +222,8 @@ func (v *verifier) finish() counts {
 	return c
 }
 
-// undeliveredCount returns the number of acknowledged messages that have not been delivered.
+// undeliveredCount returns the number of acknowledged messages that have not
+// been delivered.
 func (v *verifier) undeliveredCount() int {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -241,14 +252,16 @@ func percentiles(latencies []time.Duration) (p50, p99 float64) {
 	return at(50), at(99)
 }
 
-// startOutage records a fault, and starts to measure the time without acknowledged writes.
+// startOutage records a fault, and starts to measure the time without
+// acknowledged writes.
 func (v *verifier) startOutage() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.faultTime, v.outage = time.Now(), 0
 }
 
-// lastOutage returns the time from the last fault until a write was acknowledged, or 0 if none has been.
+// lastOutage returns the time from the last fault until a write was
+// acknowledged, or 0 if none has been.
 func (v *verifier) lastOutage() time.Duration {
 	v.mu.Lock()
 	defer v.mu.Unlock()

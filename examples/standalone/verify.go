@@ -12,7 +12,8 @@ import (
 // maxFaults is the number of faults that a verifyResult describes.
 const maxFaults = 10
 
-// verifyResult contains the number of faults by kind, and descriptions of the first ones.
+// verifyResult contains the number of faults by kind, and descriptions of the
+// first ones.
 type verifyResult struct {
 	lost, duplicated, disorder int
 	faults                     []string
@@ -32,9 +33,11 @@ func (v *verifyResult) err() error {
 	return errors.New(strings.Join(v.faults, "\n"))
 }
 
-// verifyViews compares the receipts of the acknowledged messages, by text, with several views of the room. Each view must
-// contain every acknowledged message once, with the sequence number of its receipt. Sequence numbers must have no gaps,
-// the messages of each sender must be in the order of sending, and all views must be equal.
+// verifyViews compares the receipts of the acknowledged messages, by text, with
+// several views of the room. Each view must contain every acknowledged message
+// once, with the sequence number of its receipt. Sequence numbers must have no
+// gaps, the messages of each sender must be in the order of sending, and all
+// views must be equal.
 func verifyViews(acked map[string]client.Receipt, views map[string][]client.Message) (v verifyResult) {
 	var first string
 	for name, view := range views {
@@ -85,7 +88,8 @@ func verifyView(v *verifyResult, name string, acked map[string]client.Receipt, v
 	}
 }
 
-// messageText returns the text of the n-th message of a sender. messageNumber returns n.
+// messageText returns the text of the n-th message of a sender. messageNumber
+// returns n.
 func messageText(sender string, n int) string { return fmt.Sprintf("%s %d", sender, n) }
 
 func messageNumber(text string) (n int) {

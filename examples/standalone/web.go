@@ -15,9 +15,10 @@ import (
 	"example.com/chat/rpc/web"
 )
 
-// newWebHandler serves the chat of a node to browsers: the API under /chat/, and the web page. Service managers and load
-// balancers can check /livez and /readyz. Pages of the other nodes and of origins may call the API, too. addr is the address
-// of the node. pushKey is empty without push notifications.
+// newWebHandler serves the chat of a node to browsers: the API under /chat/,
+// and the web page. Service managers and load balancers can check /livez and
+// /readyz. Pages of the other nodes and of origins may call the API, too. addr
+// is the address of the node. pushKey is empty without push notifications.
 func newWebHandler(node *chat.Node, scheme, addr, pushKey string, origins []string) http.Handler {
 	nodeURLs := func() (urls []string) {
 		for _, s := range node.Status().Servers {
@@ -33,14 +34,17 @@ func newWebHandler(node *chat.Node, scheme, addr, pushKey string, origins []stri
 	mux.Handle("/chat/", http.StripPrefix("/chat", api))
 	mux.HandleFunc("GET /session.json", func(w http.ResponseWriter, r *http.Request) {
 		urls := nodeURLs()
-		if !slices.Contains(urls, scheme+"://"+r.Host) { // a proxy, or another name of this machine: the other nodes refuse the page
+		// a proxy, or another name of this machine: the other nodes refuse the
+		// page
+		if !slices.Contains(urls, scheme+"://"+r.Host) {
 			urls = nil
 		}
 		writeJSON(w, pageSession{Endpoints: chatURLs(urls), PushKey: pushKey})
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		// With TLS, web.Split takes a proxy for a browser if it also offers HTTP/1.1.
-		// The gRPC calls of such a proxy arrive here, and api understands them.
+		// With TLS, web.Split takes a proxy for a browser if it also offers
+		// HTTP/1.1. The gRPC calls of such a proxy arrive here, and api
+		// understands them.
 		if strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
 			api.ServeHTTP(w, r)
 			return
@@ -56,8 +60,8 @@ func newWebHandler(node *chat.Node, scheme, addr, pushKey string, origins []stri
 	}))
 }
 
-// withHealthChecks adds /livez and /readyz to a handler. Load balancers send any
-// Host or none, and some use the method OPTIONS, so neither is checked.
+// withHealthChecks adds /livez and /readyz to a handler. Load balancers send
+// any Host or none, and some use the method OPTIONS, so neither is checked.
 func withHealthChecks(node *chat.Node, next http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/livez", func(http.ResponseWriter, *http.Request) {}) // the process answers
@@ -72,9 +76,10 @@ func withHealthChecks(node *chat.Node, next http.Handler) http.Handler {
 	return mux
 }
 
-// checkHost refuses host names that are not in known, a list of URLs. Otherwise, a hostile web page could call a node in a
-// private network under a name of its own that leads to the node (DNS rebinding), and create an account. It could use neither
-// an IP address nor TLS for that.
+// checkHost refuses host names that are not in known, a list of URLs.
+// Otherwise, a hostile web page could call a node in a private network under a
+// name of its own that leads to the node (DNS rebinding), and create an
+// account. It could use neither an IP address nor TLS for that.
 func checkHost(next http.Handler, known func() []string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := (&url.URL{Host: r.Host}).Hostname()
@@ -126,7 +131,8 @@ func writeJSON(w http.ResponseWriter, v any) {
 	_ = json.NewEncoder(w).Encode(v) // fails if the client has disconnected
 }
 
-// awaitsVote reports whether the cluster needs the node as its next voter. Until then, a script must not stop another node.
+// awaitsVote reports whether the cluster needs the node as its next voter.
+// Until then, a script must not stop another node.
 func awaitsVote(s cluster.Status) bool {
 	return s.Voters%2 == 0 && s.Voters < 5 && // the default of MaxVoters
 		slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return v.ID == s.NodeID && v.Role == cluster.Standby && !v.Leaving })

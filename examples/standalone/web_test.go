@@ -24,8 +24,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// request sends an HTTP request with headers, such as "Origin: http://a", and returns the status and the body. The header Host
-// replaces the name of the server.
+// request sends an HTTP request with headers, such as "Origin: http://a", and
+// returns the status and the body. The header Host replaces the name of the
+// server.
 func request(t *testing.T, method, url, body string, headers ...string) (status int, response string, header http.Header) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
@@ -51,7 +52,8 @@ func request(t *testing.T, method, url, body string, headers ...string) (status 
 	return res.StatusCode, string(text), res.Header
 }
 
-// startDemoPage runs the demo with one node, and returns the URL of its page. stop ends the demo and returns its error.
+// startDemoPage runs the demo with one node, and returns the URL of its page.
+// stop ends the demo and returns its error.
 func startDemoPage(t *testing.T) (url string, stop func() error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -77,8 +79,9 @@ func startDemoPage(t *testing.T) (url string, stop func() error) {
 	return url, stop
 }
 
-// TestDemo_Host checks that only the page of the demo can kill the leader: not a page of another origin, not a page whose name
-// leads to this machine, and no link.
+// TestDemo_Host checks that only the page of the demo can kill the leader: not
+// a page of another origin, not a page whose name leads to this machine, and no
+// link.
 func TestDemo_Host(t *testing.T) {
 	heavy.OrRace(t)
 	t.Parallel()
@@ -119,8 +122,9 @@ func TestDemo_Host(t *testing.T) {
 	}
 }
 
-// TestDemoPage checks that the page gets sessions for its users, also after they have logged out, that the nodes accept its
-// calls, and that a second start with the same data creates nothing again.
+// TestDemoPage checks that the page gets sessions for its users, also after
+// they have logged out, that the nodes accept its calls, and that a second
+// start with the same data creates nothing again.
 func TestDemoPage(t *testing.T) {
 	t.Parallel()
 	url, stop := startDemoPage(t)
@@ -170,8 +174,9 @@ func TestDemoPage(t *testing.T) {
 	}
 }
 
-// TestRunNode_Web checks that a node serves the page, the API and events on its port, that it refuses pages of unknown origins,
-// and that it stops quickly although a browser receives events.
+// TestRunNode_Web checks that a node serves the page, the API and events on its
+// port, that it refuses pages of unknown origins, and that it stops quickly
+// although a browser receives events.
 func TestRunNode_Web(t *testing.T) {
 	t.Parallel()
 	ports, err := freePorts(randomPort(), 2)
@@ -231,7 +236,8 @@ func TestRunNode_Web(t *testing.T) {
 	if _, text, _ := request(t, "GET", "http://"+metrics+"/metrics", ""); !strings.Contains(text, `chat_ready{node_id="a"} 1`) {
 		t.Errorf("the metrics:\n%.1000s", text)
 	}
-	if res, err := http.Get("http://" + metrics + "/metrics?" + strings.Repeat("x", 32<<10)); err == nil { // or a reset
+	// or a reset
+	if res, err := http.Get("http://" + metrics + "/metrics?" + strings.Repeat("x", 32<<10)); err == nil {
 		if _ = res.Body.Close(); res.StatusCode == http.StatusOK {
 			t.Error("the port for metrics accepts a large header")
 		}
@@ -275,7 +281,8 @@ func TestRunNode_Web(t *testing.T) {
 	}
 }
 
-// checkReflection checks that tools such as grpcurl find the services of a node and their schema, and that the node is healthy.
+// checkReflection checks that tools such as grpcurl find the services of a node
+// and their schema, and that the node is healthy.
 func checkReflection(t *testing.T, addr string) {
 	t.Helper()
 	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
@@ -301,7 +308,8 @@ func checkReflection(t *testing.T, addr string) {
 	}
 }
 
-// checkWebTLS checks that a browser reaches the page of a node with HTTP/2, and returns the status and the text.
+// checkWebTLS checks that a browser reaches the page of a node with HTTP/2, and
+// returns the status and the text.
 func checkWebTLS(t *testing.T, addr, caFile string) (status int, text string) {
 	t.Helper()
 	f, err := parseFlags([]string{"--id", "x", "--tls-ca", caFile}, io.Discard)
@@ -329,7 +337,8 @@ func checkWebTLS(t *testing.T, addr, caFile string) (status int, text string) {
 	return res.StatusCode, string(body)
 }
 
-// TestAwaitsVote: a node with a new disk is not ready while the loss of another disk would cost the majority.
+// TestAwaitsVote: a node with a new disk is not ready while the loss of another
+// disk would cost the majority.
 func TestAwaitsVote(t *testing.T) {
 	for _, tt := range []struct {
 		voters int

@@ -1,10 +1,12 @@
-// Command webhook sends the events of a chat to another program, as signed webhooks (https://www.standardwebhooks.com). It runs
-// a node and a receiver, sends a message, and prints what the receiver has verified:
+// Command webhook sends the events of a chat to another program, as signed
+// webhooks (https://www.standardwebhooks.com). It runs a node and a receiver,
+// sends a message, and prints what the receiver has verified:
 //
 //	go run ./examples/webhook
 //
-// Copy sender.go into your host program. receiver.go shows the other side; libraries for Standard Webhooks do the same in other
-// languages. The body of a request is one chat.v1.Event as JSON.
+// Copy sender.go into your host program. receiver.go shows the other side;
+// libraries for Standard Webhooks do the same in other languages. The body of a
+// request is one chat.v1.Event as JSON.
 package main
 
 import (
@@ -31,7 +33,8 @@ func main() {
 func run() (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	// A real program loads a secret that all nodes and the receiver share. Libraries expect it as "whsec_" and its base64 form.
+	// A real program loads a secret that all nodes and the receiver share.
+	// Libraries expect it as "whsec_" and its base64 form.
 	secret := []byte(rand.Text())
 
 	received := make(chan struct{})
@@ -51,7 +54,8 @@ func run() (err error) {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	node, err := chat.New(chat.Options{
-		NodeID: "node1", DataDir: dir, Advertise: "localhost:8443", BootstrapExpect: 1, // without a server; see examples/embed
+		// without a server; see examples/embed
+		NodeID: "node1", DataDir: dir, Advertise: "localhost:8443", BootstrapExpect: 1,
 		Sinks: map[string]chat.Sink{"webhook": {Deliver: sender{receiver.URL, secret}.deliver}},
 	})
 	if err != nil {

@@ -36,7 +36,8 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-// An event that the receiver has not processed is an error, so that the node repeats it.
+// An event that the receiver has not processed is an error, so that the node
+// repeats it.
 func TestDeliver_Fails(t *testing.T) {
 	secret, mux := []byte("secret"), http.NewServeMux()
 	mux.Handle("/other-secret", newReceiver([]byte("other"), func(client.Event) error { return nil }))

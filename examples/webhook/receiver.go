@@ -17,12 +17,15 @@ import (
 
 const (
 	maxBodyBytes = 1 << 20
-	// maxAge limits the time in which somebody who has recorded a request can repeat it.
+	// maxAge limits the time in which somebody who has recorded a request can
+	// repeat it.
 	maxAge = 5 * time.Minute
 )
 
-// newReceiver returns a handler that calls process for each event with a valid signature. An event can arrive more than once. If
-// that matters, process stores the cursor in the same transaction as its result, and ignores cursors that it knows.
+// newReceiver returns a handler that calls process for each event with a valid
+// signature. An event can arrive more than once. If that matters, process
+// stores the cursor in the same transaction as its result, and ignores cursors
+// that it knows.
 func newReceiver(secret []byte, process func(client.Event) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
@@ -31,7 +34,8 @@ func newReceiver(secret []byte, process func(client.Event) error) http.HandlerFu
 		}
 		var e chatpb.Event
 		if err == nil {
-			err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(body, &e) // later versions add fields
+			// later versions add fields
+			err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(body, &e)
 		}
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
@@ -41,14 +45,16 @@ func newReceiver(secret []byte, process func(client.Event) error) http.HandlerFu
 	}
 }
 
-// verify checks the signature and the age of a request. body must be the bytes that were received.
+// verify checks the signature and the age of a request. body must be the bytes
+// that were received.
 func verify(secret []byte, h http.Header, body []byte, now time.Time) error {
 	timestamp := h.Get("Webhook-Timestamp")
 	if seconds, err := strconv.ParseInt(timestamp, 10, 64); err != nil || now.Sub(time.Unix(seconds, 0)).Abs() > maxAge {
 		return errors.New("the timestamp is not the current time")
 	}
 	want := sign(secret, h.Get("Webhook-Id"), timestamp, body)
-	for signature := range strings.FieldsSeq(h.Get("Webhook-Signature")) { // several while a sender changes its secret
+	// several while a sender changes its secret
+	for signature := range strings.FieldsSeq(h.Get("Webhook-Signature")) {
 		if hmac.Equal([]byte(signature), []byte(want)) {
 			return nil
 		}

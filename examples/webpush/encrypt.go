@@ -13,7 +13,8 @@ import (
 	"slices"
 )
 
-// encrypt returns the body of a push message, which only the browser can read (RFC 8291).
+// encrypt returns the body of a push message, which only the browser can read
+// (RFC 8291).
 func encrypt(sub subscription, content []byte) ([]byte, error) {
 	key, err := ecdh.P256().GenerateKey(rand.Reader)
 	if err != nil {

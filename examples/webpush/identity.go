@@ -15,7 +15,8 @@ import (
 
 var base64URL = base64.RawURLEncoding
 
-// identity proves to a push service that a message comes from the server for which the browser has subscribed (VAPID, RFC 8292).
+// identity proves to a push service that a message comes from the server for
+// which the browser has subscribed (VAPID, RFC 8292).
 type identity struct {
 	key                *ecdsa.PrivateKey
 	publicKey, contact string
@@ -40,9 +41,11 @@ func newIdentity(secret []byte, contact string) (id identity, err error) {
 	return identity{key, base64URL.EncodeToString(public), contact}, err
 }
 
-// authorization returns the header for requests to the push service with an origin.
+// authorization returns the header for requests to the push service with an
+// origin.
 func (id identity) authorization(origin string) (string, error) {
-	claims, _ := json.Marshal(map[string]any{"aud": origin, "exp": time.Now().Add(12 * time.Hour).Unix(), "sub": id.contact}) // never fails
+	// never fails
+	claims, _ := json.Marshal(map[string]any{"aud": origin, "exp": time.Now().Add(12 * time.Hour).Unix(), "sub": id.contact})
 	signed := base64URL.EncodeToString([]byte(`{"typ":"JWT","alg":"ES256"}`)) + "." + base64URL.EncodeToString(claims)
 	hash := sha256.Sum256([]byte(signed))
 	r, s, err := ecdsa.Sign(rand.Reader, id.key, hash[:])

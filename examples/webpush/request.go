@@ -22,7 +22,8 @@ type subscription struct {
 	Keys     struct{ P256dh, Auth string }
 }
 
-// postMessage sends a push message (RFC 8030). Its errors do not contain the endpoint, which is confidential.
+// postMessage sends a push message (RFC 8030). Its errors do not contain the
+// endpoint, which is confidential.
 func (s *Sender) postMessage(ctx context.Context, token string, content []byte) error {
 	var sub subscription
 	if json.Unmarshal([]byte(token), &sub) != nil {
@@ -48,15 +49,18 @@ func (s *Sender) postMessage(ctx context.Context, token string, content []byte) 
 	if err != nil {
 		return fmt.Errorf("%s: %w", req.URL.Host, errors.Unwrap(err))
 	}
-	_ = res.Body.Close()                                                                                 // only the status counts
-	if code := res.StatusCode; code/100 != 2 && code != http.StatusGone && code != http.StatusNotFound { // these two: unsubscribed
+	// only the status counts
+	_ = res.Body.Close()
+	// these two: unsubscribed
+	if code := res.StatusCode; code/100 != 2 && code != http.StatusGone && code != http.StatusNotFound {
 		return fmt.Errorf("%s answers with status %d", req.URL.Host, code)
 	}
 	return nil
 }
 
-// newPublicClient returns a client with which users cannot reach the network of the operator. It checks the address of each
-// connection, because a name can lead anywhere. For the same reason it uses no proxy and follows no redirect.
+// newPublicClient returns a client with which users cannot reach the network of
+// the operator. It checks the address of each connection, because a name can
+// lead anywhere. For the same reason it uses no proxy and follows no redirect.
 func newPublicClient() *http.Client {
 	dialer := &net.Dialer{Timeout: requestTimeout, Control: func(_, address string, _ syscall.RawConn) error { return checkAddress(address) }}
 	return &http.Client{
@@ -72,7 +76,8 @@ func newPublicClient() *http.Client {
 var (
 	errNotPublic = errors.New("not port 443 of a public address")
 	publicIPv6   = netip.MustParsePrefix("2000::/3")
-	// specialNetworks are not public or lead to IPv4 addresses, although package netip counts them as global (RFC 6890).
+	// specialNetworks are not public or lead to IPv4 addresses, although
+	// package netip counts them as global (RFC 6890).
 	specialNetworks = []netip.Prefix{
 		netip.MustParsePrefix("0.0.0.0/8"), netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("192.0.0.0/24"),
 		netip.MustParsePrefix("198.18.0.0/15"), netip.MustParsePrefix("240.0.0.0/4"),

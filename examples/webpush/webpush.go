@@ -1,5 +1,7 @@
-// Package webpush notifies browsers of new messages with Web Push (RFC 8030, 8291 and 8292). It is meant to be copied into other
-// programs. examples/standalone uses it, and push.js of examples/page is the part for the browser.
+// Package webpush notifies browsers of new messages with Web Push (RFC 8030,
+// 8291 and 8292). It is meant to be copied into other programs.
+// examples/standalone uses it, and push.js of examples/page is the part for the
+// browser.
 //
 //	push, err := webpush.New(secret, "mailto:admin@example.com", logger)
 //	defer push.Close()
@@ -10,24 +12,32 @@
 //	}}
 //	node, err = chat.New(options)
 //
-// A page subscribes with Sender.PublicKey, and stores its PushSubscription as JSON in the push token of its session.
-// With chat.Options.Authenticator there are no push tokens: store the subscriptions with the devices in your own database, and
-// look them up by Recipient.User.
+// A page subscribes with Sender.PublicKey, and stores its PushSubscription as
+// JSON in the push token of its session. With chat.Options.Authenticator there
+// are no push tokens: store the subscriptions with the devices in your own
+// database, and look them up by Recipient.User.
 //
-// Users choose the endpoints, so the sink does not wait for them: each notification has one attempt in the background. It is lost
-// if the push service refuses it, or if the process is killed during the attempt. The message stays unread in any case.
+// Users choose the endpoints, so the sink does not wait for them: each
+// notification has one attempt in the background. It is lost if the push
+// service refuses it, or if the process is killed during the attempt. The
+// message stays unread in any case.
 //
 // # FCM and APNs
 //
-// A mobile app stores its device token as the push token, with a prefix such as "fcm:" or "apns:" by which postMessage selects
-// the service. For Android, post {"message": {"token": …, "notification": {"title": …, "body": …}}} to
-// https://fcm.googleapis.com/v1/projects/PROJECT/messages:send, with the OAuth token of a service account. For iOS, post
-// {"aps": {"alert": {"title": …, "body": …}, "badge": …}} over HTTP/2 to https://api.push.apple.com/3/device/TOKEN, with a
-// JWT of your team, the bundle ID in apns-topic, and "alert" in apns-push-type. Put the room ID into android.notification.tag or
-// apns-collapse-id, so that a repeated notification replaces the first one. Both services can read the content. To avoid that,
+// A mobile app stores its device token as the push token, with a prefix such as
+// "fcm:" or "apns:" by which postMessage selects the service. For Android, post
+// {"message": {"token": …, "notification": {"title": …, "body": …}}} to
+// https://fcm.googleapis.com/v1/projects/PROJECT/messages:send, with the OAuth
+// token of a service account. For iOS, post {"aps": {"alert": {"title": …,
+// "body": …}, "badge": …}} over HTTP/2 to
+// https://api.push.apple.com/3/device/TOKEN, with a JWT of your team, the
+// bundle ID in apns-topic, and "alert" in apns-push-type. Put the room ID into
+// android.notification.tag or apns-collapse-id, so that a repeated notification
+// replaces the first one. Both services can read the content. To avoid that,
 // send only the room and the number of the message, and let the app load it.
 //
-// An app in the background must close its event stream, or subscribe with away. A user who is online gets no notifications.
+// An app in the background must close its event stream, or subscribe with away.
+// A user who is online gets no notifications.
 package webpush
 
 import (
@@ -47,18 +57,22 @@ import (
 )
 
 const (
-	// maxRequests is the number of concurrent requests. Each user has at most one.
+	// maxRequests is the number of concurrent requests. Each user has at most
+	// one.
 	maxRequests = 256
-	// maxUsers is the number of users for whom notifications wait, and maxQueued the number of notifications for each of them.
+	// maxUsers is the number of users for whom notifications wait, and
+	// maxQueued the number of notifications for each of them.
 	maxUsers, maxQueued = 10_000, 8
-	// A request that takes longer than slowRequest is followed by a pause of slowFactor times its duration for the same user. So
-	// it takes thousands of hostile accounts to occupy all requests permanently.
+	// A request that takes longer than slowRequest is followed by a pause of
+	// slowFactor times its duration for the same user. So it takes thousands of
+	// hostile accounts to occupy all requests permanently.
 	slowRequest, slowFactor = time.Second, 10
 	// closeTimeout is the time for which Close waits for notifications.
 	closeTimeout = 2 * time.Second
 )
 
-// Sender sends notifications. It has one goroutine for each user with waiting notifications.
+// Sender sends notifications. It has one goroutine for each user with waiting
+// notifications.
 type Sender struct {
 	identity
 	client          *http.Client
@@ -69,24 +83,29 @@ type Sender struct {
 	cancel     context.CancelFunc
 	goroutines sync.WaitGroup
 
-	mu     sync.Mutex                // guards queues
-	queues map[string][]notification // by user; the entry exists while the goroutine of the user runs
+	mu sync.Mutex // guards queues
+	// by user; the entry exists while the goroutine of the user runs
+	queues map[string][]notification
 }
 
-// notification is the content of a push message, for push-worker.js of examples/page.
+// notification is the content of a push message, for push-worker.js of
+// examples/page.
 type notification struct {
-	Title  string `json:"title"`
-	Body   string `json:"body"`
-	Tag    string `json:"tag"`    // room or thread; a notification replaces an earlier one with the same tag
+	Title string `json:"title"`
+	Body  string `json:"body"`
+	// room or thread; a notification replaces an earlier one with the same tag
+	Tag    string `json:"tag"`
 	RoomID string `json:"roomId"` // room to open
 	Badge  int    `json:"badge"`
 
 	tokens []string
 }
 
-// New returns a Sender. Its key depends only on secret, which has at least 32 random bytes and is the same on all nodes. After a
-// change of the secret, a browser receives nothing until it opens the page again, so do not use the cluster secret. contact is a
-// mailto: or https: URL at which push services reach the operator. log receives an info line for each failed request.
+// New returns a Sender. Its key depends only on secret, which has at least 32
+// random bytes and is the same on all nodes. After a change of the secret, a
+// browser receives nothing until it opens the page again, so do not use the
+// cluster secret. contact is a mailto: or https: URL at which push services
+// reach the operator. log receives an info line for each failed request.
 func New(secret []byte, contact string, log *zap.Logger) (*Sender, error) {
 	id, err := newIdentity(secret, contact)
 	if err != nil {
@@ -103,7 +122,8 @@ func New(secret []byte, contact string, log *zap.Logger) (*Sender, error) {
 // PublicKey returns the applicationServerKey for PushManager.subscribe.
 func (s *Sender) PublicKey() string { return s.publicKey }
 
-// Close waits up to two seconds for the remaining notifications, and ends the goroutines. Call it after the node has stopped.
+// Close waits up to two seconds for the remaining notifications, and ends the
+// goroutines. Call it after the node has stopped.
 func (s *Sender) Close() {
 	defer time.AfterFunc(closeTimeout, s.cancel).Stop()
 	s.goroutines.Wait()
@@ -111,7 +131,8 @@ func (s *Sender) Close() {
 	s.client.CloseIdleConnections()
 }
 
-// Deliver notifies the recipients of the new messages among the events of a sink.
+// Deliver notifies the recipients of the new messages among the events of a
+// sink.
 func (s *Sender) Deliver(ctx context.Context, node *chat.Node, events []chat.Event) error {
 	for _, e := range selectMessages(events) {
 		n := newNotification(e)
@@ -127,8 +148,9 @@ func (s *Sender) Deliver(ctx context.Context, node *chat.Node, events []chat.Eve
 	return nil
 }
 
-// selectMessages returns the new messages, without those whose notifications a later message would replace. So a user who floods
-// a large room causes few calls of Recipients.
+// selectMessages returns the new messages, without those whose notifications a
+// later message would replace. So a user who floods a large room causes few
+// calls of Recipients.
 func selectMessages(events []chat.Event) (selected []chat.Event) {
 	for _, e := range events {
 		m := e.Message
@@ -154,7 +176,8 @@ func newNotification(e chat.Event) notification {
 	return n
 }
 
-// enqueue adds a notification, which replaces a waiting one with the same tag or, in a full queue, the oldest one.
+// enqueue adds a notification, which replaces a waiting one with the same tag
+// or, in a full queue, the oldest one.
 func (s *Sender) enqueue(ctx context.Context, node *chat.Node, user string, n notification) error {
 	select {
 	case s.users <- struct{}{}:
@@ -191,7 +214,8 @@ func (s *Sender) dequeue(user string) (n notification, ok bool) {
 	return queue[0], true
 }
 
-// notifyUser sends a notification to each device of a user, the newest session first.
+// notifyUser sends a notification to each device of a user, the newest session
+// first.
 func (s *Sender) notifyUser(node *chat.Node, user string, n notification) {
 	content := sync.OnceValue(func() []byte {
 		n.Badge, _ = node.Badge(user) // 0 if the node has stopped

@@ -64,7 +64,8 @@ func TestEncrypt_RFC8291(t *testing.T) {
 	}
 }
 
-// pushService checks requests as a push service does, and decrypts them as the browser does.
+// pushService checks requests as a push service does, and decrypts them as the
+// browser does.
 type pushService struct {
 	serverKey string
 	received  chan string
@@ -160,7 +161,8 @@ func TestSelectMessages(t *testing.T) {
 	}
 }
 
-// A user is notified at once, and only once, although the endpoints of others hang or fail.
+// A user is notified at once, and only once, although the endpoints of others
+// hang or fail.
 func TestDeliver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, service := newSender(t), newPushService(t)

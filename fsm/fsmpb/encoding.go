@@ -1,9 +1,11 @@
-// Package fsmpb contains the schema of the raft log and of the records in the state, and functions that encode
-// and decode them.
+// Package fsmpb contains the schema of the raft log and of the records in the
+// state, and functions that encode and decode them.
 //
-// google.golang.org/protobuf encodes most types, by reflection. The log entry and the records that every message
-// reads or writes have generated code without reflection (vtprotobuf), which saves a fifth of the CPU time of
-// applying a message. .buf/buf.gen.yaml lists them. Both encode a value to the same bytes.
+// google.golang.org/protobuf encodes most types, by reflection. The log entry
+// and the records that every message reads or writes have generated code
+// without reflection (vtprotobuf), which saves a fifth of the CPU time of
+// applying a message. .buf/buf.gen.yaml lists them. Both encode a value to the
+// same bytes.
 package fsmpb
 
 import (
@@ -12,7 +14,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// vtMessage is implemented by the types for which vtprotobuf has generated code.
+// vtMessage is implemented by the types for which vtprotobuf has generated
+// code.
 type vtMessage interface {
 	Reset()
 	SizeVT() int
@@ -40,10 +43,13 @@ func Unmarshal(b []byte, m proto.Message) error {
 			return nil
 		}
 	}
-	return proto.Unmarshal(b, m) // also accepts what UnmarshalVT does not, such as a known field of another type
+	// also accepts what UnmarshalVT does not, such as a known field of another
+	// type
+	return proto.Unmarshal(b, m)
 }
 
-// UnmarshalEntry is Unmarshal for an entry. It reuses the memory of e, its commands and their payloads.
+// UnmarshalEntry is Unmarshal for an entry. It reuses the memory of e, its
+// commands and their payloads.
 func UnmarshalEntry(b []byte, e *Entry) error {
 	e.ResetVT()
 	if e.UnmarshalVT(b) == nil && !hasUnknownFields(e) {
@@ -52,9 +58,9 @@ func UnmarshalEntry(b []byte, e *Entry) error {
 	return proto.Unmarshal(b, e)
 }
 
-// hasUnknownFields reports whether UnmarshalVT has found unknown fields, also in
-// nested messages. Its result is then not that of proto.Unmarshal: it takes some
-// damaged bytes for unknown fields, and does not shorten padded tags.
+// hasUnknownFields reports whether UnmarshalVT has found unknown fields, also
+// in nested messages. Its result is then not that of proto.Unmarshal: it takes
+// some damaged bytes for unknown fields, and does not shorten padded tags.
 func hasUnknownFields[M proto.Message](m M) bool {
 	var nested bool
 	switch m := any(m).(type) {

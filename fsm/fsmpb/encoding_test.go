@@ -12,12 +12,14 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// generatedTypes are the types with generated code, as listed in .buf/buf.gen.yaml, and the types of their fields.
+// generatedTypes are the types with generated code, as listed in
+// .buf/buf.gen.yaml, and the types of their fields.
 var generatedTypes = []proto.Message{
 	new(Account), new(Room), new(Member), new(Message), new(Operation), new(Result), new(Command), new(Entry), new(SinkEvents),
 }
 
-// randomMessage sets the fields of a message to random values, most of them limits of their type.
+// randomMessage sets the fields of a message to random values, most of them
+// limits of their type.
 func randomMessage(r *rand.Rand, m protoreflect.Message) {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
@@ -67,8 +69,9 @@ func randomValue(r *rand.Rand, f protoreflect.FieldDescriptor) protoreflect.Valu
 	}
 }
 
-// checkUnmarshal decodes b into m, which contains old data, and compares the result with that of proto.Unmarshal.
-// Bytes that proto.Unmarshal refuses may be accepted, because vtprotobuf checks less.
+// checkUnmarshal decodes b into m, which contains old data, and compares the
+// result with that of proto.Unmarshal. Bytes that proto.Unmarshal refuses may
+// be accepted, because vtprotobuf checks less.
 func checkUnmarshal(t *testing.T, b []byte, m proto.Message) {
 	t.Helper()
 	want := m.ProtoReflect().New().Interface()
@@ -85,8 +88,10 @@ func checkUnmarshal(t *testing.T, b []byte, m proto.Message) {
 	}
 }
 
-// TestEncoding_SameAsProtobuf requires that generated code and google.golang.org/protobuf encode values to the same
-// bytes, and decode bytes to the same values. Otherwise, nodes with and without the generated code would diverge.
+// TestEncoding_SameAsProtobuf requires that generated code and
+// google.golang.org/protobuf encode values to the same bytes, and decode bytes
+// to the same values. Otherwise, nodes with and without the generated code
+// would diverge.
 func TestEncoding_SameAsProtobuf(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, kind := range generatedTypes {
@@ -114,8 +119,9 @@ func TestEncoding_SameAsProtobuf(t *testing.T) {
 	}
 }
 
-// TestUnmarshalEntry_Damaged decodes valid and damaged entries into the same memory. It requires the results of
-// proto.Unmarshal, errors included, and that nothing of the previous entry remains.
+// TestUnmarshalEntry_Damaged decodes valid and damaged entries into the same
+// memory. It requires the results of proto.Unmarshal, errors included, and that
+// nothing of the previous entry remains.
 func TestUnmarshalEntry_Damaged(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	got := new(Entry)
@@ -162,7 +168,8 @@ func damage(r *rand.Rand, b []byte) []byte {
 	}
 }
 
-// FuzzUnmarshal searches for bytes that generated code decodes in another way than google.golang.org/protobuf.
+// FuzzUnmarshal searches for bytes that generated code decodes in another way
+// than google.golang.org/protobuf.
 func FuzzUnmarshal(f *testing.F) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for i, kind := range generatedTypes {
@@ -174,7 +181,8 @@ func FuzzUnmarshal(f *testing.F) {
 			}
 		}
 	}
-	paddedTag := []byte{0xf2, 0xff, 0, 0} // of an unknown field, at the top and in each nested message
+	// of an unknown field, at the top and in each nested message
+	paddedTag := []byte{0xf2, 0xff, 0, 0}
 	for i, kind := range generatedTypes {
 		f.Add(uint8(i), paddedTag)
 		fields := kind.ProtoReflect().Descriptor().Fields()

@@ -6,14 +6,19 @@ import (
 	"example.com/chat/fsm/fsmpb"
 )
 
-// access is the access of an account to the messages of a room, which may be a thread. Everything that reads or changes messages
-// begins with it. Commands that change rooms and roles begin with a membership instead, so that threads do not exist for them.
+// access is the access of an account to the messages of a room, which may be a
+// thread. Everything that reads or changes messages begins with it. Commands
+// that change rooms and roles begin with a membership instead, so that threads
+// do not exist for them.
 type access struct {
 	account, room uint64
 	rec           *fsmpb.Room
-	member        *fsmpb.Member // with the read marker; in a thread, Left means that the account does not follow it
+	// with the read marker; in a thread, Left means that the account does not
+	// follow it
+	member *fsmpb.Member
 
-	// The fields below determine the permissions. For a thread, they belong to its parent, and otherwise to the room itself.
+	// The fields below determine the permissions. For a thread, they belong to
+	// its parent, and otherwise to the room itself.
 
 	parent       *fsmpb.Room
 	parentMember *fsmpb.Member
@@ -44,7 +49,8 @@ func (r *reader) threadAccess(account, thread uint64, rec *fsmpb.Room) (access, 
 	return access{account, thread, rec, r.follower(account, thread), parent, m, roleOf(parent, account, m)}, nil
 }
 
-// hidesThread reports whether a room hides a thread from a member, because it hides the root message.
+// hidesThread reports whether a room hides a thread from a member, because it
+// hides the root message.
 func hidesThread(parent *fsmpb.Room, m *fsmpb.Member, thread *fsmpb.Room) bool {
 	return parent.Rules.GetHideHistory() && thread.RootSeq <= m.JoinedSeq
 }
@@ -66,10 +72,12 @@ func (a *access) mayMentionEveryone() bool {
 	return allows(a.parent.Rules.GetMentionEveryone(), RoleModerator, a.role)
 }
 
-// firstReadable returns the number of the first message that the account may read.
+// firstReadable returns the number of the first message that the account may
+// read.
 func (a *access) firstReadable() uint64 { return firstReadable(a.rec, a.member) }
 
-// putMember writes the record with the read marker and the settings of the account.
+// putMember writes the record with the read marker and the settings of the
+// account.
 func (t *tx) putMember(a *access) {
 	letter := byte(keyMember)
 	if a.isThread() {
@@ -78,7 +86,8 @@ func (t *tx) putMember(a *access) {
 	t.put(t.newKey(letter, a.account, a.room), a.member)
 }
 
-// parentOf returns the room whose rules apply to a room: the parent of a thread, and otherwise the room itself.
+// parentOf returns the room whose rules apply to a room: the parent of a
+// thread, and otherwise the room itself.
 func (r *reader) parentOf(rec *fsmpb.Room) *fsmpb.Room {
 	if rec.GetKind() == Thread {
 		return r.room(rec.Parent)
@@ -86,7 +95,8 @@ func (r *reader) parentOf(rec *fsmpb.Room) *fsmpb.Room {
 	return rec
 }
 
-// CanRead reports whether an account may read the room or the message of an event.
+// CanRead reports whether an account may read the room or the message of an
+// event.
 func (v *View) CanRead(account uint64, e *Event) (bool, error) {
 	if e.Parent != 0 {
 		parent, m, refusal := v.membership(account, e.Parent)

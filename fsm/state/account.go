@@ -19,10 +19,12 @@ const (
 
 func kindOf(a *fsmpb.Account) AccountKind { return cmp.Or(a.GetKind(), Person) }
 
-// noPassword is auth.NoPassword, which is stored in place of the hash for an account without a password.
+// noPassword is auth.NoPassword, which is stored in place of the hash for an
+// account without a password.
 const noPassword = "!"
 
-// registerAccount creates the account of a person who registers, or of a user of the host program.
+// registerAccount creates the account of a person who registers, or of a user
+// of the host program.
 func (t *tx) registerAccount(c *RegisterAccount) *Result {
 	if c.PasswordHash != noPassword && t.settings().GetRegistrationClosed() {
 		return newRefusal(fsmpb.Reason_REASON_REGISTRATION_CLOSED)
@@ -45,8 +47,9 @@ func (t *tx) addAccount(name, passwordHash string) (id uint64, a *fsmpb.Account,
 	return id, a, nil
 }
 
-// changePassword replaces the password hash and ends all other sessions of the account. It is refused if the
-// password was changed after the node had checked the old one.
+// changePassword replaces the password hash and ends all other sessions of the
+// account. It is refused if the password was changed after the node had checked
+// the old one.
 func (t *tx) changePassword(c *ChangePassword) *Result {
 	a := t.activeAccount(t.account)
 	switch {
@@ -82,7 +85,8 @@ func (t *tx) updateAccount(c *UpdateAccount) *Result {
 	return t.recordAccount(t.account, a, profile)
 }
 
-// recordAccount writes the records of a changed account, and announces the change to its sessions.
+// recordAccount writes the records of a changed account, and announces the
+// change to its sessions.
 func (t *tx) recordAccount(account uint64, a *fsmpb.Account, profile *fsmpb.Profile) *Result {
 	e := Event{Kind: AccountChanged, Account: account, Object: newAccount(account, a, profile)}
 	p := t.recordAccountChange(&fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Account{Account: true}}, cursor.At(profile.ChangeIndex, profile.ChangeNumber), e)
@@ -104,8 +108,9 @@ func (t *tx) deleteAccount(c *DeleteAccount) *Result {
 	return t.removeAccount(t.account, a, c.Erase)
 }
 
-// removeAccount frees the name, ends all sessions, and ends all memberships except those in direct rooms.
-// The messages of the account remain. They refer to its record, which remains without personal data.
+// removeAccount frees the name, ends all sessions, and ends all memberships
+// except those in direct rooms. The messages of the account remain. They refer
+// to its record, which remains without personal data.
 func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result {
 	t.unlistGuest(account, a)
 	t.endSessions(account, 0)
@@ -212,15 +217,16 @@ func (v *View) Account(id uint64) (a Account, ok bool, err error) {
 	return newAccount(id, rec, v.profile(id)), true, v.err
 }
 
-// SeesPresence reports whether a viewer may know when an account is or was online.
+// SeesPresence reports whether a viewer may know when an account is or was
+// online.
 func (v *View) SeesPresence(viewer, account uint64) (bool, error) {
 	hidden := v.account(viewer).GetHidePresence() || v.account(account).GetHidePresence() || v.blocks(account, viewer)
 	return viewer == account || !hidden, v.err
 }
 
-// Accounts calls f for each account whose name matches and comes after afterName, sorted by name, until f
-// returns false. It examines at most limit names. next is the afterName for the following call, and empty at
-// the end.
+// Accounts calls f for each account whose name matches and comes after
+// afterName, sorted by name, until f returns false. It examines at most limit
+// names. next is the afterName for the following call, and empty at the end.
 func (v *View) Accounts(afterName string, limit int, match func(name string) bool, f func(Account) bool) (next string, err error) {
 	return v.scanNames(keyName, afterName, limit, match, func(id uint64) bool {
 		a := v.account(id)

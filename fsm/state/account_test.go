@@ -40,7 +40,8 @@ func TestChangePassword(t *testing.T) {
 	h.mustApply(here, &ChangePassword{PasswordHash: "new", PasswordVersion: 1})
 	h.checkRefused(here, nil, &ChangePassword{PasswordHash: "newer", PasswordVersion: 1}, chaterr.ErrPasswordChanged)
 	h.checkRefused(there, nil, &RevokeSession{}, chaterr.ErrUnauthenticated)
-	// A login whose password was checked before the change makes no session after it.
+	// A login whose password was checked before the change makes no session
+	// after it.
 	h.checkRefused(Actor{}, nil, &CreateSession{Account: here.Account, TokenHash: tokenHash("x"), PasswordVersion: 1}, chaterr.ErrPasswordChanged)
 	h.login(here.Account, 2)
 	h.mustApply(here, &RevokeSession{})
@@ -113,7 +114,8 @@ func TestView_Accounts(t *testing.T) {
 	}
 }
 
-// TestDeleteAccount_HiddenReadMarker: the deletion removes the privacy settings, but does not reveal what they have hidden.
+// TestDeleteAccount_HiddenReadMarker: the deletion removes the privacy
+// settings, but does not reveal what they have hidden.
 func TestDeleteAccount_HiddenReadMarker(t *testing.T) {
 	h := newHarness(t)
 	alice, bob := h.addUser("alice"), h.addUser("bob")
@@ -127,8 +129,8 @@ func TestDeleteAccount_HiddenReadMarker(t *testing.T) {
 	}
 }
 
-// TestDeleteAccount_EraseLater: an operator erases a deleted account through one of its messages. The next owner of the name keeps
-// its data.
+// TestDeleteAccount_EraseLater: an operator erases a deleted account through
+// one of its messages. The next owner of the name keeps its data.
 func TestDeleteAccount_EraseLater(t *testing.T) {
 	h := newHarness(t)
 	eve := h.addUser("eve")

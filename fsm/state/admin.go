@@ -6,8 +6,8 @@ import (
 	"example.com/chat/fsm/fsmpb"
 )
 
-// The commands in this file ignore the roles and the rules of rooms. tx.run has checked that the actor is an operator or the host
-// program.
+// The commands in this file ignore the roles and the rules of rooms. tx.run has
+// checked that the actor is an operator or the host program.
 
 // adminUpdateAccount creates or changes any account.
 func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
@@ -76,7 +76,8 @@ func (t *tx) adminDeleteAccount(c *AdminDeleteAccount) *Result {
 	return t.removeAccount(account, a, c.Erase)
 }
 
-// adminSetRole sets the role of any account in any room. It adds the account to the room if necessary.
+// adminSetRole sets the role of any account in any room. It adds the account to
+// the room if necessary.
 func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 	rec, roomRefusal := t.findNamedRoom(c.Room)
 	account, _, accountRefusal := t.findAccount(c.Name)
@@ -128,7 +129,8 @@ func (t *tx) adminDeleteRoom(c *AdminDeleteRoom) *Result {
 	return t.removeRoom(c.Room, rec)
 }
 
-// adminDeleteMessages deletes any messages. It can also erase their deleted senders, which have no name for adminDeleteAccount.
+// adminDeleteMessages deletes any messages. It can also erase their deleted
+// senders, which have no name for adminDeleteAccount.
 func (t *tx) adminDeleteMessages(c *AdminDeleteMessages) *Result {
 	return t.deleteEach(c.Room, c.Seqs, func(seq uint64) (*openedMessage, *Result) {
 		m := t.loadMessage(c.Room, seq)

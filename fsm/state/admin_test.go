@@ -41,7 +41,8 @@ func TestGuest_Expires(t *testing.T) {
 		r := h.mustApply(Actor{}, &CreateGuest{Name: name, TokenHash: tokenHash(name)})
 		guests[name] = Actor{r.Account, r.Session}
 	}
-	if expired, _ := h.newView().ExpiredGuests(h.nowMS+31*dayMS, 9); len(expired) != 0 { // a use on the first day is not stored
+	// a use on the first day is not stored
+	if expired, _ := h.newView().ExpiredGuests(h.nowMS+31*dayMS, 9); len(expired) != 0 {
 		t.Errorf("%v expire too early", expired)
 	}
 	h.nowMS += 100 * dayMS
@@ -62,7 +63,8 @@ func TestGuest_Expires(t *testing.T) {
 	}
 }
 
-// TestOwner_Succession: a guest never inherits a room, and a disabled account only if there is nobody else.
+// TestOwner_Succession: a guest never inherits a room, and a disabled account
+// only if there is nobody else.
 func TestOwner_Succession(t *testing.T) {
 	h := newHarness(t)
 	h.mustApply(Actor{}, &AdminUpdateSettings{Settings: &Settings{GuestsAllowed: new(true)}})

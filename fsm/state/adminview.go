@@ -6,11 +6,13 @@ import (
 	"example.com/chat/fsm/fsmpb"
 )
 
-// The lists in this file are for operators. Like the other lists of a View, they call f until it returns false, examine at most
-// limit records, and return the start of the following call, which is 0 at the end.
+// The lists in this file are for operators. Like the other lists of a View,
+// they call f until it returns false, examine at most limit records, and return
+// the start of the following call, which is 0 at the end.
 
-// ManagedRooms lists the public and private rooms with IDs greater than above. If account is not 0, it lists the rooms in which
-// this account has a role instead. The rooms contain no message.
+// ManagedRooms lists the public and private rooms with IDs greater than above.
+// If account is not 0, it lists the rooms in which this account has a role
+// instead. The rooms contain no message.
 func (v *View) ManagedRooms(account, above uint64, limit int, f func(Room) bool) (next uint64, err error) {
 	prefix := key(keyRoom)
 	if account != 0 {
@@ -60,8 +62,8 @@ func (v *View) Reports(resolved bool, above uint64, limit int, f func(ManagedRep
 	})
 }
 
-// Attachments lists the attachments of each message, from a certain message of a room on, in all rooms and threads. limit
-// counts rooms.
+// Attachments lists the attachments of each message, from a certain message of
+// a room on, in all rooms and threads. limit counts rooms.
 func (v *View) Attachments(room, seq uint64, limit int, f func([]*Attachment) bool) (nextRoom, nextSeq uint64, err error) {
 	v.scan(key(keyRoom, room), []byte{keyRoom + 1}, func(k, _ []byte) bool {
 		if id := lastNumber(k); id != room {

@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// BenchmarkApply applies messages of 200 bytes in 100 rooms, with 256 messages in an entry and one entry in
-// a batch. One operation of the benchmark is one message.
+// BenchmarkApply applies messages of 200 bytes in 100 rooms, with 256 messages
+// in an entry and one entry in a batch. One operation of the benchmark is one
+// message.
 func BenchmarkApply(b *testing.B) { benchmarkApply(b, newHarness(b)) }
 
 func BenchmarkApplyWithSink(b *testing.B) {

@@ -39,8 +39,8 @@ func (t *tx) blockAccount(c *BlockAccount) *Result {
 	return &Result{Account: t.account}
 }
 
-// unblockDeletedAccount removes one deleted account from the blocks of the actor, who cannot name it any more. It returns false
-// if there is none.
+// unblockDeletedAccount removes one deleted account from the blocks of the
+// actor, who cannot name it any more. It returns false if there is none.
 func (t *tx) unblockDeletedAccount() bool {
 	for _, account := range t.blockedAccounts(t.account) {
 		if t.activeAccount(account) == nil {
@@ -56,7 +56,8 @@ func (r *reader) blocks(account, other uint64) bool {
 	return r.account(account).GetBlocks() > 0 && r.has(key(keyList, account, listBlocked, other))
 }
 
-// acceptsContact reports whether an account accepts a new direct room with the actor, or an invitation from the actor.
+// acceptsContact reports whether an account accepts a new direct room with the
+// actor, or an invitation from the actor.
 func (t *tx) acceptsContact(account uint64) bool {
 	if account == t.account {
 		return true
@@ -64,7 +65,8 @@ func (t *tx) acceptsContact(account uint64) bool {
 	return !t.blocks(account, t.account) && (!t.activeAccount(account).GetRefuseNewContacts() || t.has(directKey(account, t.account)))
 }
 
-// isBlockedByPeer reports whether a room is direct, and its other account blocks this one.
+// isBlockedByPeer reports whether a room is direct, and its other account
+// blocks this one.
 func (r *reader) isBlockedByPeer(a *access) bool {
 	return a.parent.Kind == DirectRoom && r.blocks(directPeer(a.parent, a.account), a.account)
 }
@@ -90,15 +92,18 @@ func (r *reader) blockedAccounts(account uint64) Blocks {
 	return r.listItems(account, listBlocked)
 }
 
-// Blocks returns the accounts that an account blocks. Some of them may be deleted.
+// Blocks returns the accounts that an account blocks. Some of them may be
+// deleted.
 func (v *View) Blocks(account uint64) (Blocks, error) { return v.cachedBlocks(account), v.err }
 
-// IsBlockedBy reports whether another account blocks an account. It also returns true if the state cannot be read.
+// IsBlockedBy reports whether another account blocks an account. It also
+// returns true if the state cannot be read.
 func (v *View) IsBlockedBy(account, other uint64) bool {
 	return v.blocks(other, account) || v.err != nil
 }
 
-// cachedBlocks is blockedAccounts for calls that need the blocks of their caller for many rooms.
+// cachedBlocks is blockedAccounts for calls that need the blocks of their
+// caller for many rooms.
 func (v *View) cachedBlocks(account uint64) Blocks {
 	if v.blocksOwner != account {
 		v.blocksOwner, v.ownerBlocks = account, v.blockedAccounts(account)

@@ -8,7 +8,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// TestBlockAccount_Limit: deleted accounts do not count towards the limit, because nobody can unblock them.
+// TestBlockAccount_Limit: deleted accounts do not count towards the limit,
+// because nobody can unblock them.
 func TestBlockAccount_Limit(t *testing.T) {
 	h := newHarness(t)
 	alice, last := h.addUser("alice"), Actor{}
@@ -25,7 +26,8 @@ func TestBlockAccount_Limit(t *testing.T) {
 	}
 }
 
-// TestBlockAccount_OldMessages: a blocked account cannot reach the other one through messages from before the block.
+// TestBlockAccount_OldMessages: a blocked account cannot reach the other one
+// through messages from before the block.
 func TestBlockAccount_OldMessages(t *testing.T) {
 	h := newHarness(t)
 	alice, bob := h.addUser("alice"), h.addUser("bob")
@@ -41,7 +43,8 @@ func TestBlockAccount_OldMessages(t *testing.T) {
 	h.checkRefused(bob, nil, &UpdateMessage{Room: direct, Seq: 1, Text: "edited"}, chaterr.ErrNotAccepted)
 }
 
-// TestBlockAccount_LastMessage: the search for the last message of a room ends after maxLastBytes of blocked messages.
+// TestBlockAccount_LastMessage: the search for the last message of a room ends
+// after maxLastBytes of blocked messages.
 func TestBlockAccount_LastMessage(t *testing.T) {
 	h := newHarness(t)
 	alice, bob := h.addUser("alice"), h.addUser("bob")

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestCache: the cache returns the last value of a key or nothing, never drops dirty entries, and stays
-// small.
+// TestCache: the cache returns the last value of a key or nothing, never drops
+// dirty entries, and stays small.
 func TestCache(t *testing.T) {
 	const limit = 1000
 	c := newCache(limit)
@@ -62,8 +62,8 @@ func TestCache(t *testing.T) {
 	}
 }
 
-// TestCache_DiscardedBatch: the writes of a batch that was closed without a commit are not read by the next
-// batch.
+// TestCache_DiscardedBatch: the writes of a batch that was closed without a
+// commit are not read by the next batch.
 func TestCache_DiscardedBatch(t *testing.T) {
 	h := newHarness(t)
 	h.state.cache.limit = cacheGenerationBytes

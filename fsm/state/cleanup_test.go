@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// TestTrimRoom_Mentions: a command removes fewer messages if they are in many lists, so that it takes little time.
+// TestTrimRoom_Mentions: a command removes fewer messages if they are in many
+// lists, so that it takes little time.
 func TestTrimRoom_Mentions(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -33,7 +34,8 @@ func TestTrimRoom_Mentions(t *testing.T) {
 	}
 }
 
-// TestTrimRoom_BlockReads: a command reads each block of messages once, and not once for each message.
+// TestTrimRoom_BlockReads: a command reads each block of messages once, and not
+// once for each message.
 func TestTrimRoom_BlockReads(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -52,7 +54,8 @@ func TestTrimRoom_BlockReads(t *testing.T) {
 	}
 }
 
-// TestTrimRoom_SameBatch: a command removes the list entries of messages that its own batch has changed or added.
+// TestTrimRoom_SameBatch: a command removes the list entries of messages that
+// its own batch has changed or added.
 func TestTrimRoom_SameBatch(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -68,7 +71,8 @@ func TestTrimRoom_SameBatch(t *testing.T) {
 	}
 }
 
-// TestFindChange: a command with many writes reads the last value of each record.
+// TestFindChange: a command with many writes reads the last value of each
+// record.
 func TestFindChange(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	last, r := map[string]string{}, reader{}
@@ -82,7 +86,8 @@ func TestFindChange(t *testing.T) {
 	}
 }
 
-// TestDeleteRoom_Retention: a deleted room does not stay in the list of rooms that the leader trims every minute.
+// TestDeleteRoom_Retention: a deleted room does not stay in the list of rooms
+// that the leader trims every minute.
 func TestDeleteRoom_Retention(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -97,7 +102,8 @@ func TestDeleteRoom_Retention(t *testing.T) {
 	}
 }
 
-// TestDeleteMessages_Reactions: the deletion of a message removes who has reacted, whether these are few or many.
+// TestDeleteMessages_Reactions: the deletion of a message removes who has
+// reacted, whether these are few or many.
 func TestDeleteMessages_Reactions(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -122,8 +128,9 @@ func TestDeleteMessages_Reactions(t *testing.T) {
 	}
 }
 
-// TestOldMessagesOf: the search for the data of an erased account reads none of the messages that are older than the account,
-// except those that have changed since.
+// TestOldMessagesOf: the search for the data of an erased account reads none of
+// the messages that are older than the account, except those that have changed
+// since.
 func TestOldMessagesOf(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -158,7 +165,8 @@ func TestOldMessagesOf(t *testing.T) {
 	}
 }
 
-// TestDeleteAccount_DirectRooms: the deletion of an account does not read its direct rooms, which have no limit.
+// TestDeleteAccount_DirectRooms: the deletion of an account does not read its
+// direct rooms, which have no limit.
 func TestDeleteAccount_DirectRooms(t *testing.T) {
 	h := newHarness(t)
 	alice, bob := h.addUser("alice"), h.addUser("bob")

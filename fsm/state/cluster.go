@@ -2,7 +2,8 @@ package state
 
 import "example.com/chat/fsm/fsmpb"
 
-// formCluster sets the cluster ID. It is refused if the cluster already has another ID.
+// formCluster sets the cluster ID. It is refused if the cluster already has
+// another ID.
 func (t *tx) formCluster(c *FormCluster) *Result {
 	switch {
 	case c.ClusterId == "":

@@ -10,8 +10,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// TestCommands_UnwantedContact: no command of eve changes the records of alice or causes an event for her, if alice blocks eve or
-// accepts no new contacts. A new kind of command needs an entry in contactAttempts.
+// TestCommands_UnwantedContact: no command of eve changes the records of alice
+// or causes an event for her, if alice blocks eve or accepts no new contacts. A
+// new kind of command needs an entry in contactAttempts.
 func TestCommands_UnwantedContact(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
@@ -50,7 +51,8 @@ func TestCommands_UnwantedContact(t *testing.T) {
 					t.Errorf("%T %v has changed the records of alice", p, p)
 				}
 				for _, e := range h.liveEvents(alice.Account)[received:] {
-					// A shared room still reports the membership of eve, and the number of replies to a message.
+					// A shared room still reports the membership of eve, and
+					// the number of replies to a message.
 					isRoomState := e.Kind == MemberChanged && e.Account == eve.Account ||
 						e.Kind == MessageChanged && tt.kind != DirectRoom && !strings.Contains(fmt.Sprint(e.Object), unwantedText)
 					if !h.newView().blockedAccounts(alice.Account).Hides(&e) && !(tt.shared && isRoomState) {
@@ -69,7 +71,8 @@ func TestCommands_UnwantedContact(t *testing.T) {
 
 const unwantedText = "unwanted"
 
-// contactAttempts returns commands of all kinds that users have. They name alice and her objects wherever they can.
+// contactAttempts returns commands of all kinds that users have. They name
+// alice and her objects wherever they can.
 func contactAttempts(room uint64, alice Actor) (attempts []proto.Message) {
 	text, mentions := unwantedText, []string{"alice"}
 	for role := RoleBanned; role <= RoleOwner; role++ {
@@ -95,7 +98,8 @@ func contactAttempts(room uint64, alice Actor) (attempts []proto.Message) {
 	)
 }
 
-// recordsOf returns the records whose keys begin with an account. It omits listReports, which the account cannot read.
+// recordsOf returns the records whose keys begin with an account. It omits
+// listReports, which the account cannot read.
 func (h *harness) recordsOf(account uint64) (records []string) {
 	v := h.newView()
 	for letter, kind := range recordKinds {

@@ -1,7 +1,8 @@
 package state
 
-// Cost returns the work that a command can cause, also if it is refused, as a multiple of the work to change one message. It does
-// not read the state. Rates and turns use it, so it can change without a new level.
+// Cost returns the work that a command can cause, also if it is refused, as a
+// multiple of the work to change one message. It does not read the state. Rates
+// and turns use it, so it can change without a new level.
 func Cost(c *Command) int {
 	k := commandKinds[c.Kind]
 	switch {
@@ -20,10 +21,12 @@ func Cost(c *Command) int {
 // messageList is the payload of a command for several messages.
 type messageList interface{ GetSeqs() []uint64 }
 
-// scanCost is the Cost of a command that may read a list of 1,000 small records.
+// scanCost is the Cost of a command that may read a list of 1,000 small
+// records.
 const scanCost = 4
 
-// usualExtraBytes is more than a command writes in addition to its payload, unless it changes a long message or mentions many users.
+// usualExtraBytes is more than a command writes in addition to its payload,
+// unless it changes a long message or mentions many users.
 const usualExtraBytes = 1 << 10
 
 // extraBytes returns Result.ExtraBytes for the current command.

@@ -8,11 +8,13 @@ import (
 	"example.com/chat/fsm/state/statetest"
 )
 
-// The uncommitted writes of a batch are in memory. These tests compare batches of many entries with batches of
-// one entry, after which the store has everything.
+// The uncommitted writes of a batch are in memory. These tests compare batches
+// of many entries with batches of one entry, after which the store has
+// everything.
 
-// TestDeterminism: results, events, records and hash do not depend on how entries are joined into batches, on
-// batches that are closed without a commit, on restarts, or on the size of the cache.
+// TestDeterminism: results, events, records and hash do not depend on how
+// entries are joined into batches, on batches that are closed without a commit,
+// on restarts, or on the size of the cache.
 func TestDeterminism(t *testing.T) {
 	addTestCommand(t, newHarness(t), Actor{}, func(x *tx) {
 		for _, room := range x.roomIDs(x.account, true) {
@@ -79,8 +81,9 @@ func TestDeterminism(t *testing.T) {
 	}
 }
 
-// TestBatch_NoTrace: a command that has changed records in memory and is then refused, or panics, has no
-// effect on them, no matter whether they come from the store or from the same batch.
+// TestBatch_NoTrace: a command that has changed records in memory and is then
+// refused, or panics, has no effect on them, no matter whether they come from
+// the store or from the same batch.
 func TestBatch_NoTrace(t *testing.T) {
 	for name, end := range map[string]func() *Result{
 		"refused":  func() *Result { return newRefusal(fsmpb.Reason_REASON_LIMIT) },
@@ -137,8 +140,8 @@ func TestBatch_NoTrace(t *testing.T) {
 	}
 }
 
-// TestBatch_Scan: a scan by a command includes the records that earlier commands of the batch have created,
-// changed or deleted.
+// TestBatch_Scan: a scan by a command includes the records that earlier
+// commands of the batch have created, changed or deleted.
 func TestBatch_Scan(t *testing.T) {
 	want := newHarness(t)
 	alice := want.addUser("alice")
@@ -153,7 +156,8 @@ func TestBatch_Scan(t *testing.T) {
 	want.mustApply(alice, &LeaveRoom{Room: rooms[3]})
 	want.mustApply(alice, &JoinRoom{Room: rooms[3]})
 	want.mustApply(alice, &DeleteAccount{PasswordVersion: 1})
-	want.mustApply(Actor{}, &RegisterAccount{Name: "alice", PasswordHash: "h"}) // the name is free again
+	// the name is free again
+	want.mustApply(Actor{}, &RegisterAccount{Name: "alice", PasswordHash: "h"})
 	for _, size := range []int{1, 3, 100} {
 		t.Run(fmt.Sprint("batches of ", size), func(t *testing.T) {
 			got := newHarness(t)
@@ -168,8 +172,9 @@ func TestBatch_Scan(t *testing.T) {
 	}
 }
 
-// TestBatch_Operations: a retry in the same batch gets the first result, and another request with the same
-// ID is refused. Operations that the batch deletes are gone after it.
+// TestBatch_Operations: a retry in the same batch gets the first result, and
+// another request with the same ID is refused. Operations that the batch
+// deletes are gone after it.
 func TestBatch_Operations(t *testing.T) {
 	want, got := newHarness(t), newHarness(t)
 	alice := want.addUser("alice")

@@ -14,7 +14,8 @@ import (
 	"example.com/chat/internal/cursor"
 )
 
-// receives reports whether an account receives an event, given the rooms that it is a member of and the threads that it follows.
+// receives reports whether an account receives an event, given the rooms that
+// it is a member of and the threads that it follows.
 func receives(e Event, account uint64, rooms map[uint64]bool) bool {
 	switch {
 	case e.Kind == SessionEnded:
@@ -26,7 +27,8 @@ func receives(e Event, account uint64, rooms map[uint64]bool) bool {
 	}
 }
 
-// liveEvents returns the events that a subscriber of an account has received since the first entry.
+// liveEvents returns the events that a subscriber of an account has received
+// since the first entry.
 func (h *harness) liveEvents(account uint64) (events []Event) {
 	rooms := map[uint64]bool{}
 	for _, e := range h.events {
@@ -46,8 +48,9 @@ func (h *harness) liveEvents(account uint64) (events []Event) {
 	return events
 }
 
-// clientState is what a client knows from events. It loads a room with a call when its own role in the room changes, and
-// then discards what it knew about the room.
+// clientState is what a client knows from events. It loads a room with a call
+// when its own role in the room changes, and then discards what it knew about
+// the room.
 type clientState struct {
 	account uint64
 	roles   map[uint64]Role // of the account, by room
@@ -64,7 +67,8 @@ func newClientState(account uint64, events ...Event) *clientState {
 	return c
 }
 
-// discardThreads discards what the client knows about a thread, or about the threads of a room.
+// discardThreads discards what the client knows about a thread, or about the
+// threads of a room.
 func (c *clientState) discardThreads(room uint64) {
 	for thread, parent := range c.parents {
 		if thread == room || parent == room {
@@ -151,7 +155,8 @@ func formatMessage(e Event) string {
 	return fmt.Sprint(m)
 }
 
-// checkSameState compares what a client knows from all live events with what it knows if it has missed some of them.
+// checkSameState compares what a client knows from all live events with what it
+// knows if it has missed some of them.
 func checkSameState(t *testing.T, live, resumed *clientState) {
 	t.Helper()
 	for room := range live.roles {
@@ -166,7 +171,8 @@ func checkSameState(t *testing.T, live, resumed *clientState) {
 	}
 }
 
-// checkOrder checks that events are in the order of the log, and that there is at most one event for each changed object.
+// checkOrder checks that events are in the order of the log, and that there is
+// at most one event for each changed object.
 func checkOrder(t *testing.T, events []Event) {
 	t.Helper()
 	changed := map[string]bool{}
@@ -205,9 +211,10 @@ func (h *harness) eventsSince(account uint64, from Position, page int) (events [
 	return events
 }
 
-// TestEventsSince_EqualsLive: from every cursor that a subscriber may hold, EventsSince leads to the same state of the
-// client as the events that the subscriber would have received live. It returns each message once, and each other changed
-// object once in its current state.
+// TestEventsSince_EqualsLive: from every cursor that a subscriber may hold,
+// EventsSince leads to the same state of the client as the events that the
+// subscriber would have received live. It returns each message once, and each
+// other changed object once in its current state.
 func TestEventsSince_EqualsLive(t *testing.T) {
 	h, g := newHarness(t), statetest.NewGenerator(1)
 	g.KeepAccounts = true // the events of a deleted account have no name
@@ -235,8 +242,8 @@ func formatEvents(events []Event) (lines []string) {
 	return lines
 }
 
-// TestEventsSince_ChangesBetweenPages: a reader of many pages, between which the state changes, knows the same in the end as
-// a reader of all live events.
+// TestEventsSince_ChangesBetweenPages: a reader of many pages, between which
+// the state changes, knows the same in the end as a reader of all live events.
 func TestEventsSince_ChangesBetweenPages(t *testing.T) {
 	for seed := range uint64(5) {
 		h, g := newHarness(t), statetest.NewGenerator(seed)
@@ -268,8 +275,8 @@ func TestEventsSince_ChangesBetweenPages(t *testing.T) {
 	}
 }
 
-// TestEventsSince_ManyLeft: a read of many pages examines the memberships of an account once for every 2,048 rooms
-// that it has left, and not for each page.
+// TestEventsSince_ManyLeft: a read of many pages examines the memberships of an
+// account once for every 2,048 rooms that it has left, and not for each page.
 func TestEventsSince_ManyLeft(t *testing.T) {
 	h := newHarness(t)
 	u := h.addUser("user")
@@ -307,8 +314,9 @@ func TestEventsSince_ManyLeft(t *testing.T) {
 	}
 }
 
-// TestEventsSince_Hidden: if an account has hidden many messages, each page reads only the events that it
-// can return, and all pages together return all of them.
+// TestEventsSince_Hidden: if an account has hidden many messages, each page
+// reads only the events that it can return, and all pages together return all
+// of them.
 func TestEventsSince_Hidden(t *testing.T) {
 	h := newHarness(t)
 	u := h.addUser("user")
@@ -337,8 +345,8 @@ func TestEventsSince_Hidden(t *testing.T) {
 	}
 }
 
-// TestFirstMessageAfter: the search finds the first message after every position of a room, and takes few
-// reads if the message is near the end.
+// TestFirstMessageAfter: the search finds the first message after every
+// position of a room, and takes few reads if the message is near the end.
 func TestFirstMessageAfter(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -382,7 +390,8 @@ func (c *readCounter) Get(k []byte) ([]byte, io.Closer, error) {
 	return c.Reader.Get(k)
 }
 
-// TestEventsSince_LargeMessages: a page does not keep a message of each room in memory, and later pages do not read all rooms again.
+// TestEventsSince_LargeMessages: a page does not keep a message of each room in
+// memory, and later pages do not read all rooms again.
 func TestEventsSince_LargeMessages(t *testing.T) {
 	h := newHarness(t)
 	u := h.addUser("user")

@@ -8,16 +8,20 @@ import (
 )
 
 const (
-	// exportBudget is the number of stored bytes that one page of an export reads.
+	// exportBudget is the number of stored bytes that one page of an export
+	// reads.
 	exportBudget = 4 << 20
-	// exportScanCost is the number of bytes that each record of a scan counts in addition, and exportLookupCost the number for
-	// a record that is found by its key.
+	// exportScanCost is the number of bytes that each record of a scan counts
+	// in addition, and exportLookupCost the number for a record that is found
+	// by its key.
 	exportScanCost, exportLookupCost = 128, 2 << 10
-	// exportHiddenCost replaces the size of a message that the account cannot read.
+	// exportHiddenCost replaces the size of a message that the account cannot
+	// read.
 	exportHiddenCost = 4 << 10
 )
 
-// ExportCursor is the start of a page of an export. No value gives access to the data of other accounts.
+// ExportCursor is the start of a page of an export. No value gives access to
+// the data of other accounts.
 type ExportCursor struct {
 	Index   uint64 // of the log; later messages are omitted, so that the export ends
 	Section uint8
@@ -27,7 +31,8 @@ type ExportCursor struct {
 // BlockedName is the name of an account that the exported account blocks.
 type BlockedName string
 
-// HiddenMessage is the room and the number of a message that an account has hidden.
+// HiddenMessage is the room and the number of a message that an account has
+// hidden.
 type HiddenMessage struct{ Room, Seq uint64 }
 
 // OwnReactions contains the reactions of the exported account to a message.
@@ -36,7 +41,8 @@ type OwnReactions struct {
 	Keys      []string
 }
 
-// OwnReport is a report by the exported account, without the copies of messages.
+// OwnReport is a report by the exported account, without the copies of
+// messages.
 type OwnReport struct {
 	Room, Seq uint64
 	TimeMS    int64
@@ -52,9 +58,11 @@ type exportPage struct {
 	yield  func(any) bool
 }
 
-// Export calls yield for the data of an account, except its profile and sessions, until the work for one page is done. The page
-// also ends at most one item after yield has returned false. An item is a Room, Message, OwnReactions, SavedMessage,
-// HiddenMessage, BlockedName or OwnReport. next is the start of the following page, and zero at the end.
+// Export calls yield for the data of an account, except its profile and
+// sessions, until the work for one page is done. The page also ends at most one
+// item after yield has returned false. An item is a Room, Message,
+// OwnReactions, SavedMessage, HiddenMessage, BlockedName or OwnReport. next is
+// the start of the following page, and zero at the end.
 func (v *View) Export(account uint64, from ExportCursor, yield func(item any) bool) (next ExportCursor, err error) {
 	e := &exportPage{v, account, from, exportBudget, yield}
 	sections := []exportSection{ // cursors contain the indexes, so new sections must be last
@@ -63,7 +71,8 @@ func (v *View) Export(account uint64, from ExportCursor, yield func(item any) bo
 		{key(keyList, account, listSaved), true, func() bool { return e.add(SavedMessage{e.at.ID, e.at.Seq}) }},
 		{key(keyHide, account), true, func() bool { return e.add(HiddenMessage{e.at.ID, e.at.Seq}) }},
 		{key(keyList, account, listBlocked), false, e.addBlock},
-		// listReports also has the reports about the account, which a cursor must not reveal. So the export reads all reports.
+		// listReports also has the reports about the account, which a cursor
+		// must not reveal. So the export reads all reports.
 		{key(keyReport), false, e.addReport},
 	}
 	for int(e.at.Section) < len(sections) {
@@ -75,14 +84,16 @@ func (v *View) Export(account uint64, from ExportCursor, yield func(item any) bo
 	return ExportCursor{}, v.err
 }
 
-// exportSection describes records of an account whose keys consist of a prefix and an ID.
+// exportSection describes records of an account whose keys consist of a prefix
+// and an ID.
 type exportSection struct {
 	prefix []byte
 	hasSeq bool               // the number of a message follows the ID
 	add    func() (done bool) // exports the record at the cursor
 }
 
-// addSection exports records from the cursor on. It returns false if the page ends before the section.
+// addSection exports records from the cursor on. It returns false if the page
+// ends before the section.
 func (e *exportPage) addSection(s exportSection) (done bool) {
 	start := key(0, e.at.ID)
 	if s.hasSeq {
@@ -103,7 +114,8 @@ func (e *exportPage) addSection(s exportSection) (done bool) {
 	return done
 }
 
-// addRoom exports a membership, which has the number 0 in the cursor, and then the messages and reactions in its room.
+// addRoom exports a membership, which has the number 0 in the cursor, and then
+// the messages and reactions in its room.
 func (e *exportPage) addRoom() (done bool) {
 	e.budget -= 8 * exportLookupCost
 	rec := e.room(e.at.ID)
@@ -142,8 +154,9 @@ func (e *exportPage) addRoom() (done bool) {
 	return e.addMessages(lastIndex, lastHidden)
 }
 
-// addMessages reads all messages of a room up to a log index, because there is no index by sender. The account cannot read the
-// messages up to the number lastHidden, so cursors must not depend on their sizes.
+// addMessages reads all messages of a room up to a log index, because there is
+// no index by sender. The account cannot read the messages up to the number
+// lastHidden, so cursors must not depend on their sizes.
 func (e *exportPage) addMessages(lastIndex, lastHidden uint64) (done bool) {
 	room, done := e.at.ID, true
 	var m fsmpb.Message
@@ -168,7 +181,8 @@ func (e *exportPage) addMessage(room, seq uint64, m *fsmpb.Message) {
 	if m.Sender == e.owner {
 		e.budget -= (1 + len(m.Mentions)) * exportLookupCost
 		own := newMessage(room, seq, m, e.accountName)
-		own.Reactions, own.PinTimeMS, own.Thread, own.ThreadReplies, own.ThreadReplyTimeMS = nil, 0, 0, 0, 0 // they are from others
+		// they are from others
+		own.Reactions, own.PinTimeMS, own.Thread, own.ThreadReplies, own.ThreadReplyTimeMS = nil, 0, 0, 0, 0
 		e.add(own)
 	}
 	if len(m.Reactors) >= maxReactors || slices.Contains(m.Reactors, e.owner) {

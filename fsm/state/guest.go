@@ -6,8 +6,9 @@ import (
 	"example.com/chat/fsm/fsmpb"
 )
 
-// guestRenewalInterval is the precision of the time at which a guest has last used its account. Calls that only read create no
-// log entry, so the node proposes RenewGuest when the stored time is older than this.
+// guestRenewalInterval is the precision of the time at which a guest has last
+// used its account. Calls that only read create no log entry, so the node
+// proposes RenewGuest when the stored time is older than this.
 const guestRenewalInterval = 24 * time.Hour
 
 // createGuest creates the account of a guest with its session.
@@ -35,7 +36,8 @@ func (t *tx) renewGuest(*RenewGuest) *Result {
 	return &Result{}
 }
 
-// expireGuest deletes the account of a guest. It has no effect if the guest has returned since the leader has found it.
+// expireGuest deletes the account of a guest. It has no effect if the guest has
+// returned since the leader has found it.
 func (t *tx) expireGuest(c *ExpireGuest) *Result {
 	if a := t.activeAccount(c.Account); kindOf(a) == Guest && guestExpired(a.LoginTimeMs, t.batch.meta.TimeMs) {
 		return t.removeAccount(c.Account, a, false)
@@ -64,13 +66,15 @@ func (r *reader) isGuest(account uint64) bool { return kindOf(r.account(account)
 // IsGuest reports whether an account is that of a guest.
 func (v *View) IsGuest(account uint64) (bool, error) { return v.isGuest(account), v.err }
 
-// NeedsRenewal reports whether a node should propose RenewGuest for an account that makes a call.
+// NeedsRenewal reports whether a node should propose RenewGuest for an account
+// that makes a call.
 func (v *View) NeedsRenewal(account uint64, nowMS int64) bool {
 	a := v.account(account)
 	return kindOf(a) == Guest && max(nowMS, v.meta.TimeMs)-a.LoginTimeMs > guestRenewalInterval.Milliseconds()
 }
 
-// ExpiredGuests returns up to limit accounts for ExpireGuest. nowMS may be later than log time.
+// ExpiredGuests returns up to limit accounts for ExpireGuest. nowMS may be
+// later than log time.
 func (v *View) ExpiredGuests(nowMS int64, limit int) (accounts []uint64, err error) {
 	v.scanPrefix(key(keyList, 0, listGuests), func(k, _ []byte) bool {
 		if !guestExpired(int64(keyNumber(k, 2)), nowMS) {

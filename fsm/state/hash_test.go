@@ -9,8 +9,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// BenchmarkHash measures the share of the hash in the cost of messages. It applies batches of 8 entries with
-// 16 messages of 200 bytes each, and then hashes the same changes again.
+// BenchmarkHash measures the share of the hash in the cost of messages. It
+// applies batches of 8 entries with 16 messages of 200 bytes each, and then
+// hashes the same changes again.
 func BenchmarkHash(b *testing.B) {
 	h := newHarness(b)
 	alice := h.addUser("alice")
@@ -72,7 +73,8 @@ func changesOf(b *testing.B, batch *Batch) (changes []change) {
 		}
 		changes = append(changes, change{key: k, value: v})
 	}
-	for _, e := range slices.Concat(batch.state.cache.dirty[:]...) { // only the last value of each record
+	// only the last value of each record
+	for _, e := range slices.Concat(batch.state.cache.dirty[:]...) {
 		changes = append(changes, change{key: []byte(e.key), value: e.value})
 	}
 	return changes

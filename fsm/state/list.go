@@ -2,17 +2,21 @@ package state
 
 import "example.com/chat/fsm/fsmpb"
 
-// A list contains messages with a property. Its entries are keys that end with the number of the message, without a value.
-// Lists of an account contain messages of all rooms, whose ID is before that number.
+// A list contains messages with a property. Its entries are keys that end with
+// the number of the message, without a value. Lists of an account contain
+// messages of all rooms, whose ID is before that number.
 const (
-	listPinned    = iota + 1 // of a room
-	listFiles                // of a room: messages with attachments
-	listUncounted            // of a room: messages that do not count as unread, because they are silent or deleted
-	listEveryone             // of a room: messages that mention everyone
-	listMentions             // of an account: messages that mention it
-	listSaved                // of an account: messages that it has saved
+	listPinned = iota + 1 // of a room
+	listFiles             // of a room: messages with attachments
+	// of a room: messages that do not count as unread, because they are silent
+	// or deleted
+	listUncounted
+	listEveryone // of a room: messages that mention everyone
+	listMentions // of an account: messages that mention it
+	listSaved    // of an account: messages that it has saved
 
-	// The lists below belong to the cluster, whose ID is 0, and contain rooms or accounts.
+	// The lists below belong to the cluster, whose ID is 0, and contain rooms
+	// or accounts.
 
 	listDeletedRooms   // deleted rooms that still have data
 	listErasedAccounts // deleted accounts that still have data
@@ -20,7 +24,9 @@ const (
 
 	// The lists below need peopleLevel.
 
-	listThreads   // of a room: the numbers of the messages with threads, each with the ID of its thread
+	// of a room: the numbers of the messages with threads, each with the ID of
+	// its thread
+	listThreads
 	listFollowers // of a thread: accounts that follow it
 	listBlocked   // of an account: accounts that it blocks
 	listReports   // of an account: reports that contain its text
@@ -50,7 +56,8 @@ func listKeys(room, seq uint64, m *fsmpb.Message) (keys [][]byte) {
 	return keys
 }
 
-// countEntries returns the number of entries with a prefix, but not more than limit.
+// countEntries returns the number of entries with a prefix, but not more than
+// limit.
 func (r *reader) countEntries(prefix []byte, limit int) (n int) {
 	r.scanPrefix(prefix, func(_, _ []byte) bool {
 		n++

@@ -56,8 +56,8 @@ func (m *Message) Bytes() int {
 // ChangedMessage is the current state of a message after a change.
 type ChangedMessage struct {
 	Message
-	// Reactor is the name of an account, and Reactions are its current reactions. They are empty if the change was not a
-	// reaction.
+	// Reactor is the name of an account, and Reactions are its current
+	// reactions. They are empty if the change was not a reaction.
 	Reactor   string
 	Reactions []string
 }
@@ -98,7 +98,8 @@ const (
 	MessagesWithMention
 )
 
-// newFilterIterator returns an iterator for the list that belongs to a filter, or nil for AllMessages.
+// newFilterIterator returns an iterator for the list that belongs to a filter,
+// or nil for AllMessages.
 func (v *View) newFilterIterator(filter Filter, account, room, first, last uint64, descending bool) *seqIterator {
 	switch filter {
 	case PinnedMessages:
@@ -112,10 +113,12 @@ func (v *View) newFilterIterator(filter Filter, account, room, first, last uint6
 	}
 }
 
-// Messages calls f for the messages first to last of a room that match a filter, in ascending or descending order, until f
-// returns false. It skips messages that the account has hidden or may not read, and those of blocked accounts. It examines
-// at most limit messages, including skipped ones. next is the first message that was not examined or for which f returned false. It
-// is 0 at the end.
+// Messages calls f for the messages first to last of a room that match a
+// filter, in ascending or descending order, until f returns false. It skips
+// messages that the account has hidden or may not read, and those of blocked
+// accounts. It examines at most limit messages, including skipped ones. next is
+// the first message that was not examined or for which f returned false. It is
+// 0 at the end.
 func (v *View) Messages(account, room, first, last uint64, filter Filter, descending bool, limit int, f func(Message) bool) (next uint64, err error) {
 	a, refusal := v.access(account, room)
 	if refusal != nil {
@@ -178,16 +181,19 @@ func (v *View) HasHiddenMessages(account uint64) (bool, error) {
 	return v.countEntries(key(keyHide, account), 1) > 0, v.err
 }
 
-// ChangesHiddenMessage reports whether an event is the change of a message that an account has hidden.
+// ChangesHiddenMessage reports whether an event is the change of a message that
+// an account has hidden.
 func (v *View) ChangesHiddenMessage(account uint64, e *Event) (bool, error) {
 	return e.Kind == MessageChanged && v.has(key(keyHide, account, e.Room, e.Seq)), v.err
 }
 
-// maxLastMessages and maxLastBytes limit the messages that lastMessage examines.
+// maxLastMessages and maxLastBytes limit the messages that lastMessage
+// examines.
 const maxLastMessages, maxLastBytes = 100, 128 << 10
 
-// lastMessage returns the newest message of a room that a member can read. It returns nil if there is none, or if the
-// examined messages are hidden or from blocked accounts.
+// lastMessage returns the newest message of a room that a member can read. It
+// returns nil if there is none, or if the examined messages are hidden or from
+// blocked accounts.
 func (v *View) lastMessage(room uint64, rec *fsmpb.Room, account uint64, member *fsmpb.Member) *Message {
 	first, bytes := firstReadable(rec, member), 0
 	for seq := rec.LastSeq; seq >= first && seq+maxLastMessages > rec.LastSeq && bytes < maxLastBytes; seq-- {
@@ -218,8 +224,10 @@ func (r *reader) ownReactions(account, room, seq uint64, m *fsmpb.Message) []str
 	return own.Keys
 }
 
-// Reactions calls f for each account that has reacted to a message and whose ID is greater than above, sorted by ID, until f
-// returns false. It examines at most limit accounts. next is the value of above for the following call, and 0 at the end.
+// Reactions calls f for each account that has reacted to a message and whose ID
+// is greater than above, sorted by ID, until f returns false. It examines at
+// most limit accounts. next is the value of above for the following call, and 0
+// at the end.
 func (v *View) Reactions(room, seq, above uint64, limit int, f func(name string, keys []string) bool) (next uint64, err error) {
 	prefix := key(keyReactions, room, seq)
 	more := v.scanLimited(append(key(keyReactions, room, seq, above), 0), prefixEnd(prefix), limit, func(k, value []byte) bool {
@@ -236,8 +244,9 @@ func (v *View) Reactions(room, seq, above uint64, limit int, f func(name string,
 // SavedMessage is the room and the number of a saved message.
 type SavedMessage struct{ Room, Seq uint64 }
 
-// SavedMessages returns up to limit messages that an account has saved, after the given one, sorted by room. It includes
-// messages that the account can no longer read.
+// SavedMessages returns up to limit messages that an account has saved, after
+// the given one, sorted by room. It includes messages that the account can no
+// longer read.
 func (v *View) SavedMessages(account uint64, after SavedMessage, limit int) (saved []SavedMessage, err error) {
 	v.scan(append(key(keyList, account, listSaved, after.Room, after.Seq), 0), prefixEnd(key(keyList, account, listSaved)), func(k, _ []byte) bool {
 		saved = append(saved, SavedMessage{keyNumber(k, 2), keyNumber(k, 3)})
@@ -249,14 +258,16 @@ func (v *View) SavedMessages(account uint64, after SavedMessage, limit int) (sav
 // maxUncounted is the number of messages in a list that countUnread examines.
 const maxUncounted = 1000
 
-// countUnread returns the number of unread messages of a member, and how many of them mention the account or everyone. It
-// does not count messages that are silent, deleted or hidden by the account.
+// countUnread returns the number of unread messages of a member, and how many
+// of them mention the account or everyone. It does not count messages that are
+// silent, deleted or hidden by the account.
 func (v *View) countUnread(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) (unread, mentions uint64) {
 	read := max(m.ReadSeq, firstSeq(rec)-1) // removed messages count as read
 	if rec.LastSeq == read {
 		return 0, 0
 	}
-	// unreadIn returns the unread messages in lists. The last number in their prefixes is before that of the message.
+	// unreadIn returns the unread messages in lists. The last number in their
+	// prefixes is before that of the message.
 	unreadIn := func(prefixes ...[]byte) map[uint64]bool {
 		found := map[uint64]bool{}
 		for _, prefix := range prefixes {

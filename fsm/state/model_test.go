@@ -79,7 +79,8 @@ func (r *modelRoom) role(account uint64) Role {
 	return RoleNone
 }
 
-// setRole changes the role of an account. Another member becomes the owner if the owner leaves.
+// setRole changes the role of an account. Another member becomes the owner if
+// the owner leaves.
 func (r *modelRoom) setRole(account uint64, role Role) {
 	if r.members[account] == nil {
 		r.members[account] = &modelMember{role: RoleNone, hidden: map[uint64]bool{}}
@@ -113,7 +114,8 @@ func (r *modelRoom) setRole(account uint64, role Role) {
 	r.deleted = r.deleted || r.memberCount() == 0 && r.kind == PrivateRoom
 }
 
-// becomesOwner reports whether an account that joins the room becomes its owner.
+// becomesOwner reports whether an account that joins the room becomes its
+// owner.
 func (r *modelRoom) becomesOwner(account uint64) bool {
 	for _, m := range r.members {
 		if m.role == RoleOwner {
@@ -712,7 +714,8 @@ func (m *model) setRole(room *modelRoom, actor uint64, p *SetRole) fsmpb.Reason 
 	return 0
 }
 
-// checkViews compares everything that users and operators can read with the model.
+// checkViews compares everything that users and operators can read with the
+// model.
 func (m *model) checkViews(h *harness) {
 	h.t.Helper()
 	v := h.newView()
@@ -768,7 +771,8 @@ func (m *model) checkViews(h *harness) {
 	}
 }
 
-// checkMember compares the counts, the settings and the messages of a room or thread that an account can read.
+// checkMember compares the counts, the settings and the messages of a room or
+// thread that an account can read.
 func (m *model) checkMember(h *harness, v *View, account uint64, r Room) {
 	h.t.Helper()
 	id, room := r.ID, m.rooms[r.ID]
@@ -811,8 +815,8 @@ func (m *model) checkRoles(h *harness, v *View, id uint64) {
 	}
 }
 
-// checkMessages compares the messages that an account can read in a room, with each filter. last is the last one in the
-// list of rooms.
+// checkMessages compares the messages that an account can read in a room, with
+// each filter. last is the last one in the list of rooms.
 func (m *model) checkMessages(h *harness, v *View, account, id uint64, last *Message) {
 	h.t.Helper()
 	room := m.rooms[id]
@@ -858,7 +862,8 @@ func (m *model) checkMessages(h *harness, v *View, account, id uint64, last *Mes
 	}
 }
 
-// TestModel applies random commands of all kinds, with retries, and compares results and views with the model.
+// TestModel applies random commands of all kinds, with retries, and compares
+// results and views with the model.
 func TestModel(t *testing.T) {
 	for seed := range heavy.Choose[uint64](5, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

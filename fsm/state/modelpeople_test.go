@@ -133,7 +133,8 @@ func (m *model) checkThread(h *harness, v *View, id uint64) {
 	}
 }
 
-// checkAccounts checks the profile, the sessions and the followed threads of each account.
+// checkAccounts checks the profile, the sessions and the followed threads of
+// each account.
 func (m *model) checkAccounts(h *harness, v *View) {
 	h.t.Helper()
 	for _, account := range m.accountIDs {

@@ -42,7 +42,8 @@ func (m *model) changeSink(payload proto.Message) fsmpb.Reason {
 	return 0
 }
 
-// checkSinks checks the gaps and the new messages that wait for each sink, and the IDs of the reports.
+// checkSinks checks the gaps and the new messages that wait for each sink, and
+// the IDs of the reports.
 func (m *model) checkSinks(h *harness, v *View) {
 	h.t.Helper()
 	if got := v.lastNumbers(key(keyReport)); !slices.Equal(got, m.reports) {

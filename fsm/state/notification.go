@@ -7,18 +7,20 @@ import (
 	"example.com/chat/internal/cursor"
 )
 
-// NotificationLevel selects the messages of a room that notify an account. With 0, it depends on the size of the room.
+// NotificationLevel selects the messages of a room that notify an account. With
+// 0, it depends on the size of the room.
 type NotificationLevel = fsmpb.NotificationLevel
 
-// The notification levels. In a thread, NotifyNone means that the account does not follow it.
+// The notification levels. In a thread, NotifyNone means that the account does
+// not follow it.
 const (
 	NotifyAll      = fsmpb.NotificationLevel_NOTIFICATION_LEVEL_ALL
 	NotifyMentions = fsmpb.NotificationLevel_NOTIFICATION_LEVEL_MENTIONS
 	NotifyNone     = fsmpb.NotificationLevel_NOTIFICATION_LEVEL_NONE
 )
 
-// updateNotificationSettings replaces the settings of the actor for a room. In a thread, the actor follows it or stops
-// following it.
+// updateNotificationSettings replaces the settings of the actor for a room. In
+// a thread, the actor follows it or stops following it.
 func (t *tx) updateNotificationSettings(c *UpdateNotificationSettings) *Result {
 	a, r := t.actorAccess(c.Room)
 	switch level := c.Settings.GetLevel(); {
@@ -41,7 +43,8 @@ func (t *tx) updateNotificationSettings(c *UpdateNotificationSettings) *Result {
 	return &Result{Room: c.Room}
 }
 
-// clearUnreadMark removes the mark with which an account has marked a room as unread.
+// clearUnreadMark removes the mark with which an account has marked a room as
+// unread.
 func (t *tx) clearUnreadMark(a *access) {
 	if a.member.Settings.GetMarkedUnread() {
 		a.member.Settings.MarkedUnread = false
@@ -50,7 +53,8 @@ func (t *tx) clearUnreadMark(a *access) {
 	}
 }
 
-// recordSettings announces the settings of an account for a room to its devices. The caller calls putMember.
+// recordSettings announces the settings of an account for a room to its
+// devices. The caller calls putMember.
 func (t *tx) recordSettings(a *access) Position {
 	m := a.member
 	change := &fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Settings{Settings: a.room}}

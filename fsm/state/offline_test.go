@@ -8,8 +8,9 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// TestResetForNewCluster_WrongTime gives a cluster to which a leader with a clock in the future has written a new start. Users can log in
-// and send messages again, and no earlier operation is carried out a second time.
+// TestResetForNewCluster_WrongTime gives a cluster to which a leader with a
+// clock in the future has written a new start. Users can log in and send
+// messages again, and no earlier operation is carried out a second time.
 func TestResetForNewCluster_WrongTime(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -21,7 +22,8 @@ func TestResetForNewCluster_WrongTime(t *testing.T) {
 	h.nowMS += (100 * 24 * time.Hour).Milliseconds()
 	h.applyEntry() // with the wrong clock
 	h.nowMS = now
-	h.checkRefused(alice, h.newULID(), send, chaterr.ErrUnauthenticated) // all sessions have expired
+	// all sessions have expired
+	h.checkRefused(alice, h.newULID(), send, chaterr.ErrUnauthenticated)
 
 	if err := h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: now}); err != nil {
 		t.Fatal(err)
@@ -37,7 +39,8 @@ func TestResetForNewCluster_WrongTime(t *testing.T) {
 	}
 }
 
-// TestResetForNewCluster_RightTime: a new cluster still recognizes operations, and sessions continue unless they must end.
+// TestResetForNewCluster_RightTime: a new cluster still recognizes operations,
+// and sessions continue unless they must end.
 func TestResetForNewCluster_RightTime(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -58,7 +61,8 @@ func TestResetForNewCluster_RightTime(t *testing.T) {
 	}
 }
 
-// TestResetForNewCluster_FutureRecords: records with times in the future prevent neither the expiry nor the erasure of later messages.
+// TestResetForNewCluster_FutureRecords: records with times in the future
+// prevent neither the expiry nor the erasure of later messages.
 func TestResetForNewCluster_FutureRecords(t *testing.T) {
 	h := newHarness(t)
 	now := h.nowMS
@@ -83,7 +87,8 @@ func TestResetForNewCluster_FutureRecords(t *testing.T) {
 	}
 }
 
-// TestResetForNewCluster_NewIDs: a new cluster assigns neither the IDs of the old one nor those of an earlier restore of the same backup.
+// TestResetForNewCluster_NewIDs: a new cluster assigns neither the IDs of the
+// old one nor those of an earlier restore of the same backup.
 func TestResetForNewCluster_NewIDs(t *testing.T) {
 	used := map[uint64]bool{newHarness(t).addUser("alice").Account: true}
 	for i := range int64(2) {

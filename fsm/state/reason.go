@@ -35,7 +35,8 @@ var reasonErrors = map[fsmpb.Reason]error{
 	fsmpb.Reason_REASON_NO_SUCH_REPORT:        chaterr.ErrNoSuchReport,
 }
 
-// Err returns the error for a result. It returns nil if the command was carried out.
+// Err returns the error for a result. It returns nil if the command was carried
+// out.
 func Err(r *Result) error {
 	if r.Reason == fsmpb.Reason_REASON_UNSPECIFIED {
 		return nil
@@ -49,5 +50,6 @@ func Err(r *Result) error {
 	return fmt.Errorf("refused by a newer node for reason %d: %w", r.Reason, chaterr.ErrInvalid)
 }
 
-// newRefusal returns the result of a command that was refused and changes nothing.
+// newRefusal returns the result of a command that was refused and changes
+// nothing.
 func newRefusal(r fsmpb.Reason) *Result { return &Result{Reason: r} }

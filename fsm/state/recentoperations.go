@@ -11,21 +11,24 @@ import (
 )
 
 const (
-	// maxRecentOperations is the number of operations at which recentOperations drops the oldest ones.
+	// maxRecentOperations is the number of operations at which recentOperations
+	// drops the oldest ones.
 	maxRecentOperations = 1 << 16
 	// recentSpanMS is the length of a span in milliseconds.
 	recentSpanMS = 256
-	// maxRecentSpans is the maximum number of spans. They cover more time than OperationSkew, so that IDs
-	// from fast clocks do not displace current ones.
+	// maxRecentSpans is the maximum number of spans. They cover more time than
+	// OperationSkew, so that IDs from fast clocks do not displace current ones.
 	maxRecentSpans = 2048
 )
 
-// recentOperations recognizes new operation IDs without a read from the store. Nearly all IDs are new, and
-// the store would search each of its levels for them.
+// recentOperations recognizes new operation IDs without a read from the store.
+// Nearly all IDs are new, and the store would search each of its levels for
+// them.
 //
-// It has every remembered operation whose ID has a timestamp of at least knownSince, and may have others. So
-// an ID with such a timestamp is new if it is missing here. Other IDs must be looked up in the store. When
-// there are too many operations or spans, the oldest span is dropped.
+// It has every remembered operation whose ID has a timestamp of at least
+// knownSince, and may have others. So an ID with such a timestamp is new if it
+// is missing here. Other IDs must be looked up in the store. When there are too
+// many operations or spans, the oldest span is dropped.
 type recentOperations struct {
 	knownSince int64                         // milliseconds since 1970
 	spans      map[int64]map[uint64]struct{} // hashes of IDs, by timestamp / recentSpanMS
@@ -33,7 +36,8 @@ type recentOperations struct {
 	limit      int
 }
 
-// newRecentOperations starts with the time after the newest operation in the store.
+// newRecentOperations starts with the time after the newest operation in the
+// store.
 func newRecentOperations(db *pebble.DB, limit int) (*recentOperations, error) {
 	it, err := db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyOperation}, UpperBound: []byte{keyOperation + 1}})
 	if err != nil {
@@ -49,8 +53,8 @@ func newRecentOperations(db *pebble.DB, limit int) (*recentOperations, error) {
 	return r, it.Close()
 }
 
-// isNew reports whether an operation is certainly new. If it returns false, look for the operation in the
-// store.
+// isNew reports whether an operation is certainly new. If it returns false,
+// look for the operation in the store.
 func (r *recentOperations) isNew(id *operationID) bool {
 	made := ulidTime(id[:])
 	if made < r.knownSince {

@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// TestRecentOperations: an operation that was carried out is never called new, in any order of IDs, with
-// clocks that are minutes off, and after restarts. At least a third of the new ones is recognized.
+// TestRecentOperations: an operation that was carried out is never called new,
+// in any order of IDs, with clocks that are minutes off, and after restarts. At
+// least a third of the new ones is recognized.
 func TestRecentOperations(t *testing.T) {
 	h := newHarness(t)
 	h.state.recentOperations.limit = 100
@@ -71,8 +72,8 @@ func (h *harness) isNewOperation(op []byte, a Actor) bool {
 	return h.state.recentOperations.isNew(&id)
 }
 
-// TestRecentOperations_FastClocks: IDs from fast clocks do not displace current ones. The number of spans
-// stays limited even if each has few IDs.
+// TestRecentOperations_FastClocks: IDs from fast clocks do not displace current
+// ones. The number of spans stays limited even if each has few IDs.
 func TestRecentOperations_FastClocks(t *testing.T) {
 	h := newHarness(t)
 	h.state.recentOperations.limit = maxRecentOperations

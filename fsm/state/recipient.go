@@ -8,22 +8,27 @@ import (
 )
 
 const (
-	// maxMembersDefaultAll is the size of the largest room in which NotifyAll is the default, and maxMembersAll that of the
-	// largest room in which it has an effect.
+	// maxMembersDefaultAll is the size of the largest room in which NotifyAll
+	// is the default, and maxMembersAll that of the largest room in which it
+	// has an effect.
 	maxMembersDefaultAll, maxMembersAll = 100, 1000
-	// maxBadge is the number at which Badge stops counting. After maxBadgeReads records, it examines no further room.
+	// maxBadge is the number at which Badge stops counting. After maxBadgeReads
+	// records, it examines no further room.
 	maxBadge, maxBadgeReads = 100, 5000
 )
 
-// Recipient is an account to notify of a message. Package chat has the same type with comments.
+// Recipient is an account to notify of a message. Package chat has the same
+// type with comments.
 type Recipient struct {
 	User       string
 	Mentioned  bool
 	PushTokens []string
 }
 
-// Recipients returns the accounts to notify of a message whose IDs are greater than above, without those that are online. It
-// examines at most limit members, or the mentioned ones. next is the value of above for the following call, and 0 at the end.
+// Recipients returns the accounts to notify of a message whose IDs are greater
+// than above, without those that are online. It examines at most limit members,
+// or the mentioned ones. next is the value of above for the following call, and
+// 0 at the end.
 func (v *View) Recipients(room, seq, above uint64, limit int, online func(account uint64) bool) (recipients []Recipient, next uint64, err error) {
 	rec, m := v.room(room), v.message(room, seq)
 	if rec == nil || m == nil || m.Silent || m.DeleteTimeMs != 0 {
@@ -49,7 +54,8 @@ func (v *View) Recipients(room, seq, above uint64, limit int, online func(accoun
 	return recipients, next, v.err
 }
 
-// audience returns a page of the members of a room, or of the followers of a thread.
+// audience returns a page of the members of a room, or of the followers of a
+// thread.
 func (v *View) audience(room uint64, rec *fsmpb.Room, above uint64, limit int) (accounts []uint64, next uint64) {
 	prefix := key(keyRoster, room)
 	if rec.Kind == Thread {
@@ -66,13 +72,15 @@ func (v *View) audience(room uint64, rec *fsmpb.Room, above uint64, limit int) (
 	return accounts, next
 }
 
-// selects reports whether the notification settings of the account select a message.
+// selects reports whether the notification settings of the account select a
+// message.
 func (a *access) selects(m *fsmpb.Message, mentioned bool) bool {
 	level := a.notificationLevel()
 	return (level == NotifyAll || level == NotifyMentions && mentioned) && m.TimeMs >= a.member.Settings.GetMuteEndTimeMs()
 }
 
-// notificationLevel returns the level that is in effect. A thread has no members of its own, so it counts as a small room.
+// notificationLevel returns the level that is in effect. A thread has no
+// members of its own, so it counts as a small room.
 func (a *access) notificationLevel() NotificationLevel {
 	switch level := a.member.Settings.GetLevel(); {
 	case level == 0 && a.rec.Members > maxMembersDefaultAll, level == NotifyAll && a.rec.Members > maxMembersAll:
@@ -94,8 +102,10 @@ func (v *View) pushTokens(account uint64) (tokens []string) {
 	return tokens
 }
 
-// Badge returns the number of unread messages of an account that the notification levels of their rooms select, up to 100.
-// Its cost is limited, so it can miss rooms of an account that has very many. It replaces the function of StopWhen.
+// Badge returns the number of unread messages of an account that the
+// notification levels of their rooms select, up to 100. Its cost is limited, so
+// it can miss rooms of an account that has very many. It replaces the function
+// of StopWhen.
 func (v *View) Badge(account uint64) (int, error) {
 	badge, reads := uint64(0), 0
 	v.StopWhen(func() error { reads++; return nil })

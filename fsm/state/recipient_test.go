@@ -20,7 +20,8 @@ type pushUser struct {
 	tokens                      []string
 }
 
-// applyToAll applies one command for each user, in one entry. A nil payload omits the user.
+// applyToAll applies one command for each user, in one entry. A nil payload
+// omits the user.
 func (h *harness) applyToAll(users []pushUser, payload func(*pushUser) proto.Message) []*Result {
 	h.t.Helper()
 	var commands []*Command
@@ -138,7 +139,8 @@ func TestBadge(t *testing.T) {
 	}
 }
 
-// BenchmarkRecipients finds the recipients of a message to 1,000 members with three sessions each.
+// BenchmarkRecipients finds the recipients of a message to 1,000 members with
+// three sessions each.
 func BenchmarkRecipients(b *testing.B) {
 	h := newHarness(b)
 	sender := h.addUser("sender")

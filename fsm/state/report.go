@@ -8,15 +8,18 @@ import (
 )
 
 const (
-	// reportContext is the number of messages that a report copies on each side of the reported one, and maxContextText the
-	// number of bytes that it copies of each.
+	// reportContext is the number of messages that a report copies on each side
+	// of the reported one, and maxContextText the number of bytes that it
+	// copies of each.
 	reportContext, maxContextText = 5, 1 << 10
-	// maxReportsPerStep is the number of reports that a step of a cleanup changes. A report can have 70 KiB.
+	// maxReportsPerStep is the number of reports that a step of a cleanup
+	// changes. A report can have 70 KiB.
 	maxReportsPerStep = 20
 	reportLifetime    = 30 * 24 * time.Hour
 )
 
-// reportMessage stores a report. It copies the messages, because their authors could otherwise remove the evidence.
+// reportMessage stores a report. It copies the messages, because their authors
+// could otherwise remove the evidence.
 func (t *tx) reportMessage(c *ReportMessage) *Result {
 	m, r := t.openExistingMessage(c.Room, c.Seq)
 	switch {
@@ -49,7 +52,8 @@ func (t *tx) reportMessage(c *ReportMessage) *Result {
 	return &Result{Room: c.Room, Seq: c.Seq}
 }
 
-// incrementReportCount adds 1 to the actor's number of reports on this day. It returns false if that number is at its limit.
+// incrementReportCount adds 1 to the actor's number of reports on this day. It
+// returns false if that number is at its limit.
 func (t *tx) incrementReportCount() bool {
 	profile := t.profile(t.account)
 	if day := t.batch.meta.TimeMs / (24 * time.Hour).Milliseconds(); day != profile.ReportDay {
@@ -71,7 +75,8 @@ func truncateText(text string, maxBytes int) string {
 	return text[:maxBytes]
 }
 
-// reportListKeys returns the entries of a report in listReports. Some may be equal.
+// reportListKeys returns the entries of a report in listReports. Some may be
+// equal.
 func reportListKeys(id uint64, rec *fsmpb.Report) [][]byte {
 	keys := [][]byte{key(keyList, rec.Reporter, listReports, id)}
 	for _, c := range rec.Copies {
@@ -119,7 +124,8 @@ func (t *tx) deleteReports(c *DeleteReports) *Result {
 	return &Result{}
 }
 
-// ExpiredReports returns reports for one DeleteReports. nowMS may be later than log time.
+// ExpiredReports returns reports for one DeleteReports. nowMS may be later than
+// log time.
 func (v *View) ExpiredReports(nowMS int64) (reports []uint64, err error) {
 	v.scanPrefix(key(keyReport), func(k, value []byte) bool {
 		var rec fsmpb.Report
@@ -132,8 +138,9 @@ func (v *View) ExpiredReports(nowMS int64) (reports []uint64, err error) {
 	return reports, v.err
 }
 
-// isOlder reports whether a record has more than a certain age. A time far in the future, which ResetForNewCluster can leave, counts as
-// old, because the record would otherwise prevent the removal of all later ones.
+// isOlder reports whether a record has more than a certain age. A time far in
+// the future, which ResetForNewCluster can leave, counts as old, because the
+// record would otherwise prevent the removal of all later ones.
 func isOlder(timeMS, nowMS, ageMS int64) bool {
 	return nowMS-timeMS > ageMS || timeMS-nowMS > ageMS+OperationSkew.Milliseconds()
 }

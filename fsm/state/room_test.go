@@ -84,7 +84,8 @@ func TestJoinAndLeaveRoom(t *testing.T) {
 	}
 }
 
-// TestRooms_Limit: an account can create and join a limited number of rooms. Direct rooms do not count.
+// TestRooms_Limit: an account can create and join a limited number of rooms.
+// Direct rooms do not count.
 func TestRooms_Limit(t *testing.T) {
 	h := newHarness(t)
 	alice, bob := h.addUser("alice"), h.addUser("bob")
@@ -129,7 +130,8 @@ func TestView_Rooms(t *testing.T) {
 	}
 }
 
-// TestJoinRoom_HiddenHistory: a stranger cannot read the hidden history of an empty room by becoming its owner.
+// TestJoinRoom_HiddenHistory: a stranger cannot read the hidden history of an
+// empty room by becoming its owner.
 func TestJoinRoom_HiddenHistory(t *testing.T) {
 	h := newHarness(t)
 	alice, eve := h.addUser("alice"), h.addUser("eve")
@@ -142,7 +144,8 @@ func TestJoinRoom_HiddenHistory(t *testing.T) {
 	h.mustApply(alice, &UpdateRoom{Room: room, Rules: &Rules{}})
 }
 
-// TestJoinRoom_RemovedInviter: a removed member cannot return to a private room with a second account.
+// TestJoinRoom_RemovedInviter: a removed member cannot return to a private room
+// with a second account.
 func TestJoinRoom_RemovedInviter(t *testing.T) {
 	for _, role := range []Role{RoleBanned, RoleNone} {
 		h := newHarness(t)
@@ -158,7 +161,8 @@ func TestJoinRoom_RemovedInviter(t *testing.T) {
 	}
 }
 
-// TestMarkRead_EmptyRoom: the last number of an empty room is 0, and clears the mark like any other.
+// TestMarkRead_EmptyRoom: the last number of an empty room is 0, and clears the
+// mark like any other.
 func TestMarkRead_EmptyRoom(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")

@@ -10,7 +10,8 @@ type scratch struct {
 	sinkEvents reusable[fsmpb.SinkEvent]
 }
 
-// maxReused is the number of commands, or of records of a type, for which memory is kept.
+// maxReused is the number of commands, or of records of a type, for which
+// memory is kept.
 const maxReused = 1024
 
 // decodeEntry decodes an entry into the memory of the previous one.
@@ -21,7 +22,8 @@ func (s *scratch) decodeEntry(data []byte) (*fsmpb.Entry, error) {
 	return &s.entry, fsmpb.UnmarshalEntry(data, &s.entry)
 }
 
-// recordMemory holds the records that a command reads. A nil recordMemory allocates each record.
+// recordMemory holds the records that a command reads. A nil recordMemory
+// allocates each record.
 type recordMemory struct {
 	accounts reusable[fsmpb.Account]
 	rooms    reusable[fsmpb.Room]
@@ -56,7 +58,8 @@ func (m *recordMemory) newMember() *fsmpb.Member {
 	return m.members.next()
 }
 
-// reusable returns the same values again after each reset. They contain old data.
+// reusable returns the same values again after each reset. They contain old
+// data.
 type reusable[T any] struct {
 	values []*T
 	used   int

@@ -9,7 +9,8 @@ import (
 	"example.com/chat/internal/cursor"
 )
 
-// The methods below are for package search, which makes thousands of small reads. Most of them report errors through View.Err.
+// The methods below are for package search, which makes thousands of small
+// reads. Most of them report errors through View.Err.
 
 // SearchRoom describes the part of a room or thread that an account may search.
 type SearchRoom struct {
@@ -27,8 +28,8 @@ func newSearchRoom(id uint64, rec *fsmpb.Room, m *fsmpb.Member) SearchRoom {
 	return r
 }
 
-// SearchRoom returns a room or thread that an account can read. For others it returns chaterr.ErrNoSuchRoom or
-// chaterr.ErrNotMember.
+// SearchRoom returns a room or thread that an account can read. For others it
+// returns chaterr.ErrNoSuchRoom or chaterr.ErrNotMember.
 func (v *View) SearchRoom(account, room uint64) (SearchRoom, error) {
 	a, refusal := v.access(account, room)
 	if refusal != nil {
@@ -37,8 +38,9 @@ func (v *View) SearchRoom(account, room uint64) (SearchRoom, error) {
 	return newSearchRoom(room, a.rec, a.member), v.err
 }
 
-// SearchRooms returns the rooms that an account can read and whose IDs are from first to last. It examines at most limit
-// memberships, including those that have ended. reached is the ID up to which the result is complete.
+// SearchRooms returns the rooms that an account can read and whose IDs are from
+// first to last. It examines at most limit memberships, including those that
+// have ended. reached is the ID up to which the result is complete.
 func (v *View) SearchRooms(account, first, last uint64, limit int) (rooms []SearchRoom, reached uint64) {
 	more := first <= last && v.scanLimited(key(keyMember, account, first), prefixEnd(key(keyMember, account, last)), limit, func(k, value []byte) bool {
 		reached = lastNumber(k)
@@ -56,8 +58,9 @@ func (v *View) SearchRooms(account, first, last uint64, limit int) (rooms []Sear
 	return rooms, reached
 }
 
-// LastThread returns the last readable thread of a room whose root message has a number up to lastRoot, and this number. root
-// is 0 if there is no such thread.
+// LastThread returns the last readable thread of a room whose root message has
+// a number up to lastRoot, and this number. root is 0 if there is no such
+// thread.
 func (v *View) LastThread(room SearchRoom, lastRoot uint64) (thread SearchRoom, root uint64) {
 	if room.FirstRoot > lastRoot || !v.canRead() {
 		return thread, 0
@@ -82,8 +85,9 @@ func (v *View) LastThread(room SearchRoom, lastRoot uint64) (thread SearchRoom, 
 // MessageRecord is a message as it is stored.
 type MessageRecord = fsmpb.Message
 
-// MessageRecords calls f for the messages of a room from last down to first, until f returns false. It checks no permissions.
-// m is valid only during the call, and bytes is its stored size.
+// MessageRecords calls f for the messages of a room from last down to first,
+// until f returns false. It checks no permissions. m is valid only during the
+// call, and bytes is its stored size.
 func (v *View) MessageRecords(room, first, last uint64, f func(seq uint64, m *MessageRecord, bytes int) bool) {
 	messages := v.newSeqIterator(key(keyMessage, room), first, last, true)
 	defer messages.close()
@@ -96,14 +100,17 @@ func (v *View) MessageRecords(room, first, last uint64, f func(seq uint64, m *Me
 	}
 }
 
-// SentAt returns the position and the time of a message, or zeros if it does not exist.
+// SentAt returns the position and the time of a message, or zeros if it does
+// not exist.
 func (v *View) SentAt(room, seq uint64) (p Position, timeMS int64) {
 	m := v.message(room, seq)
 	return cursor.At(m.GetIndex(), m.GetNumber()), m.GetTimeMs()
 }
 
-// ChangedMessages returns the numbers of the messages of a room that have changed after a log index. It examines at most limit
-// changes of messages and members, and returns their count. The result may be incomplete if the count equals limit.
+// ChangedMessages returns the numbers of the messages of a room that have
+// changed after a log index. It examines at most limit changes of messages and
+// members, and returns their count. The result may be incomplete if the count
+// equals limit.
 func (v *View) ChangedMessages(room, afterIndex uint64, limit int) (seqs []uint64, examined int) {
 	v.scanLimited(key(keyRoomEvent, room, afterIndex+1), prefixEnd(key(keyRoomEvent, room)), limit, func(k, value []byte) bool {
 		examined++
@@ -116,8 +123,10 @@ func (v *View) ChangedMessages(room, afterIndex uint64, limit int) (seqs []uint6
 	return seqs, examined
 }
 
-// StoreID returns a comparable value that differs between the views before and after a node has replaced its store.
+// StoreID returns a comparable value that differs between the views before and
+// after a node has replaced its store.
 func (v *View) StoreID() any { return v.db }
 
-// Err returns the first error of a read. After it, all records appear to be missing.
+// Err returns the first error of a read. After it, all records appear to be
+// missing.
 func (v *View) Err() error { return v.err }

@@ -7,8 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// seqIterator finds the records of a prefix by the number at the end of their keys. The numbers must be
-// requested in order. It moves from record to record, which costs a fraction of a lookup for each.
+// seqIterator finds the records of a prefix by the number at the end of their
+// keys. The numbers must be requested in order. It moves from record to record,
+// which costs a fraction of a lookup for each.
 type seqIterator struct {
 	reader     *reader
 	iter       *pebble.Iterator
@@ -17,8 +18,8 @@ type seqIterator struct {
 	seq        uint64 // number of the current record
 }
 
-// newSeqIterator returns an iterator for the numbers from first to last. The caller closes it before the
-// view.
+// newSeqIterator returns an iterator for the numbers from first to last. The
+// caller closes it before the view.
 func (v *View) newSeqIterator(prefix []byte, first, last uint64, descending bool) *seqIterator {
 	s := &seqIterator{reader: &v.reader, descending: descending}
 	if first > last || v.err != nil {
@@ -53,7 +54,8 @@ func (s *seqIterator) move(step func() bool) {
 	}
 }
 
-// seek returns the value of the record with a number. The value is valid until the next call.
+// seek returns the value of the record with a number. The value is valid until
+// the next call.
 func (s *seqIterator) seek(seq uint64) ([]byte, bool) {
 	for s.value != nil && s.seq != seq && s.seq > seq == s.descending {
 		if s.descending {

@@ -6,8 +6,8 @@ import (
 	"example.com/chat/fsm/fsmpb"
 )
 
-// RemovedServers returns the servers that an operator has removed from the cluster. The server that was marked
-// first is the first one.
+// RemovedServers returns the servers that an operator has removed from the
+// cluster. The server that was marked first is the first one.
 func (v *View) RemovedServers() ([]*fsmpb.RemovedServer, error) {
 	return v.removedServers(), v.err
 }
@@ -18,7 +18,8 @@ func (r *reader) removedServers() []*fsmpb.RemovedServer {
 	return rec.Servers
 }
 
-// removeServers marks servers for removal. A server that already has a mark gets a new one.
+// removeServers marks servers for removal. A server that already has a mark
+// gets a new one.
 func (t *tx) removeServers(c *RemoveServers) *Result {
 	if !validServerIDs(c.ServerIds) || !validOperator(c.Operator) {
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
@@ -31,7 +32,8 @@ func (t *tx) removeServers(c *RemoveServers) *Result {
 	return &Result{}
 }
 
-// keepServers deletes the marks of servers. Servers without a mark do not matter.
+// keepServers deletes the marks of servers. Servers without a mark do not
+// matter.
 func (t *tx) keepServers(c *KeepServers) *Result {
 	if !validServerIDs(c.ServerIds) {
 		return newRefusal(fsmpb.Reason_REASON_INVALID)

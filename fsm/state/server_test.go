@@ -79,7 +79,8 @@ func TestRemoveServers_Invalid(t *testing.T) {
 	}
 }
 
-// TestRemoveServers_Limit: the state keeps the newest marks, no matter how the entries are joined into batches.
+// TestRemoveServers_Limit: the state keeps the newest marks, no matter how the
+// entries are joined into batches.
 func TestRemoveServers_Limit(t *testing.T) {
 	want, got := newHarness(t), newHarness(t)
 	var all []string

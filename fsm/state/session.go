@@ -8,8 +8,8 @@ import (
 	"example.com/chat/fsm/fsmpb"
 )
 
-// createSession creates a session for a login. It is refused if the password was changed after the node had
-// checked it.
+// createSession creates a session for a login. It is refused if the password
+// was changed after the node had checked it.
 func (t *tx) createSession(c *CreateSession) *Result {
 	a := t.activeAccount(c.Account)
 	switch {
@@ -44,7 +44,8 @@ func (t *tx) addSession(account uint64, a *fsmpb.Account, tokenHash []byte, labe
 	return &Result{Account: account, Session: id}
 }
 
-// putLoginTime writes the record of an account with the current time as that of its last login.
+// putLoginTime writes the record of an account with the current time as that of
+// its last login.
 func (t *tx) putLoginTime(account uint64, a *fsmpb.Account) {
 	t.unlistGuest(account, a)
 	if a.LoginTimeMs = t.batch.meta.TimeMs; a.Kind == Guest {
@@ -119,13 +120,14 @@ func (r *reader) sessionActive(a Actor, nowMS int64) bool {
 	return found && !r.sessionExpired(a.Account, createdMS, nowMS)
 }
 
-// sessionExpired is false for guests and bots, because they cannot log in again.
+// sessionExpired is false for guests and bots, because they cannot log in
+// again.
 func (r *reader) sessionExpired(account uint64, createdMS, nowMS int64) bool {
 	return nowMS > createdMS+SessionLifetime.Milliseconds() && kindOf(r.account(account)) == Person
 }
 
-// Session returns the actor that a token belongs to. tokenHash is the SHA-256 hash of the token. ok is false
-// if the session has ended or is expired.
+// Session returns the actor that a token belongs to. tokenHash is the SHA-256
+// hash of the token. ok is false if the session has ended or is expired.
 func (v *View) Session(tokenHash []byte) (a Actor, ok bool, err error) {
 	var s fsmpb.Session
 	if !v.get(append([]byte{keyToken}, tokenHash...), &s) || v.sessionExpired(s.Account, s.CreateTimeMs, v.meta.TimeMs) {
@@ -145,7 +147,8 @@ type Session struct {
 	PushToken    string
 }
 
-// Sessions returns the sessions of an account that are not expired, oldest first.
+// Sessions returns the sessions of an account that are not expired, oldest
+// first.
 func (v *View) Sessions(account uint64) (sessions []Session, err error) {
 	for _, id := range v.sessionIDs(account) {
 		var s fsmpb.Session

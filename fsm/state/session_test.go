@@ -21,7 +21,8 @@ func TestCreateSession(t *testing.T) {
 	h.checkRefused(Actor{}, nil, &CreateSession{Account: 99, TokenHash: tokenHash("u"), PasswordVersion: 1}, chaterr.ErrNoSuchUser)
 }
 
-// TestCreateSession_Limit: a session above the limit ends the oldest one, and no other.
+// TestCreateSession_Limit: a session above the limit ends the oldest one, and
+// no other.
 func TestCreateSession_Limit(t *testing.T) {
 	h := newHarness(t)
 	var all []Actor
@@ -73,6 +74,7 @@ func TestSession_Expires(t *testing.T) {
 	if ok, err := h.newView().SessionActive(a); ok || err != nil {
 		t.Errorf("alive %v, %v", ok, err)
 	}
-	h.nowMS -= SessionLifetime.Milliseconds() // the clock of a new leader is behind, but log time does not go back
+	// the clock of a new leader is behind, but log time does not go back
+	h.nowMS -= SessionLifetime.Milliseconds()
 	h.checkRefused(a, nil, &CreateRoom{Name: "bar"}, chaterr.ErrUnauthenticated)
 }

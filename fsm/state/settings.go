@@ -29,7 +29,8 @@ func (r *reader) settings() *Settings {
 	return s
 }
 
-// Settings returns the settings of the cluster. defaultRetentionMS applies unless an operator has set a retention time.
+// Settings returns the settings of the cluster. defaultRetentionMS applies
+// unless an operator has set a retention time.
 func (v *View) Settings(defaultRetentionMS int64) (*Settings, error) {
 	s := v.settings()
 	if s.RetentionMs == nil {

@@ -7,11 +7,13 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// MaxSignalMembers is the number of members up to which a room has signals. Signals are not part of the state, which only decides
-// who may send and receive them.
+// MaxSignalMembers is the number of members up to which a room has signals.
+// Signals are not part of the state, which only decides who may send and
+// receive them.
 const MaxSignalMembers = 100
 
-// CheckSignal returns an error if an account may not send signals to a room. Otherwise it returns the result of Parent.
+// CheckSignal returns an error if an account may not send signals to a room.
+// Otherwise it returns the result of Parent.
 func (v *View) CheckSignal(account, room uint64) (parent uint64, err error) {
 	a, refusal := v.access(account, room)
 	switch {
@@ -27,8 +29,9 @@ func (v *View) CheckSignal(account, room uint64) (parent uint64, err error) {
 	return cmp.Or(a.rec.Parent, room), nil
 }
 
-// SeesSignal reports whether a viewer may receive a signal of a sender in a room, and returns the name of the sender. isMarker is
-// true if the signal is the sender's read marker.
+// SeesSignal reports whether a viewer may receive a signal of a sender in a
+// room, and returns the name of the sender. isMarker is true if the signal is
+// the sender's read marker.
 func (v *View) SeesSignal(viewer, sender, room uint64, isMarker bool) (name string, sees bool, err error) {
 	_, viewerRefusal := v.access(viewer, room)
 	a, senderRefusal := v.access(sender, room)

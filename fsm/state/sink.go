@@ -12,11 +12,13 @@ import (
 // Sink is the stored state of a sink of the host program.
 type Sink = fsmpb.Sink
 
-// sinkTrimAge is the age of the oldest processed event at which all processed events are removed. The store is slow while it
-// has many deleted ranges in memory.
+// sinkTrimAge is the age of the oldest processed event at which all processed
+// events are removed. The store is slow while it has many deleted ranges in
+// memory.
 const sinkTrimAge = 10 * time.Minute
 
-// registerSink creates a sink or resumes a suspended one, and sets the time for which its events are kept.
+// registerSink creates a sink or resumes a suspended one, and sets the time for
+// which its events are kept.
 func (t *tx) registerSink(c *RegisterSink) *Result {
 	if !validName(c.Name) || c.MaxLagMs <= 0 {
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
@@ -41,7 +43,8 @@ func (t *tx) registerSink(c *RegisterSink) *Result {
 	return t.putSinks(all)
 }
 
-// advanceSink moves the position of a sink forward. An earlier position, such as that of a deposed leader, has no effect.
+// advanceSink moves the position of a sink forward. An earlier position, such
+// as that of a deposed leader, has no effect.
 func (t *tx) advanceSink(c *AdvanceSink) *Result {
 	all := t.sinks()
 	s := findSink(all, c.Name)
@@ -50,12 +53,15 @@ func (t *tx) advanceSink(c *AdvanceSink) *Result {
 	}
 	if p := cursor.At(c.Index, c.Number); !s.Suspended && !sinkPosition(s).After(p) {
 		setSinkPosition(s, p)
-		s.GapTimeMs = 0 // the sink has received EventsSkipped, or the events before they were skipped
+		// the sink has received EventsSkipped, or the events before they were
+		// skipped
+		s.GapTimeMs = 0
 	}
 	return t.putSinks(all)
 }
 
-// skipSinkEvents moves the position of a sink over events that it has not processed.
+// skipSinkEvents moves the position of a sink over events that it has not
+// processed.
 func (t *tx) skipSinkEvents(c *SkipSinkEvents) *Result {
 	all := t.sinks()
 	s := findSink(all, c.Name)
@@ -70,7 +76,8 @@ func (t *tx) skipSinkEvents(c *SkipSinkEvents) *Result {
 	return t.putSinks(all)
 }
 
-// trimSinkEvents removes the events that no sink needs. The deleted ranges do not overlap, which would have a quadratic cost.
+// trimSinkEvents removes the events that no sink needs. The deleted ranges do
+// not overlap, which would have a quadratic cost.
 func (t *tx) trimSinkEvents(*TrimSinkEvents) *Result {
 	all := t.sinks()
 	if from, to := processedRange(all, t.batch.meta.Index-1); to.After(from) {
@@ -80,7 +87,8 @@ func (t *tx) trimSinkEvents(*TrimSinkEvents) *Result {
 	return t.putSinks(all)
 }
 
-// processedRange returns the positions between which events are stored but not needed, up to the entry lastIndex.
+// processedRange returns the positions between which events are stored but not
+// needed, up to the entry lastIndex.
 func processedRange(all *fsmpb.Sinks, lastIndex uint64) (from, to Position) {
 	to = cursor.EndOf(lastIndex)
 	for _, s := range all.Sinks {
@@ -133,7 +141,8 @@ type SinkBacklog struct {
 	OverdueIndex uint64 // last entry whose events are older than MaxLagMS, or 0
 }
 
-// SinkBacklogs returns the sinks for which events wait. nowMS may be later than log time.
+// SinkBacklogs returns the sinks for which events wait. nowMS may be later than
+// log time.
 func (v *View) SinkBacklogs(nowMS int64) (backlogs []SinkBacklog, err error) {
 	for _, s := range v.sinks().Sinks {
 		if s.Suspended {
@@ -155,7 +164,8 @@ func (v *View) SinkBacklogs(nowMS int64) (backlogs []SinkBacklog, err error) {
 	return backlogs, v.err
 }
 
-// NeedsSinkTrim reports whether the leader should propose TrimSinkEvents. nowMS may be later than log time.
+// NeedsSinkTrim reports whether the leader should propose TrimSinkEvents. nowMS
+// may be later than log time.
 func (v *View) NeedsSinkTrim(nowMS int64) (needed bool, err error) {
 	from, to := processedRange(v.sinks(), v.meta.Index)
 	v.scanSinkEvents(from, func(last Position, rec *fsmpb.SinkEvents) bool {

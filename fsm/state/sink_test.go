@@ -21,7 +21,8 @@ func (h *harness) addSink(name string) {
 	h.mustApply(Actor{}, &RegisterSink{Name: name, MaxLagMs: 7 * dayMS})
 }
 
-// waitingEvents returns the events that wait for a sink. It reads them in small portions.
+// waitingEvents returns the events that wait for a sink. It reads them in small
+// portions.
 func (h *harness) waitingEvents(name string) (all []SinkEvent) {
 	h.t.Helper()
 	v := h.newView()
@@ -49,7 +50,8 @@ func (h *harness) takeEvents(name string) []SinkEvent {
 	return events
 }
 
-// testIndex is the search index of a host program. Its keys are the room and the number of a message.
+// testIndex is the search index of a host program. Its keys are the room and
+// the number of a message.
 type testIndex map[[2]uint64]indexedMessage
 
 type indexedMessage struct{ sender, text string }
@@ -72,7 +74,8 @@ func (x testIndex) update(e SinkEvent) {
 	}
 }
 
-// An index that has only the events of a sink ends with exactly the messages of the state.
+// An index that has only the events of a sink ends with exactly the messages of
+// the state.
 func TestSinkEvents_Index(t *testing.T) {
 	for seed := range heavy.Choose[uint64](3, 10) {
 		h, g, got, want := newHarness(t), statetest.NewGenerator(seed), testIndex{}, testIndex{}
@@ -99,7 +102,8 @@ func TestSinkEvents_Index(t *testing.T) {
 	}
 }
 
-// Events wait for MaxLag, and their records are removed when no sink needs them.
+// Events wait for MaxLag, and their records are removed when no sink needs
+// them.
 func TestSinkBacklogs(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -140,7 +144,8 @@ func TestSinkBacklogs(t *testing.T) {
 	}
 }
 
-// The late commands of a deposed leader change nothing. Full disks do not stop the commands of sinks.
+// The late commands of a deposed leader change nothing. Full disks do not stop
+// the commands of sinks.
 func TestAdvanceSink(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")

@@ -7,7 +7,8 @@ import (
 	"example.com/chat/internal/cursor"
 )
 
-// sinkKinds lists the kinds of events that are stored for sinks, by their numbers in records.
+// sinkKinds lists the kinds of events that are stored for sinks, by their
+// numbers in records.
 var sinkKinds = []Kind{
 	fsmpb.SinkEventKind_SINK_EVENT_KIND_MESSAGE_SENT:     MessageSent,
 	fsmpb.SinkEventKind_SINK_EVENT_KIND_MESSAGE_CHANGED:  MessageChanged,
@@ -21,7 +22,8 @@ var sinkKinds = []Kind{
 // sinkEventsPerRecord is the maximum number of events in a SinkEvents record.
 const sinkEventsPerRecord = 256
 
-// emitToSinks is emit for an event that no subscriber receives. It needs no Object.
+// emitToSinks is emit for an event that no subscriber receives. It needs no
+// Object.
 func (t *tx) emitToSinks(e Event) {
 	if t.batch.hasSinks {
 		e.sinksOnly = true
@@ -29,8 +31,8 @@ func (t *tx) emitToSinks(e Event) {
 	}
 }
 
-// writeSinkEvents stores references for the events of an entry, which begin at b.events[first]. Then it drops the events that
-// are only for sinks.
+// writeSinkEvents stores references for the events of an entry, which begin at
+// b.events[first]. Then it drops the events that are only for sinks.
 func (b *Batch) writeSinkEvents(first int) error {
 	events, memory := b.events[first:], &b.state.scratch.sinkEvents
 	memory.reset()
@@ -72,8 +74,10 @@ type SinkEvent struct {
 	CurrentRoom *Room // nil if the event has no room
 }
 
-// SinkEvents returns the events that follow both the stored position of a sink and after. It examines at most limit events, and
-// omits those whose objects no longer exist. last is the position of the last examined event, or after if there is none.
+// SinkEvents returns the events that follow both the stored position of a sink
+// and after. It examines at most limit events, and omits those whose objects no
+// longer exist. last is the position of the last examined event, or after if
+// there is none.
 func (v *View) SinkEvents(s *Sink, after Position, limit int) (events []SinkEvent, last Position, err error) {
 	last = after
 	if stored := sinkPosition(s); stored.After(after) {
@@ -109,7 +113,8 @@ func (v *View) newSinkEvent(p Position, kind Kind, timeMS int64) SinkEvent {
 	return SinkEvent{Event: Event{Position: p, Kind: kind, TimeMS: timeMS}, Cursor: cursor.Cursor{Cluster: v.meta.ClusterId, Position: p}}
 }
 
-// loadObject adds the object of a reference to an event. It returns false if the object no longer exists.
+// loadObject adds the object of a reference to an event. It returns false if
+// the object no longer exists.
 func (v *View) loadObject(e *SinkEvent, ref *fsmpb.SinkEvent, room func(id uint64) *Room) (ok bool) {
 	if e.Room, e.CurrentRoom = ref.Room, room(ref.Room); e.Room != 0 && e.CurrentRoom == nil {
 		return false // v.err has the reason
@@ -142,7 +147,8 @@ func (v *View) loadObject(e *SinkEvent, ref *fsmpb.SinkEvent, room func(id uint6
 	return ok
 }
 
-// scanSinkEvents calls f for each record with events after a position, until f returns false.
+// scanSinkEvents calls f for each record with events after a position, until f
+// returns false.
 func (v *View) scanSinkEvents(after Position, f func(last Position, rec *fsmpb.SinkEvents) bool) {
 	v.scan(sinkEventsAfter(after), []byte{keySinkEvents + 1}, func(k, value []byte) bool {
 		var rec fsmpb.SinkEvents
@@ -150,5 +156,6 @@ func (v *View) scanSinkEvents(after Position, f func(last Position, rec *fsmpb.S
 	})
 }
 
-// sinkEventsAfter returns the lower bound of the keys of records with events after a position.
+// sinkEventsAfter returns the lower bound of the keys of records with events
+// after a position.
 func sinkEventsAfter(p Position) []byte { return append(p.Append(key(keySinkEvents)), 0) }

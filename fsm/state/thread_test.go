@@ -15,7 +15,8 @@ func (h *harness) addThreads(a Actor, n uint64) (room uint64, threads []uint64) 
 	return room, threads
 }
 
-// TestFollowThread_Limit: an account stops following its oldest thread, and a client that was away learns of it.
+// TestFollowThread_Limit: an account stops following its oldest thread, and a
+// client that was away learns of it.
 func TestFollowThread_Limit(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -29,7 +30,8 @@ func TestFollowThread_Limit(t *testing.T) {
 	}
 }
 
-// TestCleanRoom_Threads: the messages in the threads of a deleted room are removed, too, and short threads share a step.
+// TestCleanRoom_Threads: the messages in the threads of a deleted room are
+// removed, too, and short threads share a step.
 func TestCleanRoom_Threads(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -49,7 +51,8 @@ func TestCleanRoom_Threads(t *testing.T) {
 	}
 }
 
-// TestDeleteMessages_Replies: the members of the parent receive the root message once, and not once for each reply.
+// TestDeleteMessages_Replies: the members of the parent receive the root
+// message once, and not once for each reply.
 func TestDeleteMessages_Replies(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -62,7 +65,8 @@ func TestDeleteMessages_Replies(t *testing.T) {
 	}
 }
 
-// TestFollowThread_ReadMarker: a mention that is added to an old reply does not move a read marker back.
+// TestFollowThread_ReadMarker: a mention that is added to an old reply does not
+// move a read marker back.
 func TestFollowThread_ReadMarker(t *testing.T) {
 	h := newHarness(t)
 	alice, bob := h.addUser("alice"), h.addUser("bob")
@@ -76,7 +80,8 @@ func TestFollowThread_ReadMarker(t *testing.T) {
 	}
 }
 
-// TestFollowThread_ByOthers: mentions do not displace the threads that an account has read, replied to or changed the settings of.
+// TestFollowThread_ByOthers: mentions do not displace the threads that an
+// account has read, replied to or changed the settings of.
 func TestFollowThread_ByOthers(t *testing.T) {
 	h := newHarness(t)
 	alice, eve := h.addUser("alice"), h.addUser("eve")

@@ -8,9 +8,10 @@ import (
 	"example.com/chat/fsm/fsmpb"
 )
 
-// View is the state after one entry. It never changes. The store cannot remove old data while a View is
-// open, so open one for each call and close it. A View is not safe for concurrent use. After an error, all
-// methods return this error.
+// View is the state after one entry. It never changes. The store cannot remove
+// old data while a View is open, so open one for each call and close it. A View
+// is not safe for concurrent use. After an error, all methods return this
+// error.
 type View struct {
 	reader
 	meta     *fsmpb.Meta
@@ -22,8 +23,9 @@ type View struct {
 	ownerBlocks Blocks
 }
 
-// NewView returns a view of the current state in a store. release is called when the view is closed, or if
-// NewView fails. The owner of the store then knows when it can close the store.
+// NewView returns a view of the current state in a store. release is called
+// when the view is closed, or if NewView fails. The owner of the store then
+// knows when it can close the store.
 func NewView(db *pebble.DB, release func()) (*View, error) {
 	s := db.NewSnapshot()
 	meta, err := readMeta(s)
@@ -46,12 +48,13 @@ func (v *View) Close() error {
 	return s.Close()
 }
 
-// StopWhen sets a function that the view calls before it reads a record. The first error of the function
-// ends all reads of the view, even in the middle of a scan.
+// StopWhen sets a function that the view calls before it reads a record. The
+// first error of the function ends all reads of the view, even in the middle of
+// a scan.
 func (v *View) StopWhen(stopped func() error) { v.stopped = stopped }
 
-// scanLimited is scan for at most limit records. more reports whether there are more records after them, or
-// after the one for which f returned false.
+// scanLimited is scan for at most limit records. more reports whether there are
+// more records after them, or after the one for which f returned false.
 func (v *View) scanLimited(lower, upper []byte, limit int, f func(k, value []byte) bool) (more bool) {
 	v.scan(lower, upper, func(k, value []byte) bool {
 		if limit <= 0 {
@@ -67,8 +70,9 @@ func (v *View) scanLimited(lower, upper []byte, limit int, f func(k, value []byt
 	return more
 }
 
-// scanIDs is scanLimited for records whose keys consist of a prefix and an ID that is greater than above. next is the value of
-// above for the following call, and 0 at the end.
+// scanIDs is scanLimited for records whose keys consist of a prefix and an ID
+// that is greater than above. next is the value of above for the following
+// call, and 0 at the end.
 func (v *View) scanIDs(prefix []byte, above uint64, limit int, f func(id uint64, value []byte) bool) (next uint64, err error) {
 	lower := append(binary.BigEndian.AppendUint64(prefix, above), 0)
 	more := v.scanLimited(lower, prefixEnd(prefix), limit, func(k, value []byte) bool {
@@ -81,9 +85,9 @@ func (v *View) scanIDs(prefix []byte, above uint64, limit int, f func(id uint64,
 	return next, v.err
 }
 
-// scanNames is scanLimited for records whose keys are names and whose values are IDs. It starts after
-// afterName and calls f only for names that match. next is the afterName for the following call, and empty
-// at the end.
+// scanNames is scanLimited for records whose keys are names and whose values
+// are IDs. It starts after afterName and calls f only for names that match.
+// next is the afterName for the following call, and empty at the end.
 func (v *View) scanNames(letter byte, afterName string, limit int, match func(name string) bool, f func(id uint64) bool) (next string, err error) {
 	lower := append(nameKey(letter, afterName), 0)
 	more := v.scanLimited(lower, []byte{letter + 1}, limit, func(k, id []byte) bool {
@@ -105,8 +109,8 @@ func (v *View) TimeMS() int64 { return v.meta.TimeMs }
 // ClusterID returns an empty string until the cluster is formed.
 func (v *View) ClusterID() string { return v.meta.ClusterId }
 
-// Records calls f for every record, sorted by key, until f returns false. key and value are valid only
-// during the call.
+// Records calls f for every record, sorted by key, until f returns false. key
+// and value are valid only during the call.
 func (v *View) Records(f func(key, value []byte) bool) error {
 	v.scan(nil, nil, f)
 	return v.err

@@ -10,8 +10,9 @@ import (
 
 func anyName(string) bool { return true }
 
-// TestView_ListLimit: a list examines a limited number of records in one call, even if few of them are
-// results, and reads no further records for the others. All pages together have all results.
+// TestView_ListLimit: a list examines a limited number of records in one call,
+// even if few of them are results, and reads no further records for the others.
+// All pages together have all results.
 func TestView_ListLimit(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -61,7 +62,9 @@ func TestView_ListLimit(t *testing.T) {
 			if err := tt.page(v); err != nil || pages > 31 {
 				t.Fatalf("%s: page %d: %v", what, pages, err)
 			}
-			most := 1 + limit + 1 + 3*(len(got)-before) // the start, the page, the record after it, and three for each result
+			// the start, the page, the record after it, and three for each
+			// result
+			most := 1 + limit + 1 + 3*(len(got)-before)
 			if what == "members" {
 				most = 2 + limit + 1 + 2*limit // the room, too; all are results
 			}
@@ -75,7 +78,8 @@ func TestView_ListLimit(t *testing.T) {
 	}
 }
 
-// TestView_StopWhen: every list ends at whichever read the function stops it, and reads no further record.
+// TestView_StopWhen: every list ends at whichever read the function stops it,
+// and reads no further record.
 func TestView_StopWhen(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")

@@ -2,15 +2,17 @@ package state
 
 import "github.com/cockroachdb/pebble/v2"
 
-// writtenRecords finds the uncached records that a batch has written. Commands read them only if a message changes soon
-// after it was sent, so the first read creates the index.
+// writtenRecords finds the uncached records that a batch has written. Commands
+// read them only if a message changes soon after it was sent, so the first read
+// creates the index.
 type writtenRecords struct {
 	batch   *pebble.Batch
 	indexed int               // number of bytes of the batch that are in the index
 	values  map[string][]byte // nil for a deleted record
 }
 
-// get returns the last value that the batch has written for a key. It does not find deletions of ranges.
+// get returns the last value that the batch has written for a key. It does not
+// find deletions of ranges.
 func (w *writtenRecords) get(k []byte) (value []byte, ok bool) {
 	r := w.batch.Reader()
 	size := len(r)

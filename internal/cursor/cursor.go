@@ -1,5 +1,5 @@
-// Package cursor defines the positions of events in the log, and the cursors with which clients resume
-// reading.
+// Package cursor defines the positions of events in the log, and the cursors
+// with which clients resume reading.
 package cursor
 
 import (
@@ -13,8 +13,9 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// Position identifies an event in the log by the raft index of its entry and its number among the events
-// of that entry. It is the same on every node. The zero Position is before all events.
+// Position identifies an event in the log by the raft index of its entry and
+// its number among the events of that entry. It is the same on every node. The
+// zero Position is before all events.
 type Position struct {
 	Index  uint64
 	Number uint32
@@ -26,7 +27,8 @@ func At(index uint64, number uint32) Position { return Position{index, number} }
 // EndOf returns the position after all events of the entry at index.
 func EndOf(index uint64) Position { return Position{index, math.MaxUint32} }
 
-// Compare returns -1 if p is before q in the log, 0 if they are equal, and 1 if p is after q.
+// Compare returns -1 if p is before q in the log, 0 if they are equal, and 1 if
+// p is after q.
 func (p Position) Compare(q Position) int {
 	return cmp.Or(cmp.Compare(p.Index, q.Index), cmp.Compare(p.Number, q.Number))
 }
@@ -34,7 +36,8 @@ func (p Position) Compare(q Position) int {
 // After reports whether p is after q.
 func (p Position) After(q Position) bool { return p.Compare(q) > 0 }
 
-// Before returns the last position before p. The zero Position has none: the result is false.
+// Before returns the last position before p. The zero Position has none: the
+// result is false.
 func (p Position) Before() (Position, bool) {
 	switch {
 	case p.Number > 0:
@@ -46,17 +49,20 @@ func (p Position) Before() (Position, bool) {
 	}
 }
 
-// Append appends p to b in 12 bytes that sort in the order of positions. Decode reads them.
+// Append appends p to b in 12 bytes that sort in the order of positions. Decode
+// reads them.
 func (p Position) Append(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(b, p.Index), p.Number)
 }
 
-// Decode returns the position that Append has encoded. It panics if b has less than 12 bytes.
+// Decode returns the position that Append has encoded. It panics if b has less
+// than 12 bytes.
 func Decode(b []byte) Position {
 	return Position{binary.BigEndian.Uint64(b), binary.BigEndian.Uint32(b[8:])}
 }
 
-// Cursor is a position in the log of one cluster. A client can resume reading events from it on any node.
+// Cursor is a position in the log of one cluster. A client can resume reading
+// events from it on any node.
 type Cursor struct {
 	Cluster string // its ID
 	Position

@@ -13,8 +13,9 @@ import (
 	"example.com/chat/internal/raftlog"
 )
 
-// addDamage records an error that means damaged or missing data, and returns any other one. A recovery must not omit data because
-// of a lock, a permission or a newer format.
+// addDamage records an error that means damaged or missing data, and returns
+// any other one. A recovery must not omit data because of a lock, a permission
+// or a newer format.
 func (r *Recovery) addDamage(err error) error {
 	for _, damage := range []error{chaterr.ErrCorrupt, fs.ErrNotExist, io.EOF, io.ErrUnexpectedEOF, raft.ErrLogNotFound} {
 		if errors.Is(err, damage) {
@@ -41,7 +42,8 @@ func (r *Recovery) openDir(dir string) (*Dir, error) {
 	return d, err
 }
 
-// limitLog restricts the log of d to the readable entries that follow the state without a gap. It changes no file.
+// limitLog restricts the log of d to the readable entries that follow the state
+// without a gap. It changes no file.
 func (r *Recovery) limitLog(d *Dir, checked fsm.CheckResult) error {
 	first, firstErr := d.log.FirstIndex()
 	last, lastErr := d.log.LastIndex()
@@ -73,7 +75,8 @@ type logRange struct {
 func (l logRange) FirstIndex() (uint64, error) { return l.first, nil }
 func (l logRange) LastIndex() (uint64, error)  { return l.last, nil }
 
-// checkSnapshotPresent fails if raft cannot start, because no snapshot covers the entries before the first one in the log.
+// checkSnapshotPresent fails if raft cannot start, because no snapshot covers
+// the entries before the first one in the log.
 func checkSnapshotPresent(first, snapshot uint64) error {
 	if first > snapshot+1 {
 		return fmt.Errorf("%w: the log begins at entry %d, but the snapshots end at entry %d", chaterr.ErrCorrupt, first, snapshot)

@@ -13,9 +13,11 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// ensurePrivateDir creates a directory that only its owner can access. If the directory exists, ensurePrivateDir checks its
-// mode. It corrects the mode if the directory is empty, or if it is a data directory to which only the group has access:
-// Kubernetes gives the group access to all files of a volume when a pod with fsGroup starts.
+// ensurePrivateDir creates a directory that only its owner can access. If the
+// directory exists, ensurePrivateDir checks its mode. It corrects the mode if
+// the directory is empty, or if it is a data directory to which only the group
+// has access: Kubernetes gives the group access to all files of a volume when a
+// pod with fsGroup starts.
 func ensurePrivateDir(path string) error {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -34,9 +36,11 @@ func ensurePrivateDir(path string) error {
 	if err != nil {
 		return err
 	}
-	isData := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "raft.db") }) // created first
+	// created first
+	isData := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "raft.db") })
 	if len(entries) == 0 || isData && info.Mode().Perm()&0o007 == 0 {
-		if err := os.Chmod(path, 0o700); err != nil { // another user owns it, for example if it is the root of a volume
+		// another user owns it, for example if it is the root of a volume
+		if err := os.Chmod(path, 0o700); err != nil {
 			return fmt.Errorf("%v; use a new directory inside it, which the node creates", err)
 		}
 		return nil

@@ -19,8 +19,9 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// newStoppedNode creates the data directory of a stopped node "a". Its log begins with a configuration of the given servers and,
-// unless removed is true, of the node itself.
+// newStoppedNode creates the data directory of a stopped node "a". Its log
+// begins with a configuration of the given servers and, unless removed is true,
+// of the node itself.
 func newStoppedNode(t *testing.T, removed bool, others ...raft.Server) (dir, serverID string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "a")
@@ -50,11 +51,14 @@ func listen(t *testing.T) (addr raft.ServerAddress, stop func()) {
 	return raft.ServerAddress(l.Addr().String()), func() { _ = l.Close() }
 }
 
-// TestRecover_Unreachable: Recover changes nothing while another server answers, even a non-voter, and until the caller has named
-// all other servers. The plan distinguishes servers that refuse connections from those that cannot be reached.
+// TestRecover_Unreachable: Recover changes nothing while another server
+// answers, even a non-voter, and until the caller has named all other servers.
+// The plan distinguishes servers that refuse connections from those that cannot
+// be reached.
 func TestRecover_Unreachable(t *testing.T) {
 	addr, stop := listen(t)
-	unreachable := raft.ServerAddress(node.Server{ID: "b"}.RaftAddress()) // no connection is possible, and none is refused
+	// no connection is possible, and none is refused
+	unreachable := raft.ServerAddress(node.Server{ID: "b"}.RaftAddress())
 	dir, _ := newStoppedNode(t, false,
 		raft.Server{ID: "b/1", Address: unreachable}, raft.Server{ID: "c/1", Address: addr, Suffrage: raft.Nonvoter})
 	recoverNode := func(want error, text string, lost ...string) Recovery {
@@ -88,7 +92,8 @@ func TestRecover_Unreachable(t *testing.T) {
 	}
 }
 
-// TestRecover_Refuses: the error of a directory that cannot be recovered names the next step.
+// TestRecover_Refuses: the error of a directory that cannot be recovered names
+// the next step.
 func TestRecover_Refuses(t *testing.T) {
 	removed, _ := newStoppedNode(t, true, raft.Server{ID: "b/1", Address: "b:1"}, raft.Server{ID: "c/1", Address: "c:1"})
 	alone, _ := newStoppedNode(t, false, raft.Server{ID: "b/1", Address: "b:1", Suffrage: raft.Nonvoter})
@@ -103,8 +108,8 @@ func TestRecover_Refuses(t *testing.T) {
 	}
 }
 
-// TestRecover_RemovedServer: a server that an operator has removed from the old cluster can be the only server of the new
-// one, which has no removed servers.
+// TestRecover_RemovedServer: a server that an operator has removed from the old
+// cluster can be the only server of the new one, which has no removed servers.
 func TestRecover_RemovedServer(t *testing.T) {
 	addr, stop := listen(t)
 	stop()
@@ -141,7 +146,8 @@ func TestRecover_RemovedServer(t *testing.T) {
 	}
 }
 
-// removedServers returns the IDs of the removed servers in the state of a data directory.
+// removedServers returns the IDs of the removed servers in the state of a data
+// directory.
 func removedServers(t *testing.T, path string) (ids []string) {
 	t.Helper()
 	d, err := openExistingDir(path)

@@ -8,10 +8,12 @@ import (
 	"path/filepath"
 )
 
-// replacementSuffix ends the name of the directory that Restore and Recover fill, beside the data directory.
+// replacementSuffix ends the name of the directory that Restore and Recover
+// fill, beside the data directory.
 const replacementSuffix = ".unfinished"
 
-// resolvePath returns an absolute path whose last element is no symbolic link. A rename would replace the link and not its target.
+// resolvePath returns an absolute path whose last element is no symbolic link.
+// A rename would replace the link and not its target.
 func resolvePath(dir string) (string, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -23,8 +25,9 @@ func resolvePath(dir string) (string, error) {
 	return filepath.EvalSymlinks(dir)
 }
 
-// checkNoReplacement fails while Restore or Recover replace a data directory, and after they were interrupted. A node that started
-// then could form an empty cluster.
+// checkNoReplacement fails while Restore or Recover replace a data directory,
+// and after they were interrupted. A node that started then could form an empty
+// cluster.
 func checkNoReplacement(dir string) error {
 	dir, err := resolvePath(dir)
 	if err != nil {
@@ -41,7 +44,8 @@ func checkNoReplacement(dir string) error {
 		dir+replacementSuffix, fs.ErrExist, step)
 }
 
-// createReplacement creates an empty directory that can later get the name dir. It never uses or removes an existing directory.
+// createReplacement creates an empty directory that can later get the name dir.
+// It never uses or removes an existing directory.
 func createReplacement(dir string) (path string, err error) {
 	if err := checkNoReplacement(dir); err != nil {
 		return "", err
@@ -58,8 +62,8 @@ func createReplacement(dir string) (path string, err error) {
 	return path, os.Mkdir(path, 0o700)
 }
 
-// checkRenamable moves an empty directory from dir to its parent. That fails for all mount points, also for those whose parent
-// is on the same device.
+// checkRenamable moves an empty directory from dir to its parent. That fails
+// for all mount points, also for those whose parent is on the same device.
 func checkRenamable(dir string) error {
 	inside, err := os.MkdirTemp(dir, "rename-test-")
 	if errors.Is(err, fs.ErrNotExist) {

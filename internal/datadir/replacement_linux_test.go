@@ -9,13 +9,15 @@ import (
 	"go.uber.org/zap"
 )
 
-// TestRestore_MountPoint: a mount point is refused before the backup is read, and stays empty.
+// TestRestore_MountPoint: a mount point is refused before the backup is read,
+// and stays empty.
 func TestRestore_MountPoint(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
 		t.Skipf("cannot mount a file system: %v", err)
 	}
-	defer func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) }() // after an error, the removal of dir fails the test
+	// after an error, the removal of dir fails the test
+	defer func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) }()
 	err := Restore(strings.NewReader("junk"), dir, "a", "a:1", false, zap.NewNop())
 	if err == nil || !strings.Contains(err.Error(), "is a mount point") {
 		t.Errorf("got %v, want the refusal of a mount point", err)

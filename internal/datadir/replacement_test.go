@@ -14,7 +14,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// TestRestore_KeepsOtherDirectories: a directory with a similar name may be that of another node.
+// TestRestore_KeepsOtherDirectories: a directory with a similar name may be
+// that of another node.
 func TestRestore_KeepsOtherDirectories(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a")
 	for _, other := range []string{dir + ".new", dir + ".unfinished"} {

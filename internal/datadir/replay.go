@@ -25,8 +25,9 @@ type Replayed struct {
 // replayBatch is the number of entries that are applied at once.
 const replayBatch = 128
 
-// Replay applies the entries of the raft log in a data directory that the state does not contain yet. It uses a temporary
-// copy of the state, because the last entries of the log may not have been committed.
+// Replay applies the entries of the raft log in a data directory that the state
+// does not contain yet. It uses a temporary copy of the state, because the last
+// entries of the log may not have been committed.
 func Replay(dir string, log *zap.Logger) (r Replayed, err error) {
 	d, err := openExistingDir(dir)
 	if err != nil {
@@ -65,7 +66,8 @@ func (d *Dir) replayLog(f *fsm.FSM) error {
 	if err != nil {
 		return err
 	}
-	// After f.Applied, the newest snapshot may cover more entries, which have no commands.
+	// After f.Applied, the newest snapshot may cover more entries, which have
+	// no commands.
 	covered := f.Applied()
 	if newest, ok := f.Snapshots().Newest(); ok {
 		covered = max(covered, newest.Index)
@@ -79,7 +81,8 @@ func (d *Dir) replayLog(f *fsm.FSM) error {
 		if err := log.GetLog(i, entry); err != nil {
 			return fmt.Errorf("entry %d: %w", i, err)
 		}
-		if entry.Type == raft.LogCommand || entry.Type == raft.LogConfiguration { // raft passes only these to a state machine
+		// raft passes only these to a state machine
+		if entry.Type == raft.LogCommand || entry.Type == raft.LogConfiguration {
 			batch = append(batch, entry)
 		}
 		if len(batch) == replayBatch || i == last && len(batch) > 0 {
@@ -93,7 +96,8 @@ func (d *Dir) replayLog(f *fsm.FSM) error {
 	return nil
 }
 
-// checkLogStart fails if entries are missing between the last one that the state covers and the first one in the log.
+// checkLogStart fails if entries are missing between the last one that the
+// state covers and the first one in the log.
 func checkLogStart(first, covered uint64) error {
 	if first > covered+1 {
 		return fmt.Errorf("%w: the log begins at entry %d, but the state ends at entry %d", chaterr.ErrCorrupt, first, covered)

@@ -22,7 +22,8 @@ func newEntries(n uint64) (entries []*raft.Log) {
 	return entries
 }
 
-// TestVerify_Damage damages one part of a data directory at a time. The error of Verify must say what is damaged.
+// TestVerify_Damage damages one part of a data directory at a time. The error
+// of Verify must say what is damaged.
 func TestVerify_Damage(t *testing.T) {
 	for name, tt := range map[string]struct {
 		damage func(d *Dir) error

@@ -13,8 +13,10 @@ const maxLookBack = 10 * 365 * 24 * time.Hour
 
 // certificateEnd is the earliest end in a chain of certificates.
 type certificateEnd struct {
-	time      time.Time // zero if it is unknown
-	authority string    // quoted name of the authority that ends then; empty for the node's own certificate
+	time time.Time // zero if it is unknown
+	// quoted name of the authority that ends then; empty for the node's own
+	// certificate
+	authority string
 }
 
 // findCertificateEnd returns when other nodes stop accepting the certificate of
@@ -48,7 +50,8 @@ func presentedChain(config *tls.Config) []*x509.Certificate {
 		certificate = &config.Certificates[0]
 	}
 	if config.GetClientCertificate != nil {
-		certificate, _ = config.GetClientCertificate(&tls.CertificateRequestInfo{Version: tls.VersionTLS13}) // an error shows when the node connects
+		// an error shows when the node connects
+		certificate, _ = config.GetClientCertificate(&tls.CertificateRequestInfo{Version: tls.VersionTLS13})
 	}
 	if certificate == nil {
 		return nil

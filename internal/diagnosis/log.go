@@ -8,8 +8,8 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// A finding is logged after it has lasted for logDelay, or for a longer time if a restart, an election or an upgrade of some
-// nodes also causes it.
+// A finding is logged after it has lasted for logDelay, or for a longer time if
+// a restart, an election or an upgrade of some nodes also causes it.
 const logDelay = 10 * time.Second
 
 var longLogDelays = map[cluster.Code]time.Duration{
@@ -36,8 +36,9 @@ type loggedFinding struct {
 // NewLog returns a Log that writes to a logger.
 func NewLog(l *zap.Logger) *Log { return &Log{l, map[findingKey]*loggedFinding{}} }
 
-// Update receives the present findings. It must not be called concurrently. A finding ends when it has been absent for logDelay,
-// because a new leader needs some seconds to find it again.
+// Update receives the present findings. It must not be called concurrently. A
+// finding ends when it has been absent for logDelay, because a new leader needs
+// some seconds to find it again.
 func (l *Log) Update(findings []cluster.Finding, now time.Time) {
 	for _, f := range findings {
 		key := findingKey{f.Code, f.Node}

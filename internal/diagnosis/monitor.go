@@ -1,5 +1,6 @@
-// Package diagnosis finds problems of one node: of its disk, its process and its certificate. Package membership finds those of
-// the servers of the cluster.
+// Package diagnosis finds problems of one node: of its disk, its process and
+// its certificate. Package membership finds those of the servers of the
+// cluster.
 package diagnosis
 
 import (
@@ -16,22 +17,28 @@ import (
 )
 
 const (
-	// maxLeaderChanges is the number of elections in one hour that are no problem. A rolling restart causes some.
+	// maxLeaderChanges is the number of elections in one hour that are no
+	// problem. A rolling restart causes some.
 	maxLeaderChanges = 10
-	// slowWrite is the time after which users notice that a write to the log is slow. It is a problem if more than one in a
-	// hundred writes take longer, and at least minSlowWrites, within slowWritePeriod.
+	// slowWrite is the time after which users notice that a write to the log is
+	// slow. It is a problem if more than one in a hundred writes take longer,
+	// and at least minSlowWrites, within slowWritePeriod.
 	slowWrite       = 250 * time.Millisecond
 	minSlowWrites   = 5
 	slowWritePeriod = 10 * time.Minute
-	// certificateNotice is the time before the end of a certificate at which it becomes a problem.
+	// certificateNotice is the time before the end of a certificate at which it
+	// becomes a problem.
 	certificateNotice = 14 * 24 * time.Hour
-	// descriptorShare is the percentage of the file descriptors that a process should use at most.
+	// descriptorShare is the percentage of the file descriptors that a process
+	// should use at most.
 	descriptorShare = 75
-	// processInterval is the time between two checks of the disk, the process and the certificate.
+	// processInterval is the time between two checks of the disk, the process
+	// and the certificate.
 	processInterval = 10 * time.Second
 )
 
-// Monitor finds problems of a node and its process. It is safe for concurrent use.
+// Monitor finds problems of a node and its process. It is safe for concurrent
+// use.
 type Monitor struct {
 	nodeID             string
 	diskSpace          func() (free, total uint64)
@@ -50,7 +57,8 @@ type Monitor struct {
 	slowDisk      string // description of the last period, or empty
 }
 
-// process contains the use of limited resources. A field is zero if its value is unknown.
+// process contains the use of limited resources. A field is zero if its value
+// is unknown.
 type process struct {
 	freeDisk, totalDisk uint64 // bytes
 	lowDisk             bool
@@ -59,8 +67,10 @@ type process struct {
 	read                time.Time
 }
 
-// NewMonitor returns the Monitor of a node. diskSpace returns the free space and the size of the file system with its data in
-// bytes, and may hang. lowDisk reports whether the node has little free space. config is for connections to other nodes, and may be nil.
+// NewMonitor returns the Monitor of a node. diskSpace returns the free space
+// and the size of the file system with its data in bytes, and may hang. lowDisk
+// reports whether the node has little free space. config is for connections to
+// other nodes, and may be nil.
 func NewMonitor(nodeID string, diskSpace func() (free, total uint64), lowDisk func() bool, config *tls.Config) *Monitor {
 	m := &Monitor{nodeID: nodeID, diskSpace: diskSpace, lowDisk: lowDisk, tls: config}
 	m.process.Store(&process{})
@@ -75,7 +85,8 @@ func (m *Monitor) ObserveLogWrite(d time.Duration) {
 	}
 }
 
-// Update looks for problems. The node calls it once a second. leader is empty if the node knows none.
+// Update looks for problems. The node calls it once a second. leader is empty
+// if the node knows none.
 func (m *Monitor) Update(leader string, term uint64, now time.Time) {
 	if p := m.process.Load(); (now.Sub(p.read) >= processInterval || p.lowDisk != m.lowDisk()) && !m.reading.Swap(true) {
 		go m.readProcess(now) // ends when the disk answers

@@ -60,7 +60,8 @@ func TestMonitor(t *testing.T) {
 		"slow writes": {disk: space(0, 0), run: func(m *Monitor) {
 			m.Update("", 0, time.Now())
 			for i := range 1000 {
-				m.ObserveLogWrite(time.Duration(1+i%50/49*500) * time.Millisecond) // one in 50 takes half a second
+				// one in 50 takes half a second
+				m.ObserveLogWrite(time.Duration(1+i%50/49*500) * time.Millisecond)
 			}
 			time.Sleep(slowWritePeriod)
 			m.Update("", 0, time.Now())
@@ -98,7 +99,8 @@ func TestMonitor(t *testing.T) {
 	}
 }
 
-// TestMonitor_Descriptors: the process reports that few file descriptors are left, before connections fail.
+// TestMonitor_Descriptors: the process reports that few file descriptors are
+// left, before connections fail.
 func TestMonitor_Descriptors(t *testing.T) {
 	m := NewMonitor("n1", nil, nil, nil)
 	m.process.Store(&process{openFiles: 812, maxFiles: 1024})
@@ -107,7 +109,8 @@ func TestMonitor_Descriptors(t *testing.T) {
 	}
 }
 
-// TestMonitor_DiskHangs: a disk that does not answer blocks neither the updates nor the findings.
+// TestMonitor_DiskHangs: a disk that does not answer blocks neither the updates
+// nor the findings.
 func TestMonitor_DiskHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		answer := make(chan struct{})
@@ -125,7 +128,8 @@ func TestMonitor_DiskHangs(t *testing.T) {
 	})
 }
 
-// TestMonitor_DiskFillsQuickly: LOW_DISK does not contain the free space from the time before.
+// TestMonitor_DiskFillsQuickly: LOW_DISK does not contain the free space from
+// the time before.
 func TestMonitor_DiskFillsQuickly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const total = 1 << 30

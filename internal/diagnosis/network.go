@@ -23,8 +23,9 @@ const (
 	answerTimeout = connectTimeout + time.Second
 )
 
-// CheckConnections connects a node to all other servers, at the addresses that they advertise. It returns a finding for each
-// server that it does not reach, also if the server is down.
+// CheckConnections connects a node to all other servers, at the addresses that
+// they advertise. It returns a finding for each server that it does not reach,
+// also if the server is down.
 func CheckConnections(ctx context.Context, nodeID string, servers []node.Server, connect func(ctx context.Context, id, addr string) error) []cluster.Finding {
 	return forEach(servers, func(s node.Server) []cluster.Finding {
 		if s.ID == nodeID || s.Address == "" {
@@ -42,7 +43,8 @@ func CheckConnections(ctx context.Context, nodeID string, servers []node.Server,
 	})
 }
 
-// shortText returns the reason of a failed connection without the text that gRPC adds.
+// shortText returns the reason of a failed connection without the text that
+// gRPC adds.
 func shortText(err error) string {
 	text := err.Error()
 	var refusal interface{ GRPCStatus() *status.Status }
@@ -58,9 +60,12 @@ func shortText(err error) string {
 	return text
 }
 
-// Collect asks all servers for their problems with diagnose, which also checks their connections. known are the problems that the
-// leader knows. From another server, Collect adds the problems that concern only that server, and unreachable addresses. A server
-// that no other one reaches is probably down. Collect reports that unless the leader does, which needs some seconds to notice it.
+// Collect asks all servers for their problems with diagnose, which also checks
+// their connections. known are the problems that the leader knows. From another
+// server, Collect adds the problems that concern only that server, and
+// unreachable addresses. A server that no other one reaches is probably down.
+// Collect reports that unless the leader does, which needs some seconds to
+// notice it.
 func Collect(ctx context.Context, known []cluster.Finding, servers []node.Server, diagnose func(context.Context, node.Server) ([]cluster.Finding, error)) []cluster.Finding {
 	var mu sync.Mutex
 	answered := map[string]bool{}
@@ -116,7 +121,8 @@ func SortByUrgency(findings []cluster.Finding) []cluster.Finding {
 	return findings
 }
 
-// forEach runs f for all servers at the same time, and returns the results in the order of the servers.
+// forEach runs f for all servers at the same time, and returns the results in
+// the order of the servers.
 func forEach(servers []node.Server, f func(node.Server) []cluster.Finding) []cluster.Finding {
 	results := make([][]cluster.Finding, len(servers))
 	var calls sync.WaitGroup

@@ -9,7 +9,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// TestCheckConnections_Timeout: a tunnel on an open connection is canceled when its time is over. That means nothing to an operator.
+// TestCheckConnections_Timeout: a tunnel on an open connection is canceled when
+// its time is over. That means nothing to an operator.
 func TestCheckConnections_Timeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		got := CheckConnections(t.Context(), "n1", []node.Server{{ID: "n2", Address: "n2:1"}}, func(ctx context.Context, _, _ string) error {

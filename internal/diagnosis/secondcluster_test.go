@@ -8,7 +8,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// A restored cluster stops only a node that has just started, and only from the place of one of its servers.
+// A restored cluster stops only a node that has just started, and only from the
+// place of one of its servers.
 func TestSecondCluster_TestOfBackup(t *testing.T) {
 	for name, change := range map[string]func(*OwnCluster, *OtherCluster){
 		"replaced":      func(*OwnCluster, *OtherCluster) {},
@@ -29,7 +30,8 @@ func TestSecondCluster_TestOfBackup(t *testing.T) {
 	}
 }
 
-// A node that returns to a working successor continues to refuse clients without contact. A recovery by mistake has no such effect.
+// A node that returns to a working successor continues to refuse clients
+// without contact. A recovery by mistake has no such effect.
 func TestSecondCluster_ContactEnds(t *testing.T) {
 	for _, tt := range []struct {
 		id      string
@@ -52,7 +54,8 @@ func TestSecondCluster_ContactEnds(t *testing.T) {
 	}
 }
 
-// A forgotten node of an earlier cluster stops a single node only while that one is new. The advice covers both cases.
+// A forgotten node of an earlier cluster stops a single node only while that
+// one is new. The advice covers both cases.
 func TestSecondCluster_FormedAlone(t *testing.T) {
 	for applied, refuses := range map[uint64]bool{maxNewEntries: true, maxNewEntries + 1: false} {
 		var s SecondCluster
@@ -67,7 +70,8 @@ func TestSecondCluster_FormedAlone(t *testing.T) {
 	}
 }
 
-// A single voter that has lost its directory does not advise to discard its read replica, which has the only copy.
+// A single voter that has lost its directory does not advise to discard its
+// read replica, which has the only copy.
 func TestSecondCluster_ReplicaHasData(t *testing.T) {
 	var s SecondCluster
 	s.Record(OwnCluster{ID: "new", NodeID: "n1", Servers: []node.Server{{ID: "n1"}}, FormedAlone: true}, OtherCluster{ID: "old", NodeID: "n2"})

@@ -47,7 +47,8 @@ func (f *networkFaults) wrap(from string, dial dialFunc) dialFunc {
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
-		if f.closedPort.Load() == to || f.cannotDial.Load() == from { // a firewall drops the packets
+		// a firewall drops the packets
+		if f.closedPort.Load() == to || f.cannotDial.Load() == from {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}
@@ -90,8 +91,9 @@ func (c *mtuConn) Close() error {
 	return c.Conn.Close()
 }
 
-// checkTraffic sends two messages of 3,000 bytes a second, and calls fault after
-// the first one. Each message must arrive once, within limit after it was sent.
+// checkTraffic sends two messages of 3,000 bytes a second, and calls fault
+// after the first one. Each message must arrive once, within limit after it was
+// sent.
 func checkTraffic(t *testing.T, sender, reader *client.Client, limit time.Duration, fault func()) {
 	t.Helper()
 	const messages, pause = 24, 500 * time.Millisecond
@@ -307,8 +309,8 @@ func TestSharedAddress_Reads(t *testing.T) {
 	})
 }
 
-// TestSubscribe_HostInterceptor: a subscription ends when the interceptors of the
-// host program begin to refuse its user.
+// TestSubscribe_HostInterceptor: a subscription ends when the interceptors of
+// the host program begin to refuse its user.
 func TestSubscribe_HostInterceptor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var revoked atomic.Bool

@@ -6,8 +6,8 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// Batch holds consecutive events for the same subscriptions, in the order of the log. The
-// subscriptions share one Batch. It must not be changed.
+// Batch holds consecutive events for the same subscriptions, in the order of
+// the log. The subscriptions share one Batch. It must not be changed.
 type Batch struct {
 	Events []state.Event
 
@@ -16,8 +16,8 @@ type Batch struct {
 	result    any
 }
 
-// Once returns the result of convert for the events. Only the first call runs convert; all other calls
-// return the result of the first.
+// Once returns the result of convert for the events. Only the first call runs
+// convert; all other calls return the result of the first.
 func (b *Batch) Once(convert func([]state.Event) any) any {
 	b.once.Do(func() { b.result = convert(b.Events) })
 	return b.result

@@ -1,6 +1,7 @@
-// Package fanout distributes committed events to subscriptions. It never waits for a subscriber: the
-// subscription of a slow one ends with ErrLagged, and the subscriber reads the missed events from the
-// state. The hub also distributes signals, which a slow subscriber loses, and changes of presence.
+// Package fanout distributes committed events to subscriptions. It never waits
+// for a subscriber: the subscription of a slow one ends with ErrLagged, and the
+// subscriber reads the missed events from the state. The hub also distributes
+// signals, which a slow subscriber loses, and changes of presence.
 package fanout
 
 import (
@@ -17,8 +18,9 @@ const (
 	maxQueuedBytes  = 1 << 20 // total length of the texts
 )
 
-// ErrLagged: the subscription missed events, because its queue was full or a snapshot was installed.
-// Subscribe again and read the missed events from the state.
+// ErrLagged: the subscription missed events, because its queue was full or a
+// snapshot was installed. Subscribe again and read the missed events from the
+// state.
 var ErrLagged = errors.New("the subscription missed events")
 
 // ErrEnded: the session of the subscription has ended.
@@ -27,9 +29,12 @@ var ErrEnded = errors.New("the session has ended")
 // ErrClosed: the hub was closed.
 var ErrClosed = errors.New("closed")
 
-// Hub holds the subscriptions and watches of a node. It is safe for concurrent use.
+// Hub holds the subscriptions and watches of a node. It is safe for concurrent
+// use.
 type Hub struct {
-	mu       sync.Mutex // guards the fields below, and those from rooms to watched of every Subscription
+	// guards the fields below, and those from rooms to watched of every
+	// Subscription
+	mu       sync.Mutex
 	accounts map[uint64]map[*Subscription]struct{}
 	rooms    map[uint64]map[*Subscription]struct{}
 	watches  map[state.Actor]map[*Watch]struct{}
@@ -53,9 +58,10 @@ type Subscription struct {
 	actor state.Actor
 	wake  chan struct{} // one slot; wakes Next
 
-	rooms        map[uint64]struct{} // whose events it receives, including threads
-	wakePending  bool                // it is in hub.toWake
-	changedRooms map[uint64]struct{} // joined or left between Subscribe and Follow; nil after Follow
+	rooms       map[uint64]struct{} // whose events it receives, including threads
+	wakePending bool                // it is in hub.toWake
+	// joined or left between Subscribe and Follow; nil after Follow
+	changedRooms map[uint64]struct{}
 	wantsSignals bool
 	watched      []uint64 // accounts of WatchPresence
 
@@ -70,9 +76,10 @@ type Subscription struct {
 	presenceChanges map[uint64]struct{} // accounts; nil if there are none
 }
 
-// Subscribe returns a subscription to the account's private events and to changes of its memberships.
-// The caller then reads the account's rooms from the state and passes them to Follow. Events that were
-// committed before Follow returned have to be read from the state. Next may return some of them again,
+// Subscribe returns a subscription to the account's private events and to
+// changes of its memberships. The caller then reads the account's rooms from
+// the state and passes them to Follow. Events that were committed before Follow
+// returned have to be read from the state. Next may return some of them again,
 // but no event is missing in between.
 func (h *Hub) Subscribe(a state.Actor) *Subscription {
 	s := &Subscription{hub: h, actor: a, wake: make(chan struct{}, 1), rooms: map[uint64]struct{}{}, changedRooms: map[uint64]struct{}{}}
@@ -86,8 +93,9 @@ func (h *Hub) Subscribe(a state.Actor) *Subscription {
 	return s
 }
 
-// Follow subscribes to the events of rooms. These are the account's rooms as read from the state after
-// Subscribe. If the account has joined or left a room since Subscribe, that change takes precedence.
+// Follow subscribes to the events of rooms. These are the account's rooms as
+// read from the state after Subscribe. If the account has joined or left a room
+// since Subscribe, that change takes precedence.
 func (s *Subscription) Follow(rooms []uint64) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
@@ -124,9 +132,9 @@ func removeFromSet[K, L comparable](m map[K]map[L]struct{}, key K, member L) {
 	}
 }
 
-// Publish queues events, given in the order of the log, for the subscriptions that receive them. It does
-// not wait for subscribers. It wakes them after the last event is queued, so that Next returns all events
-// of a call together.
+// Publish queues events, given in the order of the log, for the subscriptions
+// that receive them. It does not wait for subscribers. It wakes them after the
+// last event is queued, so that Next returns all events of a call together.
 func (h *Hub) Publish(events []state.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -154,8 +162,8 @@ func (h *Hub) wakeLocked() {
 	h.toWake = h.toWake[:0]
 }
 
-// firstBatchLen returns how many events at the start of a slice form one batch: consecutive messages in
-// one room, or a single event.
+// firstBatchLen returns how many events at the start of a slice form one batch:
+// consecutive messages in one room, or a single event.
 func firstBatchLen(events []state.Event) int {
 	n := 1
 	for events[0].Kind == state.MessageSent && n < len(events) && events[n].Kind == state.MessageSent && events[n].Room == events[0].Room {
@@ -189,15 +197,16 @@ func (h *Hub) publishBatchLocked(events []state.Event) {
 		return
 	}
 	h.deliverLocked(h.rooms[first.Room], events)
-	if r, ok := first.Object.(state.Room); ok && r.DeleteTimeMS != 0 { // now each member only receives that its own role ends
+	// now each member only receives that its own role ends
+	if r, ok := first.Object.(state.Room); ok && r.DeleteTimeMS != 0 {
 		for s := range h.rooms[first.Room] {
 			s.removeRoomLocked(first.Room)
 		}
 	}
 }
 
-// deliverMemberChangeLocked delivers an event to the members of the room and to the account, which may join, leave or be
-// invited by it.
+// deliverMemberChangeLocked delivers an event to the members of the room and to
+// the account, which may join, leave or be invited by it.
 func (h *Hub) deliverMemberChangeLocked(events []state.Event) {
 	first := &events[0]
 	for s := range h.accounts[first.Account] {
@@ -213,7 +222,8 @@ func (h *Hub) deliverMemberChangeLocked(events []state.Event) {
 	}
 }
 
-// deliverFollowLocked delivers the event with which an account follows a thread, or stops following it.
+// deliverFollowLocked delivers the event with which an account follows a
+// thread, or stops following it.
 func (h *Hub) deliverFollowLocked(events []state.Event) {
 	first := &events[0]
 	for s := range h.accounts[first.Account] {
@@ -227,8 +237,8 @@ func (h *Hub) deliverFollowLocked(events []state.Event) {
 	h.deliverLocked(h.accounts[first.Account], events)
 }
 
-// deliverLocked queues a copy of the events. A subscriber may thus keep a batch without keeping all
-// events of the Publish call in memory.
+// deliverLocked queues a copy of the events. A subscriber may thus keep a batch
+// without keeping all events of the Publish call in memory.
 func (h *Hub) deliverLocked(subscriptions map[*Subscription]struct{}, events []state.Event) {
 	if len(subscriptions) == 0 {
 		return
@@ -239,7 +249,8 @@ func (h *Hub) deliverLocked(subscriptions map[*Subscription]struct{}, events []s
 	}
 	for s := range subscriptions {
 		if e := &events[0]; e.Parent != 0 && !e.Kind.Private() {
-			if _, isMember := s.rooms[e.Parent]; !isMember { // the account follows the thread again if it returns
+			// the account follows the thread again if it returns
+			if _, isMember := s.rooms[e.Parent]; !isMember {
 				continue
 			}
 		}
@@ -254,8 +265,8 @@ func (s *Subscription) recordChangeLocked(room uint64) {
 	}
 }
 
-// Skipped must be called when events were not published because a snapshot was installed. It ends all
-// subscriptions with ErrLagged and notifies all watches.
+// Skipped must be called when events were not published because a snapshot was
+// installed. It ends all subscriptions with ErrLagged and notifies all watches.
 func (h *Hub) Skipped() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -271,7 +282,8 @@ func (h *Hub) Skipped() {
 	}
 }
 
-// Close ends all subscriptions with ErrClosed, including those that are made later.
+// Close ends all subscriptions with ErrClosed, including those that are made
+// later.
 func (h *Hub) Close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -326,9 +338,10 @@ func (h *Hub) WakeAll() {
 	}
 }
 
-// Next waits for events, signals or Wake, and returns the queued batches in order. The slice is valid until the
-// next call. The error is ErrLagged, ErrEnded or ErrClosed if the subscription has ended. Next must not
-// be called concurrently.
+// Next waits for events, signals or Wake, and returns the queued batches in
+// order. The slice is valid until the next call. The error is ErrLagged,
+// ErrEnded or ErrClosed if the subscription has ended. Next must not be called
+// concurrently.
 func (s *Subscription) Next() ([]*Batch, error) {
 	clear(s.returned) // release the batches
 	<-s.wake

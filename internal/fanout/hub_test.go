@@ -35,7 +35,8 @@ func (l *testLog) memberLeft(room, account uint64) state.Event {
 	return l.withPosition(state.Event{Kind: state.MemberChanged, Room: room, Account: account, Object: state.Member{Role: state.RoleNone}})
 }
 
-// subscribe returns a subscription for a member of the given rooms. It is closed at the end of the test.
+// subscribe returns a subscription for a member of the given rooms. It is
+// closed at the end of the test.
 func subscribe(t *testing.T, h *Hub, a state.Actor, rooms ...uint64) *Subscription {
 	t.Helper()
 	s := h.Subscribe(a)
@@ -52,7 +53,8 @@ func joinEvents(batches []*Batch, err error) (all []state.Event, _ error) {
 	return all, err
 }
 
-// takeEvents removes the queued events and returns them as strings such as "7 message hello".
+// takeEvents removes the queued events and returns them as strings such as "7
+// message hello".
 func takeEvents(t *testing.T, s *Subscription) (all []string) {
 	t.Helper()
 	events, err := joinEvents(s.takeBatches())
@@ -72,8 +74,8 @@ func takeEvents(t *testing.T, s *Subscription) (all []string) {
 	return all
 }
 
-// After the deletion of a room, members do not receive the removal of each other, which would be a million events for a
-// thousand members.
+// After the deletion of a room, members do not receive the removal of each
+// other, which would be a million events for a thousand members.
 func TestHub_DeletedRoom(t *testing.T) {
 	h, l := NewHub(), &testLog{}
 	alice, bob := subscribe(t, h, state.Actor{Account: 1, Session: 1}, 7), subscribe(t, h, state.Actor{Account: 2, Session: 2}, 7)
@@ -87,7 +89,8 @@ func TestHub_DeletedRoom(t *testing.T) {
 	}
 }
 
-// Events of a room reach all sessions of its members. Private events reach all sessions of one account.
+// Events of a room reach all sessions of its members. Private events reach all
+// sessions of one account.
 func TestHub_Recipients(t *testing.T) {
 	h, l := NewHub(), &testLog{}
 	alice, phone := subscribe(t, h, state.Actor{Account: 1, Session: 1}, 7), subscribe(t, h, state.Actor{Account: 1, Session: 2}, 7)
@@ -115,8 +118,8 @@ func TestHub_Recipients(t *testing.T) {
 	}
 }
 
-// A new member receives its own join event and all later events of the room. A member that leaves
-// receives its own leave event and nothing after it.
+// A new member receives its own join event and all later events of the room. A
+// member that leaves receives its own leave event and nothing after it.
 func TestHub_Membership(t *testing.T) {
 	h, l := NewHub(), &testLog{}
 	alice := subscribe(t, h, state.Actor{Account: 1, Session: 1}, 7)
@@ -130,7 +133,8 @@ func TestHub_Membership(t *testing.T) {
 	}
 }
 
-// A membership change between Subscribe and Follow takes precedence over the rooms given to Follow.
+// A membership change between Subscribe and Follow takes precedence over the
+// rooms given to Follow.
 func TestHub_ChangeBeforeFollow(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change func(*testLog) state.Event
@@ -159,8 +163,8 @@ func TestHub_ChangeBeforeFollow(t *testing.T) {
 	}
 }
 
-// Each subscriber receives each event once and in the order of the log, while other subscriptions are
-// opened and closed.
+// Each subscriber receives each event once and in the order of the log, while
+// other subscriptions are opened and closed.
 func TestHub_OnceAndInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const count, subscribers = 5000, 8
@@ -209,8 +213,9 @@ func TestHub_OnceAndInOrder(t *testing.T) {
 	})
 }
 
-// The subscription of a slow subscriber ends with ErrLagged and frees its queue. Publish does not wait for
-// it, and the other subscribers receive all events.
+// The subscription of a slow subscriber ends with ErrLagged and frees its
+// queue. Publish does not wait for it, and the other subscribers receive all
+// events.
 func TestHub_Lagged(t *testing.T) {
 	for name, tt := range map[string]struct{ count, size int }{
 		"too many": {maxQueuedEvents + 1, 1},
@@ -258,8 +263,8 @@ func TestHub_QueueLimit(t *testing.T) {
 	}
 }
 
-// Each cause ends only the subscriptions it concerns, with its own error. Events that were queued before
-// the end are not delivered.
+// Each cause ends only the subscriptions it concerns, with its own error.
+// Events that were queued before the end are not delivered.
 func TestHub_EndOfSubscription(t *testing.T) {
 	for name, tt := range map[string]struct {
 		end         func(*Hub, *testLog)
@@ -295,7 +300,8 @@ func TestHub_EndOfSubscription(t *testing.T) {
 	}
 }
 
-// A subscription made after Close ends with ErrClosed, and the hub does not keep it.
+// A subscription made after Close ends with ErrClosed, and the hub does not
+// keep it.
 func TestHub_SubscribeAfterClose(t *testing.T) {
 	h := NewHub()
 	h.Close()
@@ -326,8 +332,8 @@ func TestSubscription_NextWaits(t *testing.T) {
 	})
 }
 
-// Consecutive messages of a room form one batch, which its subscribers share. All batches of a Publish
-// call are queued before Next returns.
+// Consecutive messages of a room form one batch, which its subscribers share.
+// All batches of a Publish call are queued before Next returns.
 func TestHub_Batches(t *testing.T) {
 	h, l := NewHub(), &testLog{}
 	alice := subscribe(t, h, state.Actor{Account: 1, Session: 1}, 7, 8)
@@ -352,7 +358,8 @@ func TestHub_Batches(t *testing.T) {
 	}
 }
 
-// BenchmarkPublish measures publishing one message to n subscribers until all have received it.
+// BenchmarkPublish measures publishing one message to n subscribers until all
+// have received it.
 func BenchmarkPublish(b *testing.B) {
 	for _, n := range []int{1, 1000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

@@ -7,10 +7,12 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// maxQueuedSignals is the number of signals in the queue of a subscription. Another signal replaces the oldest one.
+// maxQueuedSignals is the number of signals in the queue of a subscription.
+// Another signal replaces the oldest one.
 const maxQueuedSignals = 128
 
-// Signal is a notice of an account to the other members of a room. Subscriptions share it, so it must not be changed.
+// Signal is a notice of an account to the other members of a room.
+// Subscriptions share it, so it must not be changed.
 type Signal struct {
 	Room, Account uint64
 	ReadSeq       uint64 // the new read marker of the account; 0 for a signal with a name
@@ -18,15 +20,16 @@ type Signal struct {
 	Data          []byte
 }
 
-// EnableSignals makes the subscription receive the signals of its rooms. The subscriber must check in the state whether its
-// account may see each of them.
+// EnableSignals makes the subscription receive the signals of its rooms. The
+// subscriber must check in the state whether its account may see each of them.
 func (s *Subscription) EnableSignals() {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	s.wantsSignals = true
 }
 
-// PublishSignal queues a signal for the subscriptions of a room, except those of its sender. It does not wait for subscribers.
+// PublishSignal queues a signal for the subscriptions of a room, except those
+// of its sender. It does not wait for subscribers.
 func (h *Hub) PublishSignal(room uint64, signal *Signal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -39,7 +42,8 @@ func (h *Hub) deriveSignalsLocked(e *state.Event) {
 	switch {
 	case e.IsReadReceipt:
 		h.queueSignalLocked(e.Room, &Signal{Room: e.Room, Account: e.Account, ReadSeq: e.Seq})
-	case e.Kind == state.AccountChanged, e.Kind == state.BlocksChanged: // the presence may be hidden now, or no longer
+	case e.Kind == state.AccountChanged, e.Kind == state.BlocksChanged:
+		// the presence may be hidden now, or no longer
 		h.queuePresenceLocked(e.Account)
 	}
 }
@@ -59,7 +63,8 @@ func (h *Hub) queueSignalLocked(room uint64, signal *Signal) {
 	}
 }
 
-// TakeSignals removes the queued signals and returns them, oldest first. Call it after each Next.
+// TakeSignals removes the queued signals and returns them, oldest first. Call
+// it after each Next.
 func (s *Subscription) TakeSignals() []*Signal {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,7 +73,8 @@ func (s *Subscription) TakeSignals() []*Signal {
 	return signals
 }
 
-// WatchPresence adds accounts to those that TakePresenceChanges reports. Read their presence afterwards.
+// WatchPresence adds accounts to those that TakePresenceChanges reports. Read
+// their presence afterwards.
 func (s *Subscription) WatchPresence(accounts ...uint64) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
@@ -78,7 +84,8 @@ func (s *Subscription) WatchPresence(accounts ...uint64) {
 	}
 }
 
-// PublishPresence informs the subscriptions that watch an account that its presence has changed. It does not wait for subscribers.
+// PublishPresence informs the subscriptions that watch an account that its
+// presence has changed. It does not wait for subscribers.
 func (h *Hub) PublishPresence(account uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -98,8 +105,9 @@ func (h *Hub) queuePresenceLocked(account uint64) {
 	}
 }
 
-// TakePresenceChanges returns the watched accounts whose presence or privacy settings may have changed since the last call. No
-// change is lost, but only the first one after a call wakes Next.
+// TakePresenceChanges returns the watched accounts whose presence or privacy
+// settings may have changed since the last call. No change is lost, but only
+// the first one after a call wakes Next.
 func (s *Subscription) TakePresenceChanges() []uint64 {
 	s.mu.Lock()
 	changes := s.presenceChanges

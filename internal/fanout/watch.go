@@ -4,7 +4,8 @@ import "example.com/chat/fsm/state"
 
 // Watch notifies its owner when one session may have ended.
 type Watch struct {
-	// C receives a value when the session may have ended. Read from the state whether it has.
+	// C receives a value when the session may have ended. Read from the state
+	// whether it has.
 	C <-chan struct{}
 
 	hub   *Hub
@@ -12,8 +13,9 @@ type Watch struct {
 	wake  chan struct{} // one slot; the same as C
 }
 
-// Watch returns a Watch of a session. Afterwards the caller must read from the state whether the
-// session still exists, because Watch does not report an earlier end.
+// Watch returns a Watch of a session. Afterwards the caller must read from the
+// state whether the session still exists, because Watch does not report an
+// earlier end.
 func (h *Hub) Watch(a state.Actor) *Watch {
 	wake := make(chan struct{}, 1)
 	w := &Watch{C: wake, hub: h, actor: a, wake: wake}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Calls contains the disk operations that are in progress. The zero value is empty and ready to use. It is safe for concurrent
-// use.
+// Calls contains the disk operations that are in progress. The zero value is
+// empty and ready to use. It is safe for concurrent use.
 type Calls struct {
 	mu         sync.Mutex // guards the field below
 	inProgress map[*Call]bool
@@ -38,7 +38,8 @@ func (c *Calls) End(call *Call) {
 	delete(c.inProgress, call)
 }
 
-// oldest returns the operation that started first, or nil if none is in progress.
+// oldest returns the operation that started first, or nil if none is in
+// progress.
 func (c *Calls) oldest() (oldest *Call) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -50,8 +51,8 @@ func (c *Calls) oldest() (oldest *Call) {
 	return oldest
 }
 
-// Watch waits until an operation has been in progress for as long as limit, and returns an error that names it. It returns nil
-// when stop is closed.
+// Watch waits until an operation has been in progress for as long as limit, and
+// returns an error that names it. It returns nil when stop is closed.
 func (c *Calls) Watch(limit time.Duration, stop <-chan struct{}) error {
 	tick := time.NewTicker(max(limit/8, time.Millisecond))
 	defer tick.Stop()
@@ -64,7 +65,8 @@ func (c *Calls) Watch(limit time.Duration, stop <-chan struct{}) error {
 			if o != previous {
 				previous, ticks = o, 0
 			}
-			// After a pause of the process, each operation is old. Three ticks include a whole interval in which it could end.
+			// After a pause of the process, each operation is old. Three ticks
+			// include a whole interval in which it could end.
 			if ticks++; o != nil && ticks >= 3 && time.Since(o.start) >= limit {
 				return fmt.Errorf("%s has waited for the disk for %v", o, time.Since(o.start).Round(time.Millisecond))
 			}

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// TestCalls_PausedProcess: an operation that is old only because the process was paused has time to end.
+// TestCalls_PausedProcess: an operation that is old only because the process
+// was paused has time to end.
 func TestCalls_PausedProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls Calls

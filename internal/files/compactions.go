@@ -6,16 +6,19 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// compactionScheduler allows one compaction at a time, as Pebble's own scheduler does. It differs in three ways:
-//   - No compaction starts while Pebble opens. Open would wait until all of them have ended, which takes seconds with a large
-//     state (obsolete_files.go, scanObsoleteFiles).
-//   - No compaction starts after a fault. Pebble would repeat the failed one without a pause until it is closed
-//     (compaction.go, handleCompactFailure).
+// compactionScheduler allows one compaction at a time, as Pebble's own
+// scheduler does. It differs in three ways:
+//   - No compaction starts while Pebble opens. Open would wait until all of
+//     them have ended, which takes seconds with a large state
+//     (obsolete_files.go, scanObsoleteFiles).
+//   - No compaction starts after a fault. Pebble would repeat the failed one
+//     without a pause until it is closed (compaction.go, handleCompactFailure).
 //   - It has no timer, which would wake an idle node ten times a second.
 type compactionScheduler struct {
 	db pebble.DBForCompaction // set by Register
 
-	mu      sync.Mutex     // guards the fields below; Pebble may hold its own locks when it is locked
+	// guards the fields below; Pebble may hold its own locks when it is locked
+	mu      sync.Mutex
 	started bool           // Pebble is open
 	stopped bool           // there was a fault, or Pebble is being closed
 	running bool           // a compaction runs
@@ -46,10 +49,12 @@ func (s *compactionScheduler) Unregister() {
 	s.calls.Wait()
 }
 
-// UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler. The number of compactions never changes.
+// UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler. The
+// number of compactions never changes.
 func (*compactionScheduler) UpdateGetAllowedWithoutPermission() {}
 
-// TrySchedule implements pebble.CompactionScheduler. If the result is false, Pebble keeps the compaction until scheduleNext.
+// TrySchedule implements pebble.CompactionScheduler. If the result is false,
+// Pebble keeps the compaction until scheduleNext.
 func (s *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

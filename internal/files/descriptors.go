@@ -10,16 +10,20 @@ import (
 )
 
 const (
-	// reserveSize is the number of file descriptors that a process reserves for the files of its nodes.
+	// reserveSize is the number of file descriptors that a process reserves for
+	// the files of its nodes.
 	reserveSize = 16
-	// descriptorPause is the time between two attempts of a call that lacks a descriptor.
+	// descriptorPause is the time between two attempts of a call that lacks a
+	// descriptor.
 	descriptorPause = 10 * time.Millisecond
-	// DescriptorTimeout is the longest time that a call waits for a free descriptor before the node has started.
+	// DescriptorTimeout is the longest time that a call waits for a free
+	// descriptor before the node has started.
 	DescriptorTimeout = 10 * time.Second
 )
 
-// reserve contains unused open file descriptors for all nodes in the process. They are closed one by one when the process has no
-// other free ones, for example because it has too many connections.
+// reserve contains unused open file descriptors for all nodes in the process.
+// They are closed one by one when the process has no other free ones, for
+// example because it has too many connections.
 var reserve descriptors
 
 type descriptors struct {
@@ -29,7 +33,8 @@ type descriptors struct {
 	lastFailed time.Time // last time when fill found no free descriptor
 }
 
-// fillPause is the time after a failed fill in which fill does nothing, because other code needs the next free descriptors.
+// fillPause is the time after a failed fill in which fill does nothing, because
+// other code needs the next free descriptors.
 const fillPause = time.Second
 
 // fill opens the missing descriptors, as long as there are free ones.
@@ -64,8 +69,9 @@ func (d *descriptors) release() bool {
 	return true
 }
 
-// AwaitDescriptor repeats a call while it fails because the process (EMFILE) or the machine (ENFILE) has no free file descriptor,
-// but not for longer than limit. This is not a fault of the disk.
+// AwaitDescriptor repeats a call while it fails because the process (EMFILE) or
+// the machine (ENFILE) has no free file descriptor, but not for longer than
+// limit. This is not a fault of the disk.
 func AwaitDescriptor(limit time.Duration, call func() error) error {
 	err := call()
 	if lacksDescriptor(err) {
@@ -81,7 +87,8 @@ func AwaitDescriptor(limit time.Duration, call func() error) error {
 	return err
 }
 
-// lacksDescriptor reports whether err means that there is no free file descriptor.
+// lacksDescriptor reports whether err means that there is no free file
+// descriptor.
 func lacksDescriptor(err error) bool {
 	return err != nil && (errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE))
 }

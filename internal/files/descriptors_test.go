@@ -12,8 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// TestWatched_LacksDescriptors makes a call without a free file descriptor. The call waits for one up to the limit, and only then
-// counts as a fault of the disk.
+// TestWatched_LacksDescriptors makes a call without a free file descriptor. The
+// call waits for one up to the limit, and only then counts as a fault of the
+// disk.
 func TestWatched_LacksDescriptors(t *testing.T) {
 	for _, lack := range []syscall.Errno{syscall.EMFILE, syscall.ENFILE} {
 		synctest.Test(t, func(t *testing.T) {
@@ -57,7 +58,8 @@ func TestWatched_LacksDescriptors(t *testing.T) {
 	}
 }
 
-// TestWatched_ReusesRenamed reuses a file for which there is no descriptor after it was renamed. It is opened under its new name.
+// TestWatched_ReusesRenamed reuses a file for which there is no descriptor
+// after it was renamed. It is opened under its new name.
 func TestWatched_ReusesRenamed(t *testing.T) {
 	on := vfs.NewMem()
 	if err := (FS{on}).WriteFile("old", []byte("content")); err != nil {
@@ -75,7 +77,8 @@ func TestWatched_ReusesRenamed(t *testing.T) {
 	}
 }
 
-// renamesFirst is a file system that renames a file and then lacks a descriptor for it.
+// renamesFirst is a file system that renames a file and then lacks a descriptor
+// for it.
 type renamesFirst struct{ vfs.FS }
 
 func (r *renamesFirst) ReuseForWrite(from, to string, _ vfs.DiskWriteCategory) (vfs.File, error) {

@@ -1,5 +1,7 @@
-// Package files provides the file system of a node. It adds durable operations to Pebble's vfs.FS, finds calls that hang or
-// fail, waits for free file descriptors, and opens Pebble databases so that a disk fault does not end the process.
+// Package files provides the file system of a node. It adds durable operations
+// to Pebble's vfs.FS, finds calls that hang or fail, waits for free file
+// descriptors, and opens Pebble databases so that a disk fault does not end the
+// process.
 package files
 
 import (
@@ -14,8 +16,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// bytesPerSync is the number of bytes of a long file after which the system begins to write them to the disk. Otherwise the
-// fsync at the end of the file would write everything, and raft's log would have to wait for it.
+// bytesPerSync is the number of bytes of a long file after which the system
+// begins to write them to the disk. Otherwise the fsync at the end of the file
+// would write everything, and raft's log would have to wait for it.
 const bytesPerSync = 1 << 20
 
 // FS adds operations to a vfs.FS.
@@ -28,8 +31,9 @@ func (fs FS) SortedNames(dir string) ([]string, error) {
 	return names, err
 }
 
-// MakeDir creates a directory and makes its name durable. Otherwise it could disappear in a power cut, with all files in it that
-// were synced. The parent directory must exist.
+// MakeDir creates a directory and makes its name durable. Otherwise it could
+// disappear in a power cut, with all files in it that were synced. The parent
+// directory must exist.
 func (fs FS) MakeDir(dir string) error {
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -37,10 +41,12 @@ func (fs FS) MakeDir(dir string) error {
 	return fs.SyncDir(filepath.Dir(dir))
 }
 
-// CheckFreeSpace returns an error that wraps syscall.ENOSPC if the file system of a directory has fewer free bytes than need.
+// CheckFreeSpace returns an error that wraps syscall.ENOSPC if the file system
+// of a directory has fewer free bytes than need.
 func (fs FS) CheckFreeSpace(dir string, need uint64) error {
 	usage, err := fs.GetDiskUsage(dir)
-	if err != nil || usage.AvailBytes >= need || usage.TotalBytes == 0 { // some file systems do not report it
+	// some file systems do not report it
+	if err != nil || usage.AvailBytes >= need || usage.TotalBytes == 0 {
 		return nil
 	}
 	return fmt.Errorf("%s has %d bytes of free space and needs %d: delete other files, or move it to a larger file system: %w",
@@ -56,7 +62,8 @@ func (fs FS) SyncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// CreateFile creates or replaces a file. fill writes its content, which is durable afterwards. The name is durable only after SyncDir.
+// CreateFile creates or replaces a file. fill writes its content, which is
+// durable afterwards. The name is durable only after SyncDir.
 func (fs FS) CreateFile(name string, fill func(io.Writer) error) error {
 	f, err := fs.Create(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -66,7 +73,8 @@ func (fs FS) CreateFile(name string, fill func(io.Writer) error) error {
 	return errors.Join(fill(f), f.Sync(), f.Close())
 }
 
-// WriteFile creates or replaces a file with the given content, as CreateFile does.
+// WriteFile creates or replaces a file with the given content, as CreateFile
+// does.
 func (fs FS) WriteFile(name string, content []byte) error {
 	return fs.CreateFile(name, func(w io.Writer) error {
 		_, err := w.Write(content)

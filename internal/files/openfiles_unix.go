@@ -8,7 +8,8 @@ import (
 	"syscall"
 )
 
-// CountOpen returns the number of open files of the process, sockets included, and their limit. Both are 0 if they are unknown.
+// CountOpen returns the number of open files of the process, sockets included,
+// and their limit. Both are 0 if they are unknown.
 func CountOpen() (open, limit int) {
 	var l syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l) != nil {

@@ -17,10 +17,13 @@ import (
 	"example.com/chat/internal/zaplog"
 )
 
-// OpenPebble opens the Pebble database in a directory. It sets the options that are the same for all databases of a node.
+// OpenPebble opens the Pebble database in a directory. It sets the options that
+// are the same for all databases of a node.
 //
-// onFault is called when the database cannot continue, perhaps more than once, and must not block. Pebble then still reports
-// writes as successful, but they are discarded (see pebbleFS). If files are damaged, the error wraps chaterr.ErrCorrupt.
+// onFault is called when the database cannot continue, perhaps more than once,
+// and must not block. Pebble then still reports writes as successful, but they
+// are discarded (see pebbleFS). If files are damaged, the error wraps
+// chaterr.ErrCorrupt.
 func OpenPebble(on FS, dir string, o *pebble.Options, log *zap.Logger, onFault func(error)) (*pebble.DB, error) {
 	scheduler := &compactionScheduler{}
 	faults := &faults{report: func(err error) {
@@ -33,8 +36,8 @@ func OpenPebble(on FS, dir string, o *pebble.Options, log *zap.Logger, onFault f
 	o.Logger = zaplog.Pebble{L: log.Named("pebble"), Fatal: faults.add}
 	o.EventListener = &pebble.EventListener{
 		WALCreated: cmp.Or(o.EventListener, &pebble.EventListener{}).WALCreated,
-		// Pebble must not continue when it cannot flush: without a log of its own, it would accept writes until the memory is
-		// full.
+		// Pebble must not continue when it cannot flush: without a log of its
+		// own, it would accept writes until the memory is full.
 		BackgroundError: func(err error) { faults.add(fmt.Errorf("pebble in %s: %w", dir, err)) },
 		DataCorruption: func(i pebble.DataCorruptionInfo) {
 			faults.add(fmt.Errorf("file %s: %w: %w", i.Path, chaterr.ErrCorrupt, i.Details))
@@ -57,8 +60,8 @@ func OpenPebble(on FS, dir string, o *pebble.Options, log *zap.Logger, onFault f
 	return db, err
 }
 
-// openPebble opens a database on a goroutine of its own, which a failed log can end (runtime.Goexit). It converts panics to
-// errors.
+// openPebble opens a database on a goroutine of its own, which a failed log can
+// end (runtime.Goexit). It converts panics to errors.
 func openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
 	err = errors.New("the disk has failed")
 	done := make(chan struct{})
@@ -75,9 +78,10 @@ func openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
 	return db, err
 }
 
-// tableFile is a table that a flush or a compaction writes. This takes seconds, on a goroutine that Go would let run for 10 ms
-// at a time. Meanwhile messages would wait that need the processor only for microseconds. Therefore each Write first lets other
-// goroutines run.
+// tableFile is a table that a flush or a compaction writes. This takes seconds,
+// on a goroutine that Go would let run for 10 ms at a time. Meanwhile messages
+// would wait that need the processor only for microseconds. Therefore each
+// Write first lets other goroutines run.
 type tableFile struct {
 	vfs.File
 	lastPause time.Time
@@ -87,15 +91,18 @@ type tableFile struct {
 var openTables atomic.Int64
 
 const (
-	// pauseInterval is the time after which a goroutine that writes a table sleeps for pauseLength, if there are at least as
-	// many of them as processors.
+	// pauseInterval is the time after which a goroutine that writes a table
+	// sleeps for pauseLength, if there are at least as many of them as
+	// processors.
 	pauseInterval = 250 * time.Microsecond
 	pauseLength   = 50 * time.Microsecond
 )
 
-// Write implements vfs.File. Gosched lets the goroutines run that are ready. It does not look for data from the network: Go does
-// so only when a processor is idle, or every 10 ms (runtime/proc.go, findRunnable and sysmon). If all processors write tables,
-// every message would therefore wait up to 10 ms at each step of its way, and a short sleep prevents that.
+// Write implements vfs.File. Gosched lets the goroutines run that are ready. It
+// does not look for data from the network: Go does so only when a processor is
+// idle, or every 10 ms (runtime/proc.go, findRunnable and sysmon). If all
+// processors write tables, every message would therefore wait up to 10 ms at
+// each step of its way, and a short sleep prevents that.
 func (f *tableFile) Write(p []byte) (int, error) {
 	switch now := time.Now(); {
 	case now.Sub(f.lastPause) < pauseInterval:

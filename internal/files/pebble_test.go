@@ -16,9 +16,11 @@ import (
 	"go.uber.org/zap"
 )
 
-// TestTableFile_Yields writes a table, which lets other goroutines run before each block, and a log, which does not.
+// TestTableFile_Yields writes a table, which lets other goroutines run before
+// each block, and a log, which does not.
 func TestTableFile_Yields(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so that others run when this goroutine lets them
+	// so that others run when this goroutine lets them
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for name, want := range map[string]bool{"000001.sst": true, "000002.log": false} {
 		f, err := pebbleFS{vfs.NewMem(), &faults{}}.Create(name, vfs.WriteCategoryUnspecified)
 		if err != nil {
@@ -45,8 +47,9 @@ func TestTableFile_Yields(t *testing.T) {
 	}
 }
 
-// TestTableFile_Sleeps writes as many tables as there are processors. Their goroutines sleep from time to time, so that Go looks
-// for data from the network. With fewer tables they never sleep.
+// TestTableFile_Sleeps writes as many tables as there are processors. Their
+// goroutines sleep from time to time, so that Go looks for data from the
+// network. With fewer tables they never sleep.
 func TestTableFile_Sleeps(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	synctest.Test(t, func(t *testing.T) {
@@ -86,7 +89,8 @@ func TestTableFile_Sleeps(t *testing.T) {
 	})
 }
 
-// TestOpenPebble_Compacts writes many small tables. Every compaction that had to wait for another one starts, without a timer.
+// TestOpenPebble_Compacts writes many small tables. Every compaction that had
+// to wait for another one starts, without a timer.
 func TestOpenPebble_Compacts(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(64)) // so that tableFile never sleeps
 	synctest.Test(t, func(t *testing.T) {
@@ -118,7 +122,8 @@ func TestOpenPebble_Compacts(t *testing.T) {
 	})
 }
 
-// TestOpenPebble_PendingCompactions opens a database that needs compactions. They start after it is open.
+// TestOpenPebble_PendingCompactions opens a database that needs compactions.
+// They start after it is open.
 func TestOpenPebble_PendingCompactions(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(64)) // so that tableFile never sleeps
 	synctest.Test(t, func(t *testing.T) {
@@ -153,7 +158,8 @@ func TestOpenPebble_PendingCompactions(t *testing.T) {
 	})
 }
 
-// TestOpenPebble_DamagedTable opens a database with a damaged table. The compaction that fails is reported, and not repeated.
+// TestOpenPebble_DamagedTable opens a database with a damaged table. The
+// compaction that fails is reported, and not repeated.
 func TestOpenPebble_DamagedTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()

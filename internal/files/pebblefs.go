@@ -11,26 +11,34 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// pebbleFS is the file system under a Pebble, which never learns that a write has failed. Pebble ends the process when it
-// cannot sync a directory (vfs/atomicfs, Marker.Move) or begin a log file (db.go, rotateWAL: a panic under a mutex that is
-// unlocked twice), and it can neither be opened nor closed after a MANIFEST that could not be written.
+// pebbleFS is the file system under a Pebble, which never learns that a write
+// has failed. Pebble ends the process when it cannot sync a directory
+// (vfs/atomicfs, Marker.Move) or begin a log file (db.go, rotateWAL: a panic
+// under a mutex that is unlocked twice), and it can neither be opened nor
+// closed after a MANIFEST that could not be written.
 //
-// Instead, the first write that fails is reported to the node, and all later ones are discarded. The files stay as a
-// crash at that moment would have left them, and Pebble can be closed. Code that relies on a write of Pebble must check for
-// a fault after it. The fault is reported before the first discarded write returns.
+// Instead, the first write that fails is reported to the node, and all later
+// ones are discarded. The files stay as a crash at that moment would have left
+// them, and Pebble can be closed. Code that relies on a write of Pebble must
+// check for a fault after it. The fault is reported before the first discarded
+// write returns.
 //
-// Pebble does get the errors of reads, and those of Link, Remove and Lock. It does not get those of List, which it calls near
-// the end of Open: after an error there, another goroutine panics (table_stats.go, with a closed file cache).
+// Pebble does get the errors of reads, and those of Link, Remove and Lock. It
+// does not get those of List, which it calls near the end of Open: after an
+// error there, another goroutine panics (table_stats.go, with a closed file
+// cache).
 //
-// Besides, pebbleFS makes the name of a MANIFEST durable before Pebble makes the marker that points to it. Pebble
-// syncs their directory once for both, so that a power cut may leave a marker of nothing where a file
-// system does not keep the order of changes.
+// Besides, pebbleFS makes the name of a MANIFEST durable before Pebble makes
+// the marker that points to it. Pebble syncs their directory once for both, so
+// that a power cut may leave a marker of nothing where a file system does not
+// keep the order of changes.
 type pebbleFS struct {
 	vfs.FS
 	faults *faults
 }
 
-// faults handles the faults of a Pebble database. It is safe for concurrent use.
+// faults handles the faults of a Pebble database. It is safe for concurrent
+// use.
 type faults struct {
 	report func(error) // must not block
 	first  atomic.Pointer[error]
@@ -46,7 +54,8 @@ func (f *faults) add(err error) {
 	}
 }
 
-// addTable records a table that is being written. Nothing refers to it before the next write to a MANIFEST.
+// addTable records a table that is being written. Nothing refers to it before
+// the next write to a MANIFEST.
 func (f *faults) addTable(fs vfs.FS, name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -56,15 +65,17 @@ func (f *faults) addTable(fs vfs.FS, name string) {
 	f.tables[name] = fs
 }
 
-// keepTables is called before a write to a MANIFEST, which may refer to the tables.
+// keepTables is called before a write to a MANIFEST, which may refer to the
+// tables.
 func (f *faults) keepTables() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	clear(f.tables)
 }
 
-// removeTables removes the tables that nothing refers to. On a full disk they may be most of what a compaction has filled,
-// and a node needs some space to start again.
+// removeTables removes the tables that nothing refers to. On a full disk they
+// may be most of what a compaction has filled, and a node needs some space to
+// start again.
 func (f *faults) removeTables() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -82,7 +93,8 @@ func (f *faults) err() error {
 	return nil
 }
 
-// runWrite runs an operation that changes the disk, and reports its error. After a fault it does nothing.
+// runWrite runs an operation that changes the disk, and reports its error.
+// After a fault it does nothing.
 func (f *faults) runWrite(op, name string, write func() error) {
 	if f.err() != nil {
 		return
@@ -120,7 +132,8 @@ func (fs pebbleFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.
 	}), nil
 }
 
-// openForWrite opens a file for writing. If that fails, it returns a file whose content is discarded.
+// openForWrite opens a file for writing. If that fails, it returns a file whose
+// content is discarded.
 func (fs pebbleFS) openForWrite(op, name string, open func() (vfs.File, error)) vfs.File {
 	var f vfs.File
 	fs.faults.runWrite(op, name, func() error {
@@ -144,7 +157,8 @@ func (fs pebbleFS) OpenDir(name string) (vfs.File, error) {
 	return &pebbleFile{f, name, fs.faults}, nil
 }
 
-// List returns no names if it fails. Pebble may then consider the directory empty, but writes nothing to it.
+// List returns no names if it fails. Pebble may then consider the directory
+// empty, but writes nothing to it.
 func (fs pebbleFS) List(dir string) ([]string, error) {
 	names, err := fs.FS.List(dir)
 	if err != nil {
@@ -171,7 +185,8 @@ func (fs pebbleFS) Link(from, to string) error {
 	return fs.FS.Link(from, to)
 }
 
-// Remove keeps the file after a fault, because its replacement may have been discarded.
+// Remove keeps the file after a fault, because its replacement may have been
+// discarded.
 func (fs pebbleFS) Remove(name string) error {
 	if fs.faults.err() != nil {
 		return nil

@@ -15,9 +15,10 @@ import (
 	"go.uber.org/zap"
 )
 
-// TestOpenPebble_WriteFails: one call that writes fails, each in turn, and later ones would succeed. The process lives, the
-// fault is reported before Pebble acknowledges anything that is not on the disk, Close returns, and the files can be opened
-// again.
+// TestOpenPebble_WriteFails: one call that writes fails, each in turn, and
+// later ones would succeed. The process lives, the fault is reported before
+// Pebble acknowledges anything that is not on the disk, Close returns, and the
+// files can be opened again.
 func TestOpenPebble_WriteFails(t *testing.T) {
 	const step = 5 // of the calls, to save time
 	start := time.Now()
@@ -55,8 +56,9 @@ func TestOpenPebble_WriteFails(t *testing.T) {
 	}
 }
 
-// writeUntilFault opens a Pebble and writes some values, which need several files of its log. It returns how many were
-// acknowledged before a fault was reported.
+// writeUntilFault opens a Pebble and writes some values, which need several
+// files of its log. It returns how many were acknowledged before a fault was
+// reported.
 func writeUntilFault(t *testing.T, on vfs.FS) (n uint32) {
 	var fault atomic.Bool
 	db, err := OpenPebble(FS{on}, "db", &pebble.Options{MemTableSize: 256 << 10}, zap.NewNop(), func(error) { fault.Store(true) })
@@ -79,8 +81,9 @@ func writeUntilFault(t *testing.T, on vfs.FS) (n uint32) {
 	return n
 }
 
-// TestPebbleFS_RemovesTables fills a disk with the tables of a compaction. They are removed, because nothing refers to them
-// and a node needs some space to start again. Tables that a MANIFEST may contain stay.
+// TestPebbleFS_RemovesTables fills a disk with the tables of a compaction. They
+// are removed, because nothing refers to them and a node needs some space to
+// start again. Tables that a MANIFEST may contain stay.
 func TestPebbleFS_RemovesTables(t *testing.T) {
 	disk, faults := vfs.NewMem(), &faults{report: func(error) {}}
 	fs := pebbleFS{disk, faults}

@@ -12,9 +12,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Watched is a file system that reports failed writes and calls that hang. After a failed write, the content of the disk is
-// unknown. RemoveAll may take longer than other calls, because it consists of many; if the disk hangs, other calls show it.
-// Watched repeats calls that lack a file descriptor: see AwaitDescriptor.
+// Watched is a file system that reports failed writes and calls that hang.
+// After a failed write, the content of the disk is unknown. RemoveAll may take
+// longer than other calls, because it consists of many; if the disk hangs,
+// other calls show it. Watched repeats calls that lack a file descriptor: see
+// AwaitDescriptor.
 type Watched struct {
 	vfs.FS
 	Calls
@@ -28,8 +30,9 @@ var _ vfs.FS = (*Watched)(nil)
 // NewWatched returns a Watched for the files of another file system.
 func NewWatched(fs vfs.FS) *Watched { return &Watched{FS: fs} }
 
-// OnFailure sets the function that is called for each failed write. It calls f at once if a write has failed before. f must not
-// block. The caller of the write gets the error, too.
+// OnFailure sets the function that is called for each failed write. It calls f
+// at once if a write has failed before. f must not block. The caller of the
+// write gets the error, too.
 func (w *Watched) OnFailure(f func(error)) {
 	w.onFailure.Store(&f)
 	if err := w.firstFault.Load(); err != nil {
@@ -48,7 +51,8 @@ func (w *Watched) Fail(err error) {
 // Unwrap returns the underlying file system, for vfs.Root.
 func (w *Watched) Unwrap() vfs.FS { return w.FS }
 
-// Watch waits for an operation that hangs, as Calls.Watch does. From now on, calls wait up to limit for a free file descriptor.
+// Watch waits for an operation that hangs, as Calls.Watch does. From now on,
+// calls wait up to limit for a free file descriptor.
 func (w *Watched) Watch(limit time.Duration, stop <-chan struct{}) error {
 	w.limit.Store(int64(limit))
 	return w.Calls.Watch(limit, stop)
@@ -58,7 +62,8 @@ func (w *Watched) descriptorTimeout() time.Duration {
 	return cmp.Or(time.Duration(w.limit.Load()), DescriptorTimeout)
 }
 
-// runRead runs an operation that does not change the disk. Its errors are not reported to onFailure.
+// runRead runs an operation that does not change the disk. Its errors are not
+// reported to onFailure.
 func (w *Watched) runRead(op, name string, f func() error) error {
 	return addFileName(AwaitDescriptor(w.descriptorTimeout(), func() error {
 		defer w.End(w.Begin(op, name))
@@ -66,7 +71,8 @@ func (w *Watched) runRead(op, name string, f func() error) error {
 	}), op, name)
 }
 
-// runWrite runs an operation that changes the disk. Its errors are reported to onFailure.
+// runWrite runs an operation that changes the disk. Its errors are reported to
+// onFailure.
 func (w *Watched) runWrite(op, name string, f func() error) error {
 	err := w.runRead(op, name, f)
 	// An existing or missing file is not a fault of the disk.
@@ -76,7 +82,8 @@ func (w *Watched) runWrite(op, name string, f func() error) error {
 	return err
 }
 
-// addFileName adds the operation and the file to an error that does not contain them.
+// addFileName adds the operation and the file to an error that does not contain
+// them.
 func addFileName(err error, op, file string) error {
 	path, link := (*fs.PathError)(nil), (*os.LinkError)(nil)
 	if err == nil || errors.As(err, &path) || errors.As(err, &link) {
@@ -143,7 +150,8 @@ func (w *Watched) RemoveAll(dir string) error {
 	return AwaitDescriptor(w.descriptorTimeout(), func() error { return w.FS.RemoveAll(dir) })
 }
 
-// Link may fail if the file system has no links. The caller then copies the file.
+// Link may fail if the file system has no links. The caller then copies the
+// file.
 func (w *Watched) Link(from, to string) error {
 	return w.runRead("link", to, func() error { return w.FS.Link(from, to) })
 }

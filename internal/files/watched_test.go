@@ -11,7 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// TestWatched_Hangs lets a sync hang. Watch names it after the limit, and does not report shorter calls.
+// TestWatched_Hangs lets a sync hang. Watch names it after the limit, and does
+// not report shorter calls.
 func TestWatched_Hangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wait := time.Duration(0)
@@ -39,7 +40,8 @@ func TestWatched_Hangs(t *testing.T) {
 	})
 }
 
-// TestWatched_Fails lets each kind of call fail. Failed writes are reported, and missing files are not.
+// TestWatched_Fails lets each kind of call fail. Failed writes are reported,
+// and missing files are not.
 func TestWatched_Fails(t *testing.T) {
 	full := errors.New("no space left on device")
 	for _, tt := range []struct {

@@ -111,8 +111,8 @@ func (d *TCPDialer) refresh(ctx context.Context, host string) error {
 }
 
 // nextAddresses returns the known addresses of a host. Those of the preferred
-// family, IPv4 or IPv6, take turns to be first. They do so in the order of their
-// numbers, because many name servers rotate their answers, too.
+// family, IPv4 or IPv6, take turns to be first. They do so in the order of
+// their numbers, because many name servers rotate their answers, too.
 func (d *TCPDialer) nextAddresses(host string) []net.IPAddr {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,4 +1,5 @@
-// Package grpcerr converts the errors of package chaterr to gRPC statuses and back.
+// Package grpcerr converts the errors of package chaterr to gRPC statuses and
+// back.
 package grpcerr
 
 import (
@@ -23,7 +24,8 @@ const Internal = "INTERNAL"
 // a call.
 const HostRefused = "HOST_REFUSED"
 
-// Domain is the domain of the google.rpc.ErrorInfo in each status that this package creates.
+// Domain is the domain of the google.rpc.ErrorInfo in each status that this
+// package creates.
 const Domain = "chat"
 
 // mapping is the status of one error of package chaterr.
@@ -34,7 +36,8 @@ type mapping struct {
 	retryDelay time.Duration // before the client should retry; 0 if it should not
 }
 
-// mappings has specific errors before general ones, because ToStatus uses the first one that matches.
+// mappings has specific errors before general ones, because ToStatus uses the
+// first one that matches.
 var mappings = []mapping{
 	{chaterr.ErrUnknownOutcome, codes.DeadlineExceeded, "UNKNOWN_OUTCOME", 100 * time.Millisecond},
 	{chaterr.ErrNoLeader, codes.Unavailable, "NO_LEADER", 100 * time.Millisecond},
@@ -79,13 +82,15 @@ var mappings = []mapping{
 	{chaterr.ErrQuarantined, codes.Internal, "QUARANTINED", 0},
 	{chaterr.ErrInvalid, codes.InvalidArgument, "INVALID", 0},
 	{chaterr.ErrFault, codes.Internal, "FAULT", 100 * time.Millisecond},
-	{chaterr.ErrDiverged, codes.Internal, "DIVERGED", 100 * time.Millisecond}, // a failed node's error wraps ErrFault too, which matches first
+	// a failed node's error wraps ErrFault too, which matches first
+	{chaterr.ErrDiverged, codes.Internal, "DIVERGED", 100 * time.Millisecond},
 }
 
-// ToStatus returns the status error that a node sends for err. An error that is a status already, and has
-// no mapping, is returned unchanged. An error of a context becomes the status for it. Every other error
-// without a mapping is caused by a bug or a disk: it becomes codes.Internal with the reason INTERNAL, and
-// its text is not sent.
+// ToStatus returns the status error that a node sends for err. An error that is
+// a status already, and has no mapping, is returned unchanged. An error of a
+// context becomes the status for it. Every other error without a mapping is
+// caused by a bug or a disk: it becomes codes.Internal with the reason
+// INTERNAL, and its text is not sent.
 func ToStatus(err error) error {
 	if err == nil {
 		return nil
@@ -104,7 +109,8 @@ func ToStatus(err error) error {
 	return mapping{code: codes.Internal, reason: Internal}.newStatus(errors.New("internal error"))
 }
 
-// newStatus returns a status error with the text of err. If another node has sent err, its details remain.
+// newStatus returns a status error with the text of err. If another node has
+// sent err, its details remain.
 func (m mapping) newStatus(err error) error {
 	s := status.New(m.code, err.Error())
 	info := &errdetails.ErrorInfo{Reason: m.reason, Domain: Domain, Metadata: errorInfo(err).GetMetadata()}
@@ -140,9 +146,9 @@ func IsTemporary(code codes.Code) bool {
 }
 
 // NameHostRefusal adds the reason HOST_REFUSED to an error of the host program.
-// Without a reason, clients would take the refusal for the error of a proxy, and
-// repeat the call. Errors with a reason, temporary statuses, errors of a context
-// and nil are returned unchanged.
+// Without a reason, clients would take the refusal for the error of a proxy,
+// and repeat the call. Errors with a reason, temporary statuses, errors of a
+// context and nil are returned unchanged.
 func NameHostRefusal(err error) error {
 	s, hasStatus := status.FromError(err)
 	if !hasStatus {
@@ -159,8 +165,9 @@ func NameHostRefusal(err error) error {
 	return named.Err()
 }
 
-// FromStatus converts a received status error to an error that wraps the matching one of package chaterr
-// and has the text of the status. An error without a known reason is returned unchanged.
+// FromStatus converts a received status error to an error that wraps the
+// matching one of package chaterr and has the text of the status. An error
+// without a known reason is returned unchanged.
 func FromStatus(err error) error {
 	if err == nil {
 		return nil
@@ -178,7 +185,8 @@ func FromStatus(err error) error {
 	return err
 }
 
-// FromReason is like FromStatus for a status that was received as fields of a message. retryDelay may be 0.
+// FromReason is like FromStatus for a status that was received as fields of a
+// message. retryDelay may be 0.
 func FromReason(code codes.Code, reason, message string, retryDelay time.Duration) error {
 	if code == codes.OK {
 		code = codes.Unknown // a status with codes.OK would not be an error
@@ -189,8 +197,8 @@ func FromReason(code codes.Code, reason, message string, retryDelay time.Duratio
 	return FromStatus(mapping{code: code, reason: reason, retryDelay: retryDelay}.newStatus(errors.New(message)))
 }
 
-// Reason returns the reason in a status error. It is empty if err has no google.rpc.ErrorInfo with our
-// Domain.
+// Reason returns the reason in a status error. It is empty if err has no
+// google.rpc.ErrorInfo with our Domain.
 func Reason(err error) string { return errorInfo(err).GetReason() }
 
 // errorInfo returns the details of package chat in a status error, or nil.
@@ -207,7 +215,8 @@ func errorInfo(err error) *errdetails.ErrorInfo {
 	return nil
 }
 
-// RetryDelay returns the time after which the caller should repeat a call that failed with a status error, or 0.
+// RetryDelay returns the time after which the caller should repeat a call that
+// failed with a status error, or 0.
 func RetryDelay(err error) time.Duration {
 	for _, d := range status.Convert(err).Details() {
 		if info, ok := d.(*errdetails.RetryInfo); ok {
@@ -233,7 +242,8 @@ func (e *remoteError) Error() string {
 func (e *remoteError) Unwrap() error              { return e.sentinel }
 func (e *remoteError) GRPCStatus() *status.Status { return e.status }
 
-// Invalid returns an error that wraps chaterr.ErrInvalid and says what is wrong with a field.
+// Invalid returns an error that wraps chaterr.ErrInvalid and says what is wrong
+// with a field.
 func Invalid(field, format string, args ...any) error {
 	return fmt.Errorf("%w: %s %s", chaterr.ErrInvalid, field, fmt.Sprintf(format, args...))
 }

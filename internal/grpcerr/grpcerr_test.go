@@ -16,7 +16,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// Each error is the same after it was sent once, and has the same status when it is sent again.
+// Each error is the same after it was sent once, and has the same status when
+// it is sent again.
 func TestMappings_BothWays(t *testing.T) {
 	for _, m := range mappings {
 		t.Run(m.reason, func(t *testing.T) {
@@ -41,7 +42,8 @@ func TestMappings_BothWays(t *testing.T) {
 	}
 }
 
-// TestRateError: the exceeded rate and the time until the next attempt reach the client, also through another node.
+// TestRateError: the exceeded rate and the time until the next attempt reach
+// the client, also through another node.
 func TestRateError(t *testing.T) {
 	err := ToStatus(fmt.Errorf("login: %w", &chaterr.RateError{Limit: "failed_logins", Scope: "address", Delay: 2999 * time.Millisecond}))
 	for range 2 {

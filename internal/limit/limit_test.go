@@ -48,8 +48,8 @@ func TestShares_Evict(t *testing.T) {
 	}
 }
 
-// TestTurns_Fair: one caller makes as many requests as possible. The requests of another one wait only for the request that runs,
-// and for the next one.
+// TestTurns_Fair: one caller makes as many requests as possible. The requests
+// of another one wait only for the request that runs, and for the next one.
 func TestTurns_Fair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := NewTurns[string](1, 1, 64)
@@ -70,7 +70,8 @@ func TestTurns_Fair(t *testing.T) {
 			if err := turns.Do(ctx, "user", func() error { return nil }); err != nil {
 				t.Error(err)
 			}
-			if waited := time.Since(start); waited > 100*time.Millisecond { // only for the running request
+			// only for the running request
+			if waited := time.Since(start); waited > 100*time.Millisecond {
 				t.Errorf("waited %v", waited)
 			}
 		}
@@ -227,7 +228,8 @@ func TestBackoff(t *testing.T) {
 	})
 }
 
-// TestSlowCalls_SharedAddress: calls that never end do not keep a later call of the same address from being slow.
+// TestSlowCalls_SharedAddress: calls that never end do not keep a later call of
+// the same address from being slow.
 func TestSlowCalls_SharedAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := NewSlowCalls()

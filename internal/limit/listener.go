@@ -13,19 +13,25 @@ import (
 	"time"
 )
 
-// UserTimeout is the time after which a connection ends whose peer does not acknowledge data. It is that of gRPC.
+// UserTimeout is the time after which a connection ends whose peer does not
+// acknowledge data. It is that of gRPC.
 const UserTimeout = 20 * time.Second
 
-// Connections counts the connections of the process by the network of the peer. It allows 80 % of the file descriptors, so that
-// the rest is free for files. From its first call on, connections are also closed if the process lacks memory.
+// Connections counts the connections of the process by the network of the peer.
+// It allows 80 % of the file descriptors, so that the rest is free for files.
+// From its first call on, connections are also closed if the process lacks
+// memory.
 var Connections = sync.OnceValue(func() *Shares[netip.Prefix] {
 	watchMemory()
 	conns := NewShares[netip.Prefix](cmp.Or(maxDescriptors()/5*4, math.MaxInt))
-	conns.admitsFirst = true // otherwise, a caller with enough addresses could exclude a node that restarts
+	// otherwise, a caller with enough addresses could exclude a node that
+	// restarts
+	conns.admitsFirst = true
 	return conns
 })
 
-// NewListener returns a listener that counts its connections in conns, and closes those that are evicted.
+// NewListener returns a listener that counts its connections in conns, and
+// closes those that are evicted.
 func NewListener(l net.Listener, conns *Shares[netip.Prefix]) net.Listener {
 	return listener{l, conns, newReadTurns()}
 }
@@ -53,11 +59,13 @@ func (l listener) Accept() (net.Conn, error) {
 	}
 }
 
-// countedConns has the counted TCP connections of the process. The key is the pointer that RemoteAddr returns, because a handler of
-// gRPC has no other access to its connection.
+// countedConns has the counted TCP connections of the process. The key is the
+// pointer that RemoteAddr returns, because a handler of gRPC has no other
+// access to its connection.
 var countedConns sync.Map // from *net.TCPAddr to *countedConn
 
-// ExemptConn ends all limits for the connection whose method RemoteAddr has returned from.
+// ExemptConn ends all limits for the connection whose method RemoteAddr has
+// returned from.
 func ExemptConn(from net.Addr) {
 	key, _ := from.(*net.TCPAddr)
 	if c, ok := countedConns.Load(key); ok {
@@ -65,7 +73,8 @@ func ExemptConn(from net.Addr) {
 	}
 }
 
-// YieldConn yields the processor in the goroutine of a connection, and then waits like a read. One read can contain hundreds of calls.
+// YieldConn yields the processor in the goroutine of a connection, and then
+// waits like a read. One read can contain hundreds of calls.
 func YieldConn(from net.Addr) {
 	runtime.Gosched()
 	key, _ := from.(*net.TCPAddr)
@@ -108,7 +117,8 @@ func (c *countedConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// writesPerTurn is the average number of writes in a turn. One read can contain hundreds of HTTP requests.
+// writesPerTurn is the average number of writes in a turn. One read can contain
+// hundreds of HTTP requests.
 const writesPerTurn = 8
 
 func (c *countedConn) Write(p []byte) (int, error) {
@@ -135,7 +145,8 @@ func (c *countedConn) waitForMemory() {
 	}
 }
 
-// CloseWrite lets net/http deliver an error response before it closes a connection with unread data.
+// CloseWrite lets net/http deliver an error response before it closes a
+// connection with unread data.
 func (c *countedConn) CloseWrite() error {
 	if conn, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return conn.CloseWrite()

@@ -8,8 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestListener: a connection that takes the place of another one closes it. The kernel ends connections whose peer has
-// disappeared, as for the connections that gRPC recognizes.
+// TestListener: a connection that takes the place of another one closes it. The
+// kernel ends connections whose peer has disappeared, as for the connections
+// that gRPC recognizes.
 func TestListener(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -16,15 +16,19 @@ import (
 	"time"
 )
 
-// gRPC and net/http keep received data where no handler can count or free it. For example, gRPC buffers a whole window for each
-// finished stream whose end the client does not read. Only the end of the connection frees this memory.
+// gRPC and net/http keep received data where no handler can count or free it.
+// For example, gRPC buffers a whole window for each finished stream whose end
+// the client does not read. Only the end of the connection frees this memory.
 
 const (
-	// maxMemoryUse is the part of the available memory above which connections are closed.
+	// maxMemoryUse is the part of the available memory above which connections
+	// are closed.
 	maxMemoryUse = 0.75
-	// idleConnBytes is about the memory of a connection that has received nothing.
+	// idleConnBytes is about the memory of a connection that has received
+	// nothing.
 	idleConnBytes = 32 << 10
-	// closeTime is the time that a server gets to release a closed connection. It doubles with each step.
+	// closeTime is the time that a server gets to release a closed connection.
+	// It doubles with each step.
 	closeTime = 50 * time.Millisecond
 )
 
@@ -37,7 +41,8 @@ type Shortage struct {
 
 var (
 	lastShortage atomic.Pointer[Shortage]
-	// readPause is not nil while counted connections must not read. The channel is closed at the end of this time.
+	// readPause is not nil while counted connections must not read. The channel
+	// is closed at the end of this time.
 	readPause atomic.Pointer[chan struct{}]
 )
 
@@ -46,9 +51,11 @@ func LastShortage() *Shortage { return lastShortage.Load() }
 
 // memoryGuard closes counted connections before the process runs out of memory.
 type memoryGuard struct {
-	measure  func() float64 // returns the part of the available memory that was needed at the last garbage collection
-	hostUse  float64        // the part that has remained without any connection
-	lastHigh time.Time      // of the last use above maxMemoryUse
+	// returns the part of the available memory that was needed at the last
+	// garbage collection
+	measure  func() float64
+	hostUse  float64   // the part that has remained without any connection
+	lastHigh time.Time // of the last use above maxMemoryUse
 }
 
 func watchMemory() {
@@ -57,7 +64,8 @@ func watchMemory() {
 	afterEachCollection(g.check)
 }
 
-// afterEachCollection calls f after each garbage collection, except for those during f.
+// afterEachCollection calls f after each garbage collection, except for those
+// during f.
 func afterEachCollection(f func()) {
 	runtime.AddCleanup(new(*byte), func(struct{}) {
 		go func() {
@@ -67,8 +75,9 @@ func afterEachCollection(f func()) {
 	}, struct{}{})
 }
 
-// check closes connections until there is enough memory. If the host program itself needs the memory, all connections are closed
-// once, and again only after it has grown by an eighth, or has needed little for an hour.
+// check closes connections until there is enough memory. If the host program
+// itself needs the memory, all connections are closed once, and again only
+// after it has grown by an eighth, or has needed little for an hour.
 func (g *memoryGuard) check() {
 	if time.Since(g.lastHigh) > time.Hour {
 		g.hostUse = 0
@@ -87,7 +96,8 @@ func (g *memoryGuard) check() {
 
 	conns, total := rankConns()
 	closed, rest := 0, total
-	// The first step closes nothing, because a collection does not free what was allocated during it.
+	// The first step closes nothing, because a collection does not free what
+	// was allocated during it.
 	for step, keep := range []int64{total, total / 2, total / 16, total / 256, 0} {
 		for ; rest > keep; closed++ {
 			rest -= conns[closed].weight
@@ -109,8 +119,10 @@ type rankedConn struct {
 	weight int64
 }
 
-// rankConns returns the counted connections by descending weight, and the sum of their weights. The weight is the received data in
-// KiB times the number of connections from the same network, so that it does not help an attacker to use many of them.
+// rankConns returns the counted connections by descending weight, and the sum
+// of their weights. The weight is the received data in KiB times the number of
+// connections from the same network, so that it does not help an attacker to
+// use many of them.
 func rankConns() (conns []rankedConn, total int64) {
 	counts := map[netip.Prefix]int64{}
 	for _, value := range countedConns.Range {
@@ -126,8 +138,10 @@ func rankConns() (conns []rankedConn, total int64) {
 	return conns, total
 }
 
-// measureMemory returns the part of GOMEMLIMIT that is in use. Without this limit, the garbage collector lets the heap grow to its
-// goal, which is compared with two thirds of the machine's memory. A flood allocates the rest before its connections are closed.
+// measureMemory returns the part of GOMEMLIMIT that is in use. Without this
+// limit, the garbage collector lets the heap grow to its goal, which is
+// compared with two thirds of the machine's memory. A flood allocates the rest
+// before its connections are closed.
 func measureMemory(machine uint64) float64 {
 	read := func(name string) uint64 {
 		sample := []metrics.Sample{{Name: name}}
@@ -141,7 +155,8 @@ func measureMemory(machine uint64) float64 {
 	return float64(read("/gc/heap/goal:bytes")+stacks) / float64(machine/3*2)
 }
 
-// readMachineMemory returns the bytes that Linux and the control groups of the process allow, or math.MaxInt64 on other systems.
+// readMachineMemory returns the bytes that Linux and the control groups of the
+// process allow, or math.MaxInt64 on other systems.
 func readMachineMemory(root fs.FS) uint64 {
 	bytes := uint64(math.MaxInt64)
 	readLimit := func(name, format string, unit uint64) {

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// fakeConn is a TCP connection that needs a part of the memory until it is closed.
+// fakeConn is a TCP connection that needs a part of the memory until it is
+// closed.
 type fakeConn struct {
 	net.Conn
 	from   net.TCPAddr

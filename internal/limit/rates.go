@@ -5,12 +5,15 @@ import (
 	"time"
 )
 
-// maxCallers is the number of callers that Rates and Backoff remember. Another caller replaces any of them.
+// maxCallers is the number of callers that Rates and Backoff remember. Another
+// caller replaces any of them.
 const maxCallers = 65_536
 
-// Rates limits how often each caller does something. It is safe for concurrent use.
+// Rates limits how often each caller does something. It is safe for concurrent
+// use.
 //
-// It stores one time for each caller (the generic cell rate algorithm): when the caller would have used up nothing any more.
+// It stores one time for each caller (the generic cell rate algorithm): when
+// the caller would have used up nothing any more.
 type Rates[K comparable] struct {
 	interval, burst time.Duration // interval is 0 without a limit
 
@@ -18,8 +21,8 @@ type Rates[K comparable] struct {
 	usedUntil map[K]time.Time
 }
 
-// NewRates allows n events in each period, and as many at once as are allowed in the time burst. A negative n disables the
-// limit.
+// NewRates allows n events in each period, and as many at once as are allowed
+// in the time burst. A negative n disables the limit.
 func NewRates[K comparable](n int, period, burst time.Duration) *Rates[K] {
 	r := &Rates[K]{burst: burst, usedUntil: map[K]time.Time{}}
 	if n > 0 {
@@ -28,11 +31,12 @@ func NewRates[K comparable](n int, period, burst time.Duration) *Rates[K] {
 	return r
 }
 
-// Take counts an event of a caller. If the caller had too many, it does not count the event, and returns the time until the
-// next one is allowed.
+// Take counts an event of a caller. If the caller had too many, it does not
+// count the event, and returns the time until the next one is allowed.
 func (r *Rates[K]) Take(caller K) (wait time.Duration) { return r.TakeN(caller, 1) }
 
-// TakeN counts n events at once. If they are more than the burst allows, the caller must wait until none counts any more.
+// TakeN counts n events at once. If they are more than the burst allows, the
+// caller must wait until none counts any more.
 func (r *Rates[K]) TakeN(caller K, n int) (wait time.Duration) {
 	if r.interval == 0 {
 		return 0
@@ -53,7 +57,8 @@ func (r *Rates[K]) TakeN(caller K, n int) (wait time.Duration) {
 	return 0
 }
 
-// Count counts an event that has already happened, even if the caller had too many.
+// Count counts an event that has already happened, even if the caller had too
+// many.
 func (r *Rates[K]) Count(caller K) { r.CountN(caller, 1) }
 
 // CountN is Count for n events.
@@ -68,7 +73,8 @@ func (r *Rates[K]) CountN(caller K, n int) {
 	r.usedUntil[caller] = until.Add(time.Duration(n) * r.interval)
 }
 
-// Wait returns the time until the events of a caller no longer exceed the burst, or 0.
+// Wait returns the time until the events of a caller no longer exceed the
+// burst, or 0.
 func (r *Rates[K]) Wait(caller K) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -101,12 +107,14 @@ const (
 	// freeFailures is the number of failures before the first wait.
 	freeFailures = 5
 	maxBackoff   = time.Minute
-	// forgetTime is the time without a failure after which earlier ones do not count.
+	// forgetTime is the time without a failure after which earlier ones do not
+	// count.
 	forgetTime = time.Hour
 )
 
-// Backoff makes a caller wait after repeated failures: after the fifth one for a second, and then twice as long after each
-// further one, up to a minute. It is safe for concurrent use.
+// Backoff makes a caller wait after repeated failures: after the fifth one for
+// a second, and then twice as long after each further one, up to a minute. It
+// is safe for concurrent use.
 type Backoff[K comparable] struct {
 	mu       sync.Mutex // guards failures
 	failures map[K]failures

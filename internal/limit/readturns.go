@@ -10,17 +10,21 @@ import (
 )
 
 const (
-	// maxSchedulerDelay is the time that a goroutine may wait for a processor. A heartbeat of raft passes about ten goroutines.
+	// maxSchedulerDelay is the time that a goroutine may wait for a processor.
+	// A heartbeat of raft passes about ten goroutines.
 	maxSchedulerDelay = 25 * time.Millisecond
 	// probeInterval is the minimum time between two measurements of this delay.
 	probeInterval = 5 * time.Millisecond
-	// overloadTime is the time for which connections take turns after a longer delay.
+	// overloadTime is the time for which connections take turns after a longer
+	// delay.
 	overloadTime = 2 * time.Second
 )
 
-// readTurns keeps the run queue of the process short. Go has no priorities, and runs the goroutine of a connection that always has
-// data for 10 ms at a time. Behind 30 of them, a leader loses its leadership. While the processors are overloaded, only a few
-// connections therefore receive data in each round of the scheduler. It is safe for concurrent use.
+// readTurns keeps the run queue of the process short. Go has no priorities, and
+// runs the goroutine of a connection that always has data for 10 ms at a time.
+// Behind 30 of them, a leader loses its leadership. While the processors are
+// overloaded, only a few connections therefore receive data in each round of
+// the scheduler. It is safe for concurrent use.
 type readTurns struct {
 	turns *Turns[netip.Prefix]
 	yield func() // waits for one round of the scheduler

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// TestReadTurns: connections wait only while the scheduler is slow. Then another address waits little, and a node not at all.
+// TestReadTurns: connections wait only while the scheduler is slow. Then
+// another address waits little, and a node not at all.
 func TestReadTurns(t *testing.T) {
 	const slow = 4 * maxSchedulerDelay
 	for _, round := range []time.Duration{time.Millisecond, slow} {

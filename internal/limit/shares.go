@@ -1,6 +1,7 @@
-// Package limit bounds the use of shared resources by single callers, such as users or network addresses. Shares and Turns
-// need no configured share: while nobody else needs a resource, one caller can use all of it. Rates and Backoff limit what
-// causes permanent costs, and the guessing of passwords.
+// Package limit bounds the use of shared resources by single callers, such as
+// users or network addresses. Shares and Turns need no configured share: while
+// nobody else needs a resource, one caller can use all of it. Rates and Backoff
+// limit what causes permanent costs, and the guessing of passwords.
 package limit
 
 import (
@@ -10,9 +11,10 @@ import (
 	"sync"
 )
 
-// Shares bounds the number of requests that hold a resource or wait for it. If there are too many, the caller with the most
-// requests loses its newest one, so that a caller with a thousand requests displaces only its own. It is safe for
-// concurrent use.
+// Shares bounds the number of requests that hold a resource or wait for it. If
+// there are too many, the caller with the most requests loses its newest one,
+// so that a caller with a thousand requests displaces only its own. It is safe
+// for concurrent use.
 type Shares[K comparable] struct {
 	max          int
 	evictsOldest bool // the caller loses its oldest request instead
@@ -41,8 +43,10 @@ func NewShares[K comparable](max int) *Shares[K] {
 	return &Shares[K]{max: max, shares: map[K]*share[K]{}}
 }
 
-// Add adds a request. The caller must call remove when the request ends, also after an eviction. If the request takes the
-// place of another one, Add calls the function evict of that one. It returns false if the request itself is refused.
+// Add adds a request. The caller must call remove when the request ends, also
+// after an eviction. If the request takes the place of another one, Add calls
+// the function evict of that one. It returns false if the request itself is
+// refused.
 func (s *Shares[K]) Add(caller K, evict func()) (remove func(), ok bool) {
 	r := &request{evict: evict}
 	own, evicted := s.add(caller, r)
@@ -59,7 +63,8 @@ func (s *Shares[K]) Add(caller K, evict func()) (remove func(), ok bool) {
 	}, true
 }
 
-// add returns the share of the caller, and the request that was removed for the new one, or nil.
+// add returns the share of the caller, and the request that was removed for the
+// new one, or nil.
 func (s *Shares[K]) add(caller K, r *request) (own *share[K], evicted *request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,19 +9,23 @@ import (
 )
 
 const (
-	// MaxSlowCalls is the number of slow calls of a server. Each of them can hold a request of the largest size.
+	// MaxSlowCalls is the number of slow calls of a server. Each of them can
+	// hold a request of the largest size.
 	MaxSlowCalls = 64
-	// slowCallTime is the time after which a call is slow. Younger calls do not count, because thousands can begin at once.
+	// slowCallTime is the time after which a call is slow. Younger calls do not
+	// count, because thousands can begin at once.
 	slowCallTime = 250 * time.Millisecond
 )
 
-// SlowCalls bounds the memory of requests that do not arrive completely, or that are large and wait. It is safe for concurrent use.
+// SlowCalls bounds the memory of requests that do not arrive completely, or
+// that are large and wait. It is safe for concurrent use.
 type SlowCalls struct{ shares *Shares[netip.Prefix] }
 
 // NewSlowCalls returns a SlowCalls for one server.
 func NewSlowCalls() SlowCalls {
 	shares := NewShares[netip.Prefix](MaxSlowCalls)
-	shares.evictsOldest = true // otherwise, one client of a proxy could keep all places from the others
+	// otherwise, one client of a proxy could keep all places from the others
+	shares.evictsOldest = true
 	return SlowCalls{shares}
 }
 
@@ -36,9 +40,11 @@ type trackedCall struct {
 	remove func()     // nil until the call is slow
 }
 
-// Track counts a call from the time when it is slow, until transport ends or UntrackCall is called with the returned context.
-// transport must last until the server has taken the response, also if ctx ends earlier. If there are too many slow calls, the
-// address with the most loses its oldest: its function abort is called, which must not block.
+// Track counts a call from the time when it is slow, until transport ends or
+// UntrackCall is called with the returned context. transport must last until
+// the server has taken the response, also if ctx ends earlier. If there are too
+// many slow calls, the address with the most loses its oldest: its function
+// abort is called, which must not block.
 func (s SlowCalls) Track(ctx, transport context.Context, from net.Addr, abort func()) context.Context {
 	c := &trackedCall{transport: transport, abort: abort}
 	c.timer = time.AfterFunc(slowCallTime, func() {
@@ -72,7 +78,8 @@ func (c *trackedCall) evict() {
 	}
 }
 
-// UntrackCall ends the effect of SlowCalls.Track on a call, if it has one. The function abort does not run afterwards.
+// UntrackCall ends the effect of SlowCalls.Track on a call, if it has one. The
+// function abort does not run afterwards.
 func UntrackCall(ctx context.Context) {
 	c, ok := ctx.Value(trackedCallKey{}).(*trackedCall)
 	if !ok {
@@ -86,7 +93,8 @@ func UntrackCall(ctx context.Context) {
 	}
 }
 
-// AfterCall calls f when the server has taken the response of a call or, without SlowCalls.Track, when ctx ends.
+// AfterCall calls f when the server has taken the response of a call or,
+// without SlowCalls.Track, when ctx ends.
 func AfterCall(ctx context.Context, f func()) {
 	if c, ok := ctx.Value(trackedCallKey{}).(*trackedCall); ok {
 		ctx = c.transport

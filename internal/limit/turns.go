@@ -9,8 +9,9 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// Turns lets callers use a resource in turns: a request waits for those that run, and for one of each other caller, but not for
-// all that came before. It is safe for concurrent use.
+// Turns lets callers use a resource in turns: a request waits for those that
+// run, and for one of each other caller, but not for all that came before. It
+// is safe for concurrent use.
 type Turns[K comparable] struct {
 	slots     int // number of requests that run at a time
 	perCaller int // number of requests of one caller that run at a time
@@ -28,14 +29,15 @@ type turnQueue struct {
 	waiting []chan struct{} // closed when the request may run
 }
 
-// NewTurns returns a Turns that runs up to slots requests at a time, and up to perCaller of one caller. At most maxWaiting
-// others wait.
+// NewTurns returns a Turns that runs up to slots requests at a time, and up to
+// perCaller of one caller. At most maxWaiting others wait.
 func NewTurns[K comparable](slots, perCaller, maxWaiting int) *Turns[K] {
 	return &Turns[K]{slots: slots, perCaller: perCaller, waiting: NewShares[K](maxWaiting), queues: map[K]*turnQueue{}}
 }
 
-// Do calls run when it is the turn of the caller. It fails with chaterr.ErrOverloaded if too many requests wait and this
-// caller has the most, and with the cause of ctx if that ends before the turn.
+// Do calls run when it is the turn of the caller. It fails with
+// chaterr.ErrOverloaded if too many requests wait and this caller has the most,
+// and with the cause of ctx if that ends before the turn.
 func (t *Turns[K]) Do(ctx context.Context, caller K, run func() error) error {
 	turn := t.enqueue(caller)
 	if err := t.wait(ctx, caller, turn); err != nil {
@@ -76,7 +78,9 @@ func (t *Turns[K]) wait(ctx context.Context, caller K, turn <-chan struct{}) err
 	defer remove()
 	select {
 	case <-turn:
-		runtime.Gosched()         // otherwise, the requests pass the processor on to each other, ahead of the heartbeats of raft
+		// otherwise, the requests pass the processor on to each other, ahead of
+		// the heartbeats of raft
+		runtime.Gosched()
 		return context.Cause(ctx) // select chooses at random if ctx has ended, too
 	case <-evicted:
 		return chaterr.ErrOverloaded

@@ -7,8 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SetUserTimeout ends a connection whose peer does not acknowledge data for d. gRPC does the same, but only for a
-// *net.TCPConn. Otherwise, the stream of a client that has disappeared would exist for a quarter of an hour.
+// SetUserTimeout ends a connection whose peer does not acknowledge data for d.
+// gRPC does the same, but only for a *net.TCPConn. Otherwise, the stream of a
+// client that has disappeared would exist for a quarter of an hour.
 func SetUserTimeout(conn net.Conn, d time.Duration) {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {

@@ -1,4 +1,5 @@
-// Package memdisk provides an in-memory disk for tests of whole nodes. Synced data survives a simulated crash.
+// Package memdisk provides an in-memory disk for tests of whole nodes. Synced
+// data survives a simulated crash.
 package memdisk
 
 import (
@@ -12,7 +13,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// Disk holds the files of one node, and the values that raft stores in raft-boltdb otherwise. It is safe for concurrent use.
+// Disk holds the files of one node, and the values that raft stores in
+// raft-boltdb otherwise. It is safe for concurrent use.
 type Disk struct {
 	log *raft.InmemStore // replaces raft-boltdb; as there, each change is durable at once
 
@@ -24,7 +26,8 @@ type Disk struct {
 // New returns an empty disk.
 func New() *Disk { return &Disk{log: raft.NewInmemStore(), files: vfs.NewCrashableMem()} }
 
-// Crash discards all file data that was not synced. The node must be closed before.
+// Crash discards all file data that was not synced. The node must be closed
+// before.
 func (d *Disk) Crash() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -38,8 +41,8 @@ func (d *Disk) Files() vfs.FS {
 	return slashFS{d.files}
 }
 
-// Lock returns the values of raft and locks the disk until the log is closed. It fails with
-// chaterr.ErrDataDirInUse if the disk is locked.
+// Lock returns the values of raft and locks the disk until the log is closed.
+// It fails with chaterr.ErrDataDirInUse if the disk is locked.
 func (d *Disk) Lock() (*Log, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -50,7 +53,8 @@ func (d *Disk) Lock() (*Log, error) {
 	return &Log{InmemStore: d.log, disk: d}, nil
 }
 
-// Log stores raft's term and vote. Like raft-boltdb, it stores a number as a value of eight bytes.
+// Log stores raft's term and vote. Like raft-boltdb, it stores a number as a
+// value of eight bytes.
 type Log struct {
 	*raft.InmemStore
 	disk      *Disk

@@ -9,7 +9,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// After a crash, synced file data and all values of the log are there, and other file data is lost.
+// After a crash, synced file data and all values of the log are there, and
+// other file data is lost.
 func TestDisk_Crash(t *testing.T) {
 	d := New()
 	must := func(err error) {
@@ -44,12 +45,14 @@ func TestDisk_Crash(t *testing.T) {
 	if term, err := l.GetUint64([]byte("term")); err != nil || term != 7 || string(vote) != "n2" {
 		t.Errorf("term %d, %v, vote %q", term, err, vote)
 	}
-	if _, err := l.GetUint64([]byte("none")); err == nil || err.Error() != "not found" { // raft compares the text
+	// raft compares the text
+	if _, err := l.GetUint64([]byte("none")); err == nil || err.Error() != "not found" {
 		t.Errorf("a missing number: got %v", err)
 	}
 }
 
-// Lock fails while the disk is locked. Closing a log again does not release a later lock.
+// Lock fails while the disk is locked. Closing a log again does not release a
+// later lock.
 func TestDisk_Lock(t *testing.T) {
 	d := New()
 	first, err := d.Lock()

@@ -27,11 +27,13 @@ type State struct {
 	Findings                         []cluster.Finding
 }
 
-// Metrics are the metrics of one node. Histograms and counters are updated while the node works, and gauges are read from a
-// State. No label contains users, rooms or addresses, so the number of time series is limited.
+// Metrics are the metrics of one node. Histograms and counters are updated
+// while the node works, and gauges are read from a State. No label contains
+// users, rooms or addresses, so the number of time series is limited.
 type Metrics struct {
-	// OnApply receives the arguments of ObserveApply, on the goroutine that applies entries. It may be nil. The load generator
-	// sets it before the node starts, because a histogram has no maximum.
+	// OnApply receives the arguments of ObserveApply, on the goroutine that
+	// applies entries. It may be nil. The load generator sets it before the
+	// node starts, because a histogram has no maximum.
 	OnApply func(batch, slowestEntry time.Duration)
 
 	state     func() State
@@ -54,14 +56,16 @@ type gauge struct {
 	value func(State) float64
 }
 
-// New returns the metrics of a node. All have the label node_id, so that several nodes can be in one registry.
+// New returns the metrics of a node. All have the label node_id, so that
+// several nodes can be in one registry.
 func New(nodeID string, state func() State) *Metrics {
 	labels := prometheus.Labels{"node_id": nodeID}
 	describe := func(name, help string, variable ...string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, variable, labels)
 	}
 	histogram := func(name, help string) prometheus.HistogramOpts {
-		return prometheus.HistogramOpts{Name: name, Help: help, ConstLabels: labels, Buckets: prometheus.ExponentialBuckets(0.0005, 2, 15)} // to 8 s
+		// to 8 s
+		return prometheus.HistogramOpts{Name: name, Help: help, ConstLabels: labels, Buckets: prometheus.ExponentialBuckets(0.0005, 2, 15)}
 	}
 	m := &Metrics{
 		state:     state,
@@ -123,7 +127,8 @@ func (m *Metrics) ObserveRequest(method string, d time.Duration) {
 	m.requests.WithLabelValues(method).Observe(d.Seconds())
 }
 
-// CountError counts a failed call or message. The reason must come from a fixed list.
+// CountError counts a failed call or message. The reason must come from a fixed
+// list.
 func (m *Metrics) CountError(reason string) { m.errors.WithLabelValues(reason).Inc() }
 
 func (m *Metrics) updated() []prometheus.Collector {

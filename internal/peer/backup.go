@@ -12,8 +12,8 @@ import (
 	"example.com/chat/internal/peer/peerpb"
 )
 
-// Backup writes a snapshot of a node's state to w. The snapshot is complete if there is no error.
-// It contains checksums.
+// Backup writes a snapshot of a node's state to w. The snapshot is complete if
+// there is no error. It contains checksums.
 func (c *Calls) Backup(ctx context.Context, id, addr string, w io.Writer) error {
 	return c.receiveBackup(ctx, id, addr, &peerpb.BackupRequest{}, w)
 }
@@ -23,14 +23,16 @@ func (c *Calls) Backup(ctx context.Context, id, addr string, w io.Writer) error 
 func (c *Calls) receiveBackup(ctx context.Context, id, addr string, req *peerpb.BackupRequest, w io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx) // ends the stream if w fails
 	defer cancel()
-	conn, err := grpcdial.New(id+"@"+addr, nil, func(context.Context, string) (net.Conn, error) { // the tunnel uses TLS
+	// the tunnel uses TLS
+	conn, err := grpcdial.New(id+"@"+addr, nil, func(context.Context, string) (net.Conn, error) {
 		conn, err := c.backups.dial(func(node string) (*Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, resumeTimeout)
 			defer cancel()
 			return c.tunnels.Dial(ctx, Backup, cmp.Or(node, id), addr)
 		})
 		if err != nil {
-			return nil, errors.New(err.Error()) // without the status in err, which gRPC would misinterpret
+			// without the status in err, which gRPC would misinterpret
+			return nil, errors.New(err.Error())
 		}
 		return conn, nil
 	}, 0)

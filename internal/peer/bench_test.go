@@ -16,9 +16,9 @@ import (
 	"google.golang.org/grpc"
 )
 
-// BenchmarkRaft_AppendEntries measures one raft call between two nodes over loopback: a heartbeat,
-// an entry of 300 bytes, and one of 256 KiB. The receiver answers immediately. The processor time
-// is that of both nodes.
+// BenchmarkRaft_AppendEntries measures one raft call between two nodes over
+// loopback: a heartbeat, an entry of 300 bytes, and one of 256 KiB. The
+// receiver answers immediately. The processor time is that of both nodes.
 func BenchmarkRaft_AppendEntries(b *testing.B) {
 	entry := func(size int) *raft.AppendEntriesRequest {
 		req := newHeartbeat()
@@ -45,8 +45,9 @@ func BenchmarkRaft_AppendEntries(b *testing.B) {
 	}
 }
 
-// BenchmarkRaft_InstallSnapshot measures a snapshot of 64 MiB between two nodes over loopback,
-// without disks. The processor time is that of both nodes, per MiB.
+// BenchmarkRaft_InstallSnapshot measures a snapshot of 64 MiB between two nodes
+// over loopback, without disks. The processor time is that of both nodes, per
+// MiB.
 func BenchmarkRaft_InstallSnapshot(b *testing.B) {
 	const size, block = 64 << 20, 256 << 10
 	a, addr := newLoopbackPair(b)
@@ -62,7 +63,8 @@ func BenchmarkRaft_InstallSnapshot(b *testing.B) {
 	b.ReportMetric(float64(cpuTime(b)-before)/float64(b.N)/1e3/(size>>20), "cpu-us/MiB")
 }
 
-// blockSnapshot is a snapshot of zeros that implements io.WriterTo, like those of package fsm.
+// blockSnapshot is a snapshot of zeros that implements io.WriterTo, like those
+// of package fsm.
 type blockSnapshot struct{ size, block int }
 
 func (s blockSnapshot) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
@@ -79,8 +81,8 @@ func (s blockSnapshot) WriteTo(w io.Writer) (int64, error) {
 	return n, nil
 }
 
-// newLoopbackPair returns the transport of node a and the address of node b, which accepts all
-// calls.
+// newLoopbackPair returns the transport of node a and the address of node b,
+// which accepts all calls.
 func newLoopbackPair(b *testing.B) (*RaftTransport, string) {
 	var made []*RaftTransport
 	var addrs []string

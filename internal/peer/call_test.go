@@ -24,7 +24,8 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// fakeReplica and fakeMembership call their fields. A test must set those that it uses.
+// fakeReplica and fakeMembership call their fields. A test must set those that
+// it uses.
 type fakeReplica struct {
 	forwarded func(ctx context.Context, commands []node.Command) ([]node.Outcome, uint64, error)
 	readIndex func(ctx context.Context) (uint64, error)
@@ -192,8 +193,8 @@ func TestCalls_RoundTrip(t *testing.T) {
 	})
 }
 
-// A large backup arrives complete. If the sender fails, the receiver gets the error, and if the
-// receiver fails, the sender stops.
+// A large backup arrives complete. If the sender fails, the receiver gets the
+// error, and if the receiver fails, the sender stops.
 func TestCalls_Backup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		data := bytes.Repeat([]byte("0123456789abcdef"), 20_000)
@@ -232,7 +233,8 @@ type writerFunc func([]byte) (int, error)
 
 func (w writerFunc) Write(p []byte) (int, error) { return w(p) }
 
-// Only servers of the cluster may send commands of users, and read at the leader.
+// Only servers of the cluster may send commands of users, and read at the
+// leader.
 func TestCalls_Strangers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _ := newCallPair(t, fakeReplica{
@@ -257,7 +259,8 @@ func TestCalls_Strangers(t *testing.T) {
 	})
 }
 
-// Errors of package chaterr keep their identity and text. The text of other errors is not sent.
+// Errors of package chaterr keep their identity and text. The text of other
+// errors is not sent.
 func TestCalls_Errors(t *testing.T) {
 	secret := errors.New("open /var/lib/secret: no such file")
 	for _, want := range []error{
@@ -297,7 +300,8 @@ func TestCalls_Errors(t *testing.T) {
 	}
 }
 
-// A node of an earlier version does not know all calls. Repeating them is useless.
+// A node of an earlier version does not know all calls. Repeating them is
+// useless.
 func TestCalls_EarlierVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _ := newCallPair(t, fakeReplica{}, fakeMembership{
@@ -309,8 +313,8 @@ func TestCalls_EarlierVersion(t *testing.T) {
 	})
 }
 
-// A call without an answer ends at its deadline or earlier. The error is ErrUnknownOutcome if the
-// call was sent, and ErrNoLeader if not.
+// A call without an answer ends at its deadline or earlier. The error is
+// ErrUnknownOutcome if the call was sent, and ErrNoLeader if not.
 func TestCalls_Unanswered(t *testing.T) {
 	for name, tt := range map[string]struct {
 		spoil func(n *simnet.Net, b *Calls)
@@ -377,8 +381,8 @@ func TestCalls_Panic(t *testing.T) {
 	})
 }
 
-// The connection to a node loses all packets, but new connections work. Calls succeed again within
-// seconds.
+// The connection to a node loses all packets, but new connections work. Calls
+// succeed again within seconds.
 func TestCalls_DeadTunnel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, _ := newCallPair(t, fakeReplica{}, fakeMembership{self: func() node.Info { return node.Info{ID: "b"} }})
@@ -424,7 +428,8 @@ func TestCalls_NodeReturns(t *testing.T) {
 	})
 }
 
-// Calls follow a node to a new address. Another node at its old address is not mistaken for it.
+// Calls follow a node to a new address. Another node at its old address is not
+// mistaken for it.
 func TestCalls_NodeMoves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, b := newCallPair(t, fakeReplica{}, fakeMembership{self: func() node.Info { return node.Info{ID: "b"} }})
@@ -467,8 +472,8 @@ func TestCalls_NotOnHostServer(t *testing.T) {
 	})
 }
 
-// Stop ends calls on both sides. It works more than once, and before Serve. Later calls are not
-// sent.
+// Stop ends calls on both sides. It works more than once, and before Serve.
+// Later calls are not sent.
 func TestCalls_Stop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b := newCallPair(t, fakeReplica{readIndex: func(ctx context.Context) (uint64, error) {

@@ -9,13 +9,14 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// errTransportClosed is the answer to calls that raft has not received before the transport was
-// closed.
+// errTransportClosed is the answer to calls that raft has not received before
+// the transport was closed.
 var errTransportClosed = errors.New("raft transport closed")
 
-// checkRPC refuses calls that no correct raft sends. raft does not validate calls: some of them
-// would make it panic or damage its log. The handshake has proved that the caller is a member, but
-// a defective member must not be able to end the host's process.
+// checkRPC refuses calls that no correct raft sends. raft does not validate
+// calls: some of them would make it panic or damage its log. The handshake has
+// proved that the caller is a member, but a defective member must not be able
+// to end the host's process.
 func checkRPC(command any) error {
 	var err error
 	switch c := command.(type) {
@@ -48,8 +49,8 @@ func checkCandidate(h raft.RPCHeader, term, lastTerm uint64) error {
 	return nil
 }
 
-// checkEntries requires consecutive indexes, terms that do not decrease, and types that raft can
-// apply.
+// checkEntries requires consecutive indexes, terms that do not decrease, and
+// types that raft can apply.
 func checkEntries(r *raft.AppendEntriesRequest) error {
 	if r.Term == 0 {
 		return errors.New("entries in term 0")
@@ -73,7 +74,8 @@ func checkEntries(r *raft.AppendEntriesRequest) error {
 	return nil
 }
 
-// checkConfiguration also refuses data on which raft.DecodeConfiguration panics.
+// checkConfiguration also refuses data on which raft.DecodeConfiguration
+// panics.
 func checkConfiguration(data []byte) (err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -11,11 +11,14 @@ import (
 // tagSize is the number of bytes that encryption adds to a frame.
 const tagSize = 16
 
-// errFrameChanged ends a tunnel on which a frame was changed, inserted, repeated or omitted.
+// errFrameChanged ends a tunnel on which a frame was changed, inserted,
+// repeated or omitted.
 var errFrameChanged = errors.New("a frame was changed on the way; check the network, and which process listens on the node's address")
 
-// frameCipher encrypts or decrypts the frames of one direction of one tunnel with AES-256-GCM. The nonce is the number of the
-// frame, so a frame is valid only at its position. The zero value leaves frames as they are. It is not safe for concurrent use.
+// frameCipher encrypts or decrypts the frames of one direction of one tunnel
+// with AES-256-GCM. The nonce is the number of the frame, so a frame is valid
+// only at its position. The zero value leaves frames as they are. It is not
+// safe for concurrent use.
 type frameCipher struct {
 	aead   cipher.AEAD
 	frames uint64   // the number of frames that were queued or decrypted
@@ -23,8 +26,10 @@ type frameCipher struct {
 	failed bool     // a frame was invalid
 }
 
-// deriveCiphers returns the ciphers for the frames of the dialling and of the accepting node. Their keys depend on the nonces of
-// both nodes, so no two tunnels share a key. They are MACs with meanings that no frame of the handshake has.
+// deriveCiphers returns the ciphers for the frames of the dialling and of the
+// accepting node. Their keys depend on the nonces of both nodes, so no two
+// tunnels share a key. They are MACs with meanings that no frame of the
+// handshake has.
 func (k handshakeKey) deriveCiphers(hello, nonce, id []byte) (dialling, accepting frameCipher, err error) {
 	if dialling.aead, err = newGCM(k.mac("dialling key", hello, nonce, id)); err == nil {
 		accepting.aead, err = newGCM(k.mac("accepting key", hello, nonce, id))
@@ -45,8 +50,9 @@ func (f *frameCipher) currentNonce() []byte {
 	return f.nonce[:]
 }
 
-// encrypt returns the next frame in a new slice. The caller must either increment f.frames or discard the frame: two frames with
-// the same nonce must never leave the process.
+// encrypt returns the next frame in a new slice. The caller must either
+// increment f.frames or discard the frame: two frames with the same nonce must
+// never leave the process.
 func (f *frameCipher) encrypt(data []byte) []byte {
 	if f.aead == nil {
 		return bytes.Clone(data)
@@ -54,7 +60,8 @@ func (f *frameCipher) encrypt(data []byte) []byte {
 	return f.aead.Seal(nil, f.currentNonce(), data, nil)
 }
 
-// decrypt returns the data of the next frame, and overwrites the frame. After an invalid frame, it refuses all frames.
+// decrypt returns the data of the next frame, and overwrites the frame. After
+// an invalid frame, it refuses all frames.
 func (f *frameCipher) decrypt(frame []byte) ([]byte, error) {
 	if f.aead == nil {
 		return frame, nil

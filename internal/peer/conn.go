@@ -18,48 +18,53 @@ import (
 	"example.com/chat/internal/peer/peerpb"
 )
 
-// maxFrameSize is the largest frame that a node accepts, far less than the 4 MiB that a gRPC server
-// with default options receives.
+// maxFrameSize is the largest frame that a node accepts, far less than the 4
+// MiB that a gRPC server with default options receives.
 const maxFrameSize = 64 << 10
 
-// frameSize is the most data that Write sends in a frame. With its header and tag, such a frame fits into a
-// buffer of 32 KiB. For larger messages gRPC uses buffers of 1 MiB, and clears them each time on
-// both sides (mem/buffer_pool.go, defaultBufferPoolSizeExponents).
+// frameSize is the most data that Write sends in a frame. With its header and
+// tag, such a frame fits into a buffer of 32 KiB. For larger messages gRPC uses
+// buffers of 1 MiB, and clears them each time on both sides
+// (mem/buffer_pool.go, defaultBufferPoolSizeExponents).
 const frameSize = 32<<10 - 16 - tagSize
 
-// bufferedFrames is the capacity of the buffers in each direction. Each frame passes through
-// several goroutines; without buffers, each of them waits until the next one is scheduled on a busy
-// processor. Unauthenticated callers can fill such buffers, too; maxPendingHandshakes limits the
-// number of these callers.
+// bufferedFrames is the capacity of the buffers in each direction. Each frame
+// passes through several goroutines; without buffers, each of them waits until
+// the next one is scheduled on a busy processor. Unauthenticated callers can
+// fill such buffers, too; maxPendingHandshakes limits the number of these
+// callers.
 const bufferedFrames = 8
 
 // closeTimeout is the time that a closed Conn has to send the remaining frames.
 const closeTimeout = 5 * time.Second
 
-// Both sides send an empty frame every keepaliveInterval, and abort the stream if they receive
-// nothing for keepaliveTimeout. TCP can take hours to detect that the other machine has gone.
-// During that time raft would wait in the middle of a snapshot, and PeerService for responses.
-// HTTP/2 pings are no alternative: a server with default options closes connections that ping
+// Both sides send an empty frame every keepaliveInterval, and abort the stream
+// if they receive nothing for keepaliveTimeout. TCP can take hours to detect
+// that the other machine has gone. During that time raft would wait in the
+// middle of a snapshot, and PeerService for responses. HTTP/2 pings are no
+// alternative: a server with default options closes connections that ping
 // often.
 const (
 	keepaliveInterval = 4 * time.Second
 	keepaliveTimeout  = 3 * keepaliveInterval
 )
 
-// errKeepaliveTimeout ends a tunnel on which nothing was received for keepaliveTimeout.
+// errKeepaliveTimeout ends a tunnel on which nothing was received for
+// keepaliveTimeout.
 var errKeepaliveTimeout = fmt.Errorf("tunnel: received nothing for %v", keepaliveTimeout)
 
 // errPeerStalled reports errKeepaliveTimeout to the dialling node. If only its
 // own frames are lost, that node still receives keepalives.
 var errPeerStalled = status.Error(codes.Aborted, errKeepaliveTimeout.Error())
 
-// Conn is a net.Conn over a bidirectional gRPC stream of frames. It passes nettest.TestConn. A
-// Write of up to frameSize bytes is one frame, which ReadFrame returns as a whole.
+// Conn is a net.Conn over a bidirectional gRPC stream of frames. It passes
+// nettest.TestConn. A Write of up to frameSize bytes is one frame, which
+// ReadFrame returns as a whole.
 //
-// The calls that send and receive on a stream have no deadline, so two goroutines make them,
-// sendLoop and receiveLoop. Both end with the stream. No code here blocks while it holds a mutex:
-// in testing/synctest, a goroutine that waits for a mutex is not durably blocked, and time would
-// stand still.
+// The calls that send and receive on a stream have no deadline, so two
+// goroutines make them, sendLoop and receiveLoop. Both end with the stream. No
+// code here blocks while it holds a mutex: in testing/synctest, a goroutine
+// that waits for a mutex is not durably blocked, and time would stand still.
 type Conn struct {
 	stream        frameStream
 	ctx           context.Context  // ends with the stream
@@ -102,10 +107,11 @@ func (a Addr) String() string { return a.Node }
 
 // frameStream is one side of a gRPC stream.
 type frameStream interface {
-	// context must be called before any other method. It binds the stream to its connection.
-	// Otherwise, if the connection breaks before anything was sent, gRPC moves the stream to
-	// another connection, and waits for that one while it holds a mutex that send and receive need
-	// (see Context of grpc.ClientStream).
+	// context must be called before any other method. It binds the stream to
+	// its connection. Otherwise, if the connection breaks before anything was
+	// sent, gRPC moves the stream to another connection, and waits for that one
+	// while it holds a mutex that send and receive need (see Context of
+	// grpc.ClientStream).
 	context() context.Context
 	send([]byte) error
 	receive() ([]byte, error)
@@ -122,8 +128,9 @@ func (s clientStream) receive() ([]byte, error) {
 	return m.GetData(), err
 }
 
-// maxHandshakeFrames limits the frames of an unauthenticated caller, who could otherwise occupy a processor with empty ones. It leaves
-// room for the handshake, for the bufferedFrames that follow it at once, and for keepalives.
+// maxHandshakeFrames limits the frames of an unauthenticated caller, who could
+// otherwise occupy a processor with empty ones. It leaves room for the
+// handshake, for the bufferedFrames that follow it at once, and for keepalives.
 const maxHandshakeFrames = 32
 
 type serverStream struct {
@@ -156,8 +163,9 @@ func newConn(stream frameStream, closeSend, abort func()) *Conn {
 	return c
 }
 
-// receiveLoop receives up to bufferedFrames frames before they are read; beyond that, HTTP/2 flow
-// control stops the sender. After Close it discards frames until the other side ends the stream.
+// receiveLoop receives up to bufferedFrames frames before they are read; beyond
+// that, HTTP/2 flow control stops the sender. After Close it discards frames
+// until the other side ends the stream.
 func (c *Conn) receiveLoop() {
 	defer close(c.receiveDone)
 	defer close(c.incoming)
@@ -193,7 +201,8 @@ func (c *Conn) receiveLoop() {
 	}
 }
 
-// ReadFrame returns the next frame. Do not combine it with Read, and do not call it concurrently.
+// ReadFrame returns the next frame. Do not combine it with Read, and do not
+// call it concurrently.
 func (c *Conn) ReadFrame() ([]byte, error) {
 	expired := c.readDeadline.done()
 	select { // an expired deadline has priority over data, as in package net
@@ -244,8 +253,8 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Write returns when the data is queued for sendLoop, like a write to a socket. A later call
-// returns the error if sending fails.
+// Write returns when the data is queued for sendLoop, like a write to a socket.
+// A later call returns the error if sending fails.
 func (c *Conn) Write(p []byte) (n int, err error) {
 	expired := c.writeDeadline.done()
 	select {
@@ -280,8 +289,8 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// sendLoop sends one frame at a time, so that HTTP/2 flow control slows down Write. After Close it
-// sends the frames that are still queued.
+// sendLoop sends one frame at a time, so that HTTP/2 flow control slows down
+// Write. After Close it sends the frames that are still queued.
 func (c *Conn) sendLoop() {
 	defer close(c.sendDone)
 	ticker := time.NewTicker(keepaliveInterval)
@@ -309,7 +318,8 @@ func (c *Conn) sendLoop() {
 	}
 }
 
-// Close returns immediately. The data that was written is still sent, for at most closeTimeout.
+// Close returns immediately. The data that was written is still sent, for at
+// most closeTimeout.
 func (c *Conn) Close() error {
 	c.closeOnce.Do(func() {
 		close(c.closed)

@@ -11,7 +11,8 @@ import (
 	"example.com/chat/internal/peer/peerpb"
 )
 
-// scriptedStream receives the given frames and records the frames that are sent.
+// scriptedStream receives the given frames and records the frames that are
+// sent.
 type scriptedStream struct {
 	ctx  context.Context
 	in   [][]byte
@@ -44,8 +45,8 @@ func newScriptedConn(frames ...[]byte) (c *Conn, sent chan []byte, end func()) {
 	return newConn(s, func() {}, cancel), s.sent, cancel
 }
 
-// FuzzServerHandshake sends arbitrary frames, with and without a valid MAC. None opens a tunnel,
-// because no frame can contain a proof for the new nonce.
+// FuzzServerHandshake sends arbitrary frames, with and without a valid MAC.
+// None opens a tunnel, because no frame can contain a proof for the new nonce.
 func FuzzServerHandshake(f *testing.F) {
 	x := NewTunnels(testOptions("b", nil))
 	good := newHello(f, x, func(*peerpb.Hello) {})
@@ -67,8 +68,8 @@ func FuzzServerHandshake(f *testing.F) {
 	})
 }
 
-// FuzzClientHandshake answers with arbitrary frames, with and without a valid MAC. Only the node
-// that was called is accepted.
+// FuzzClientHandshake answers with arbitrary frames, with and without a valid
+// MAC. Only the node that was called is accepted.
 func FuzzClientHandshake(f *testing.F) {
 	x := NewTunnels(testOptions("a", nil))
 	f.Add([]byte{0}, false)
@@ -128,8 +129,8 @@ func (e *answeringStream) receive() ([]byte, error) {
 	}
 }
 
-// FuzzConn_Read checks that Read returns the data of all frames, for any size of frames and
-// buffers, but nothing of a frame that is too large.
+// FuzzConn_Read checks that Read returns the data of all frames, for any size
+// of frames and buffers, but nothing of a frame that is too large.
 func FuzzConn_Read(f *testing.F) {
 	f.Add([]byte("one, two"), uint16(3), uint8(2), false)
 	f.Add([]byte{}, uint16(0), uint8(0), true)

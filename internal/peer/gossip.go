@@ -14,20 +14,23 @@ import (
 )
 
 const (
-	// gossipPort is never dialled. memberlist requires a port for each IP address.
+	// gossipPort is never dialled. memberlist requires a port for each IP
+	// address.
 	gossipPort = 1
-	// packetTimeout limits the time to open a tunnel for packets, and the time to send one packet.
+	// packetTimeout limits the time to open a tunnel for packets, and the time
+	// to send one packet.
 	packetTimeout = time.Second
-	// maxQueuedPackets is the length of the queue for one node. Further packets are dropped, as
-	// with UDP.
+	// maxQueuedPackets is the length of the queue for one node. Further packets
+	// are dropped, as with UDP.
 	maxQueuedPackets = 64
-	// maxQueues limits the number of nodes with a queue. Packets to further nodes are dropped.
+	// maxQueues limits the number of nodes with a queue. Packets to further
+	// nodes are dropped.
 	maxQueues = 1024
 )
 
-// GossipTransport is a memberlist transport over tunnels. It identifies nodes by name. memberlist
-// also needs an IP address for each node; nodeIP derives one from the name, and nothing ever dials
-// it.
+// GossipTransport is a memberlist transport over tunnels. It identifies nodes
+// by name. memberlist also needs an IP address for each node; nodeIP derives
+// one from the name, and nothing ever dials it.
 type GossipTransport struct {
 	tunnels    *Tunnels
 	lookupAddr func(node string) (string, bool)
@@ -43,8 +46,8 @@ type GossipTransport struct {
 
 var _ memberlist.NodeAwareTransport = (*GossipTransport)(nil)
 
-// NewGossipTransport sets the handlers for gossip tunnels. lookupAddr returns the address of a
-// node; it must not block.
+// NewGossipTransport sets the handlers for gossip tunnels. lookupAddr returns
+// the address of a node; it must not block.
 func NewGossipTransport(t *Tunnels, lookupAddr func(node string) (string, bool)) *GossipTransport {
 	g := &GossipTransport{
 		tunnels: t, lookupAddr: lookupAddr,
@@ -56,8 +59,8 @@ func NewGossipTransport(t *Tunnels, lookupAddr func(node string) (string, bool))
 	return g
 }
 
-// SeedName returns the argument for memberlist's Join for a node of which only the address is
-// known.
+// SeedName returns the argument for memberlist's Join for a node of which only
+// the address is known.
 func SeedName(addr string) string { return fmt.Sprintf("@%s/10.0.0.0:%d", addr, gossipPort) }
 
 // nodeIP derives an address in 10.0.0.0/8 from a node's name.
@@ -68,7 +71,8 @@ func nodeIP(node string) net.IP {
 	return net.IPv4(10, byte(s>>16), byte(s>>8), byte(s))
 }
 
-// FinalAdvertiseAddr returns the address that represents this node in memberlist.
+// FinalAdvertiseAddr returns the address that represents this node in
+// memberlist.
 func (g *GossipTransport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	return nodeIP(g.tunnels.options.ID), gossipPort, nil
 }
@@ -79,8 +83,8 @@ func (g *GossipTransport) PacketCh() <-chan *memberlist.Packet { return g.packet
 // StreamCh returns the channel of accepted streams.
 func (g *GossipTransport) StreamCh() <-chan net.Conn { return g.streams }
 
-// errNoName is returned for calls without a node name. With RequireNodeNames, memberlist v0.7.0
-// makes none.
+// errNoName is returned for calls without a node name. With RequireNodeNames,
+// memberlist v0.7.0 makes none.
 var errNoName = errors.New("gossip: node name missing")
 
 // WriteTo is not supported; see errNoName.
@@ -89,8 +93,8 @@ func (g *GossipTransport) WriteTo([]byte, string) (time.Time, error) { return ti
 // DialTimeout is not supported; see errNoName.
 func (g *GossipTransport) DialTimeout(string, time.Duration) (net.Conn, error) { return nil, errNoName }
 
-// WriteToAddress queues a packet. It never blocks, so that an unreachable node does not delay
-// gossip with the others.
+// WriteToAddress queues a packet. It never blocks, so that an unreachable node
+// does not delay gossip with the others.
 func (g *GossipTransport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
 	if to.Name == "" {
 		return time.Time{}, errNoName
@@ -111,8 +115,8 @@ func (g *GossipTransport) WriteToAddress(b []byte, to memberlist.Address) (time.
 	return time.Now(), nil
 }
 
-// sendPackets sends the packets of one queue over one tunnel. If the tunnel fails, the next packet
-// opens a new one.
+// sendPackets sends the packets of one queue over one tunnel. If the tunnel
+// fails, the next packet opens a new one.
 func (g *GossipTransport) sendPackets(to memberlist.Address, queue <-chan []byte) {
 	var c net.Conn
 	defer func() {
@@ -129,7 +133,8 @@ func (g *GossipTransport) sendPackets(to memberlist.Address, queue <-chan []byte
 		select {
 		case b := <-queue:
 			if c == nil {
-				c, _ = g.dialNode(GossipPackets, to, packetTimeout) // memberlist detects unreachable nodes itself
+				// memberlist detects unreachable nodes itself
+				c, _ = g.dialNode(GossipPackets, to, packetTimeout)
 			}
 			if c == nil {
 				continue
@@ -148,7 +153,8 @@ func (g *GossipTransport) sendPackets(to memberlist.Address, queue <-chan []byte
 	}
 }
 
-// receivePackets passes the packets of one tunnel to memberlist. Each frame is one packet.
+// receivePackets passes the packets of one tunnel to memberlist. Each frame is
+// one packet.
 func (g *GossipTransport) receivePackets(c *Conn) {
 	defer func() { _ = c.Close() }() // never fails
 	from := &net.UDPAddr{IP: nodeIP(c.remote.Node), Port: gossipPort}
@@ -200,8 +206,8 @@ func (g *GossipTransport) dialNode(p Purpose, a memberlist.Address, timeout time
 	return c, nil
 }
 
-// Shutdown ends all tunnels and goroutines of the transport. memberlist calls it before it stops to
-// send, so WriteToAddress can still be called afterwards.
+// Shutdown ends all tunnels and goroutines of the transport. memberlist calls
+// it before it stops to send, so WriteToAddress can still be called afterwards.
 func (g *GossipTransport) Shutdown() error {
 	g.mu.Lock()
 	if !g.stopped {

@@ -16,7 +16,8 @@ import (
 	"example.com/chat/internal/dev/simnet"
 )
 
-// gossipNode is a memberlist over tunnels on a gRPC server with default options.
+// gossipNode is a memberlist over tunnels on a gRPC server with default
+// options.
 type gossipNode struct {
 	id       string
 	tunnels  *Tunnels
@@ -45,7 +46,8 @@ func (g *gossipNode) hasRemoteState(state string) bool {
 	return g.remoteStates[state]
 }
 
-// newGossipNode starts a node whose address is its ID. The test's cleanup stops it.
+// newGossipNode starts a node whose address is its ID. The test's cleanup stops
+// it.
 func newGossipNode(t testing.TB, n *simnet.Net, id string, withMemberlist bool) *gossipNode {
 	t.Helper()
 	g := &gossipNode{id: id, messages: make(chan string, 100), state: "state of " + id, remoteStates: map[string]bool{}}
@@ -114,9 +116,9 @@ func (g *gossipNode) seesOnly(ids ...string) bool {
 	return len(seen) == len(ids)
 }
 
-// Two nodes find each other by address, exchange their states, and send messages in packets and
-// streams. After a network partition each regards the other as dead, and they find each other again
-// later.
+// Two nodes find each other by address, exchange their states, and send
+// messages in packets and streams. After a network partition each regards the
+// other as dead, and they find each other again later.
 func TestGossip_Memberlist(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := simnet.New(time.Millisecond)
@@ -182,8 +184,8 @@ func TestGossip_PartialPartition(t *testing.T) {
 	})
 }
 
-// Packets to unreachable nodes are dropped and do not delay others. Packets to reachable nodes
-// arrive with the sender's address.
+// Packets to unreachable nodes are dropped and do not delay others. Packets to
+// reachable nodes arrive with the sender's address.
 func TestGossip_NonBlocking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := simnet.New(time.Millisecond)
@@ -218,7 +220,8 @@ func TestGossip_NonBlocking(t *testing.T) {
 	})
 }
 
-// Nodes can only be reached by name. If the address of a name is unknown, the error says so.
+// Nodes can only be reached by name. If the address of a name is unknown, the
+// error says so.
 func TestGossip_Names(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := simnet.New(0)
@@ -258,7 +261,8 @@ func TestGossip_Names(t *testing.T) {
 	})
 }
 
-// Shutdown ends tunnels and senders, and works more than once. Later packets start no goroutine.
+// Shutdown ends tunnels and senders, and works more than once. Later packets
+// start no goroutine.
 func TestGossip_Shutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := simnet.New(0)
@@ -273,7 +277,8 @@ func TestGossip_Shutdown(t *testing.T) {
 		for i := range 4 {
 			writers.Go(func() {
 				for j := 0; ; j++ {
-					_, _ = a.gossip.WriteToAddress([]byte("x"), memberlist.Address{Name: fmt.Sprintf("nobody-%d-%d", i, j%300)}) // may fail
+					// may fail
+					_, _ = a.gossip.WriteToAddress([]byte("x"), memberlist.Address{Name: fmt.Sprintf("nobody-%d-%d", i, j%300)})
 					select {
 					case <-stop:
 						return

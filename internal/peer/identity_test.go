@@ -60,7 +60,8 @@ func newAuthority(t testing.TB) *authority {
 	return a
 }
 
-// issue returns a certificate for servers and clients that is valid for the given names.
+// issue returns a certificate for servers and clients that is valid for the
+// given names.
 func (a *authority) issue(t testing.TB, names ...string) []tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -78,8 +79,9 @@ func (a *authority) issue(t testing.TB, names ...string) []tls.Certificate {
 	return []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}
 }
 
-// Without a secret, each side accepts only a certificate that is valid for the other's node ID. The
-// server's certificate is valid for its address, "host", and its node ID, "b".
+// Without a secret, each side accepts only a certificate that is valid for the
+// other's node ID. The server's certificate is valid for its address, "host",
+// and its node ID, "b".
 func TestIdentity_TLS(t *testing.T) {
 	ours, other := newAuthority(t), newAuthority(t)
 	forA, forB := ours.issue(t, "a"), ours.issue(t, "host", "b")
@@ -162,7 +164,8 @@ func TestIdentity_TLS(t *testing.T) {
 	}
 }
 
-// newHello returns a valid hello frame, which change can modify before its MAC is computed.
+// newHello returns a valid hello frame, which change can modify before its MAC
+// is computed.
 func newHello(t testing.TB, x *Tunnels, change func(*peerpb.Hello)) []byte {
 	t.Helper()
 	h := &peerpb.Hello{
@@ -176,9 +179,9 @@ func newHello(t testing.TB, x *Tunnels, change func(*peerpb.Hello)) []byte {
 	return append(x.handshakeKeys[0].mac("hello", text), text...)
 }
 
-// A node receives a call as a server of another cluster with the same name and secret. OtherCluster
-// is called only after the caller has proved that its hello is not a recorded one. The tunnel is
-// refused in either case.
+// A node receives a call as a server of another cluster with the same name and
+// secret. OtherCluster is called only after the caller has proved that its
+// hello is not a recorded one. The tunnel is refused in either case.
 func TestIdentity_OtherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls []string
@@ -211,7 +214,8 @@ func TestIdentity_OtherCluster(t *testing.T) {
 	})
 }
 
-// The accepting node checks each field of the hello, and the error names the field.
+// The accepting node checks each field of the hello, and the error names the
+// field.
 func TestIdentity_Hello(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change func(*peerpb.Hello)
@@ -230,9 +234,10 @@ func TestIdentity_Hello(t *testing.T) {
 		"any node, for packets":     {func(h *peerpb.Hello) { h.To, h.Purpose = "", string(GossipPackets) }, codes.FailedPrecondition, `this is node "b", not ""`},
 		"no caller ID":              {func(h *peerpb.Hello) { h.From = "" }, codes.FailedPrecondition, `node "b" cannot accept a caller with the ID ""`},
 		"the ID of the called node": {func(h *peerpb.Hello) { h.From = "b" }, codes.FailedPrecondition, `node "b" cannot accept a caller with the ID "b"`},
-		"no purpose":                {func(h *peerpb.Hello) { h.Purpose = "" }, codes.OK, ""}, // accepted by the handshake only; see TestIdentity_UnknownPurpose
-		"an unknown purpose":        {func(h *peerpb.Hello) { h.Purpose = "x" }, codes.OK, ""},
-		"invalid UTF-8":             {func(h *peerpb.Hello) { h.ProtoReflect().SetUnknown([]byte("\x12\x01\xff")) }, codes.InvalidArgument, "malformed hello"},
+		// accepted by the handshake only; see TestIdentity_UnknownPurpose
+		"no purpose":         {func(h *peerpb.Hello) { h.Purpose = "" }, codes.OK, ""},
+		"an unknown purpose": {func(h *peerpb.Hello) { h.Purpose = "x" }, codes.OK, ""},
+		"invalid UTF-8":      {func(h *peerpb.Hello) { h.ProtoReflect().SetUnknown([]byte("\x12\x01\xff")) }, codes.InvalidArgument, "malformed hello"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -286,8 +291,9 @@ func (i impostor) Tunnel(s grpc.BidiStreamingServer[peerpb.TunnelRequest, peerpb
 	return err
 }
 
-// Without the secret, a process at b's address cannot answer as b, neither with recorded frames nor
-// with reflected ones. The hello that it receives does not open a tunnel to its sender either.
+// Without the secret, a process at b's address cannot answer as b, neither with
+// recorded frames nor with reflected ones. The hello that it receives does not
+// open a tunnel to its sender either.
 func TestIdentity_Impostor(t *testing.T) {
 	recorded := func(t *testing.T) (answer []byte) {
 		_, a, _, _ := newPair(t, nil)
@@ -336,7 +342,8 @@ func TestIdentity_Impostor(t *testing.T) {
 				if want := "does not know the cluster secret"; !strings.Contains(err.Error(), want) && !strings.Contains(err.Error(), "received the answer of node") {
 					t.Errorf("got %v, want %q", err, want)
 				}
-				pooled, err := a.acquireConn(poolKey{"a", RaftControl}) // the purpose does not matter
+				// the purpose does not matter
+				pooled, err := a.acquireConn(poolKey{"a", RaftControl})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -352,8 +359,9 @@ func TestIdentity_Impostor(t *testing.T) {
 	}
 }
 
-// The key of the handshake differs from the secret and from the key of another secret. A frame is
-// not valid with another meaning or with other borders between its parts.
+// The key of the handshake differs from the secret and from the key of another
+// secret. A frame is not valid with another meaning or with other borders
+// between its parts.
 func TestIdentity_Key(t *testing.T) {
 	a, z := NewTunnels(testOptions("a", nil)), NewTunnels(Options{Secret: []byte("z")})
 	if bytes.Contains(a.handshakeKeys[0], a.options.Secret[:8]) || bytes.Equal(a.handshakeKeys[0], z.handshakeKeys[0]) {

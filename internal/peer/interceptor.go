@@ -13,36 +13,42 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// rpcInterceptor processes calls from other nodes before raft receives them. It refuses invalid
-// calls, on which raft would panic. It also answers heartbeats while raft's main goroutine is busy,
-// for example with a slow write to the log. Otherwise a leader loses its lease whenever the
-// followers that it needs for a majority write for longer than the lease.
+// rpcInterceptor processes calls from other nodes before raft receives them. It
+// refuses invalid calls, on which raft would panic. It also answers heartbeats
+// while raft's main goroutine is busy, for example with a slow write to the
+// log. Otherwise a leader loses its lease whenever the followers that it needs
+// for a majority write for longer than the lease.
 //
-// The interceptor answers only heartbeats of the node's current term, and only on a follower. The
-// answer is the same as raft's; it comes from atomic fields of raft and changes nothing. raft's own
-// fast path, in contrast, processes the request beside the main goroutine, and can let two leaders
-// write in one term (hashicorp/raft#695). raft still receives a copy of the heartbeat, to reset its
-// election timer; at most one copy waits for raft.
+// The interceptor answers only heartbeats of the node's current term, and only
+// on a follower. The answer is the same as raft's; it comes from atomic fields
+// of raft and changes nothing. raft's own fast path, in contrast, processes the
+// request beside the main goroutine, and can let two leaders write in one term
+// (hashicorp/raft#695). raft still receives a copy of the heartbeat, to reset
+// its election timer; at most one copy waits for raft.
 //
-// As a consequence, a leader's lease shows that the processes of the followers are alive, but not
-// that their disks work.
+// As a consequence, a leader's lease shows that the processes of the followers
+// are alive, but not that their disks work.
 type rpcInterceptor struct {
-	in                  <-chan raft.RPC
-	out                 chan raft.RPC
-	closed              chan struct{} // closed by close
-	closeOnce           sync.Once
-	raft                atomic.Pointer[raft.Raft] // nil until Bind; raft answers all calls until then
-	forwardingHeartbeat atomic.Bool               // a copy of a heartbeat is waiting for raft
-	leaderTimeout       time.Duration             // time without contact after which followers may elect another leader
-	lastLeaderContact   time.Time                 // time of the last call from a leader; used only by run
-	endBrokenTransfers  func()                    // see newRPCInterceptor
+	in        <-chan raft.RPC
+	out       chan raft.RPC
+	closed    chan struct{} // closed by close
+	closeOnce sync.Once
+	// nil until Bind; raft answers all calls until then
+	raft                atomic.Pointer[raft.Raft]
+	forwardingHeartbeat atomic.Bool // a copy of a heartbeat is waiting for raft
+	// time without contact after which followers may elect another leader
+	leaderTimeout time.Duration
+	// time of the last call from a leader; used only by run
+	lastLeaderContact  time.Time
+	endBrokenTransfers func() // see newRPCInterceptor
 }
 
-// newRPCInterceptor starts the goroutine that processes calls. close ends it, and refuses the calls
-// that still wait for raft. heartbeat is raft's HeartbeatTimeout.
+// newRPCInterceptor starts the goroutine that processes calls. close ends it,
+// and refuses the calls that still wait for raft. heartbeat is raft's
+// HeartbeatTimeout.
 //
-// raft reads a snapshot on its main goroutine, and cannot vote while it waits for
-// a dead leader to resume the transfer. So the interceptor calls
+// raft reads a snapshot on its main goroutine, and cannot vote while it waits
+// for a dead leader to resume the transfer. So the interceptor calls
 // endBrokenTransfers when the leader is silent and another server seeks votes.
 func newRPCInterceptor(in <-chan raft.RPC, heartbeat time.Duration, endBrokenTransfers func()) *rpcInterceptor {
 	i := &rpcInterceptor{in: in, out: make(chan raft.RPC), closed: make(chan struct{}), leaderTimeout: heartbeat * 2 / 3, endBrokenTransfers: endBrokenTransfers}
@@ -99,8 +105,9 @@ func (i *rpcInterceptor) handle(rpc raft.RPC) {
 	}
 }
 
-// checkLeader refuses TimeoutNow from a server that is not the leader, such as a removed one. It starts an election that also
-// servers with a leader vote in, and would depose a working leader.
+// checkLeader refuses TimeoutNow from a server that is not the leader, such as
+// a removed one. It starts an election that also servers with a leader vote in,
+// and would depose a working leader.
 func (i *rpcInterceptor) checkLeader(c *raft.TimeoutNowRequest) error {
 	r := i.raft.Load()
 	if r == nil {
@@ -122,15 +129,16 @@ func (i *rpcInterceptor) tryForward(rpc raft.RPC) bool {
 	}
 }
 
-// overrideLeaderCheck lets raft vote for a new leader if this node has had no contact with the old
-// one for leaderTimeout. It returns the command that raft should receive. Calls from a leader are
-// recorded as contacts.
+// overrideLeaderCheck lets raft vote for a new leader if this node has had no
+// contact with the old one for leaderTimeout. It returns the command that raft
+// should receive. Calls from a leader are recorded as contacts.
 //
-// raft refuses votes and pre-votes while it has a leader. It notices the loss of a leader only when
-// its own timer expires, and restarts that timer with a random duration each time, so an election
-// took as long as the slowest timer of a majority. Only this refusal is overridden. It protects a
-// working leader from unnecessary elections; the checks of term and log, which make a vote safe,
-// stay.
+// raft refuses votes and pre-votes while it has a leader. It notices the loss
+// of a leader only when its own timer expires, and restarts that timer with a
+// random duration each time, so an election took as long as the slowest timer
+// of a majority. Only this refusal is overridden. It protects a working leader
+// from unnecessary elections; the checks of term and log, which make a vote
+// safe, stay.
 func (i *rpcInterceptor) overrideLeaderCheck(command any) any {
 	r := i.raft.Load()
 	if r == nil {
@@ -157,12 +165,14 @@ func (i *rpcInterceptor) overrideLeaderCheck(command any) any {
 	return command
 }
 
-// overrideCandidateCheck lets raft vote for a server that is not a voter in the configuration of this node. It returns the
-// command that raft should receive.
+// overrideCandidateCheck lets raft vote for a server that is not a voter in the
+// configuration of this node. It returns the command that raft should receive.
 //
-// The configuration of a node that was down can be older than that of the candidate. If the candidate needs this vote for a
-// majority, a refusal would leave the cluster without a leader (raft thesis, section 4.1). The check protects a leader from
-// removed servers. Pre-votes do that, too: nobody grants them while there is a leader.
+// The configuration of a node that was down can be older than that of the
+// candidate. If the candidate needs this vote for a majority, a refusal would
+// leave the cluster without a leader (raft thesis, section 4.1). The check
+// protects a leader from removed servers. Pre-votes do that, too: nobody grants
+// them while there is a leader.
 func (i *rpcInterceptor) overrideCandidateCheck(command any) any {
 	r := i.raft.Load()
 	if r == nil {
@@ -194,10 +204,11 @@ func (i *rpcInterceptor) hasLostLeader(r *raft.Raft) bool {
 	return r.State() == raft.Follower && time.Since(i.lastLeaderContact) > i.leaderTimeout
 }
 
-// drainSnapshot returns a response channel for a snapshot. The response is sent to the caller after
-// the snapshot has been read to its end. raft and checkRPC refuse some snapshots without reading
-// them. The transport would then interpret the data of the snapshot, which users have written, as
-// further calls from a member.
+// drainSnapshot returns a response channel for a snapshot. The response is sent
+// to the caller after the snapshot has been read to its end. raft and checkRPC
+// refuse some snapshots without reading them. The transport would then
+// interpret the data of the snapshot, which users have written, as further
+// calls from a member.
 func (i *rpcInterceptor) drainSnapshot(rpc raft.RPC) chan<- raft.RPCResponse {
 	answer := make(chan raft.RPCResponse, 1)
 	go func() {
@@ -211,7 +222,8 @@ func (i *rpcInterceptor) drainSnapshot(rpc raft.RPC) chan<- raft.RPCResponse {
 	return answer
 }
 
-// answerHeartbeat returns the answer to a heartbeat, or nil if raft must answer the call.
+// answerHeartbeat returns the answer to a heartbeat, or nil if raft must answer
+// the call.
 func (i *rpcInterceptor) answerHeartbeat(rpc raft.RPC) *raft.AppendEntriesResponse {
 	req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := i.raft.Load()

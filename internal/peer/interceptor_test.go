@@ -18,8 +18,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// interceptedTransport is raft's in-memory transport with an rpcInterceptor. It also gives tests
-// access to raft's heartbeat handler.
+// interceptedTransport is raft's in-memory transport with an rpcInterceptor. It
+// also gives tests access to raft's heartbeat handler.
 type interceptedTransport struct {
 	*raft.InmemTransport
 	interceptor      *rpcInterceptor // nil for raft without the interceptor
@@ -120,9 +120,9 @@ func waitLeader(t *testing.T, all []*member) *member {
 	return nil
 }
 
-// With the heartbeat fast path, an old leader writes the next entry in the term of the new leader,
-// so that two logs have different entries with the same index and term (hashicorp/raft#695). With
-// the interceptor it does not.
+// With the heartbeat fast path, an old leader writes the next entry in the term
+// of the new leader, so that two logs have different entries with the same
+// index and term (hashicorp/raft#695). With the interceptor it does not.
 func TestInterceptor_Divergence(t *testing.T) {
 	for _, fast := range []bool{true, false} {
 		wrong := 0
@@ -145,7 +145,8 @@ func TestInterceptor_Divergence(t *testing.T) {
 				} else if err := next.trans.AppendEntries(raft.ServerID(old.id), raft.ServerAddress(old.id), req, new(raft.AppendEntriesResponse)); err != nil {
 					t.Fatal(err)
 				}
-				_ = old.raft.Apply([]byte("x"), time.Second).Error() // refused, or written in the wrong term
+				// refused, or written in the wrong term
+				_ = old.raft.Apply([]byte("x"), time.Second).Error()
 				last, err := old.logs.LastIndex()
 				if err != nil {
 					t.Fatal(err)
@@ -165,7 +166,8 @@ func TestInterceptor_Divergence(t *testing.T) {
 	}
 }
 
-// A follower starts an election on request of the leader, but not of another server.
+// A follower starts an election on request of the leader, but not of another
+// server.
 func TestInterceptor_TimeoutNow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := newMembers(t, true)
@@ -190,8 +192,8 @@ func TestInterceptor_TimeoutNow(t *testing.T) {
 	})
 }
 
-// While both followers write to their disks for longer than the lease, a leader keeps its term with
-// the interceptor, and loses it without.
+// While both followers write to their disks for longer than the lease, a leader
+// keeps its term with the interceptor, and loses it without.
 func TestInterceptor_Stability(t *testing.T) {
 	for _, withInterceptor := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -215,9 +217,9 @@ func TestInterceptor_Stability(t *testing.T) {
 	}
 }
 
-// A follower without contact to its leader votes for another server before raft's timer expires. A
-// follower with contact does not, nor does the leader. No server votes for a candidate with an
-// older log.
+// A follower without contact to its leader votes for another server before
+// raft's timer expires. A follower with contact does not, nor does the leader.
+// No server votes for a candidate with an older log.
 func TestInterceptor_LostLeader(t *testing.T) {
 	for name, tt := range map[string]struct {
 		withInbox    bool
@@ -268,7 +270,8 @@ func TestInterceptor_LostLeader(t *testing.T) {
 	}
 }
 
-// The interceptor answers only heartbeats of the current term, and only on a follower.
+// The interceptor answers only heartbeats of the current term, and only on a
+// follower.
 func TestInterceptor_Heartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := newMembers(t, true)
@@ -355,8 +358,9 @@ func TestCheckRPC(t *testing.T) {
 	}
 }
 
-// If a snapshot is refused, by checkRPC or by raft, it is still read to its end. Otherwise raft's
-// transport would interpret its data, which users have written, as further calls.
+// If a snapshot is refused, by checkRPC or by raft, it is still read to its
+// end. Otherwise raft's transport would interpret its data, which users have
+// written, as further calls.
 func TestInterceptor_RefusedSnapshot(t *testing.T) {
 	for name, tt := range map[string]struct {
 		index uint64

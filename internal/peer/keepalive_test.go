@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// The network loses all packets between two nodes. Both ends of an idle tunnel notice.
+// The network loses all packets between two nodes. Both ends of an idle tunnel
+// notice.
 func TestKeepalive_Blackhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, _, accepted := newPair(t, nil)
@@ -27,7 +28,8 @@ func TestKeepalive_Blackhole(t *testing.T) {
 	})
 }
 
-// A tunnel stays open without data for an hour, and its users do not see the keepalive frames.
+// A tunnel stays open without data for an hour, and its users do not see the
+// keepalive frames.
 func TestKeepalive_Idle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _, accepted := newPair(t, nil)
@@ -50,7 +52,8 @@ func TestKeepalive_Idle(t *testing.T) {
 	})
 }
 
-// A tunnel stays open if one end does not read for an hour, and no data is lost.
+// A tunnel stays open if one end does not read for an hour, and no data is
+// lost.
 func TestKeepalive_SlowReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _, accepted := newPair(t, nil)

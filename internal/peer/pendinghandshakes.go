@@ -13,13 +13,15 @@ import (
 	"example.com/chat/internal/limit"
 )
 
-// maxPendingHandshakes limits the number of streams that are in the handshake. Each has three
-// goroutines, and buffers at most one message of the size that the host's server accepts.
+// maxPendingHandshakes limits the number of streams that are in the handshake.
+// Each has three goroutines, and buffers at most one message of the size that
+// the host's server accepts.
 const maxPendingHandshakes = 64
 
-// pendingHandshakes are the streams whose callers are not authenticated yet. Anyone who reaches the
-// port can open one. If there are too many, the host with the most handshakes loses its oldest one.
-// A host that opens a thousand streams thus only displaces its own, while other nodes complete their
+// pendingHandshakes are the streams whose callers are not authenticated yet.
+// Anyone who reaches the port can open one. If there are too many, the host
+// with the most handshakes loses its oldest one. A host that opens a thousand
+// streams thus only displaces its own, while other nodes complete their
 // handshakes, which take one round trip.
 type pendingHandshakes struct {
 	mu         sync.Mutex // guards the fields below
@@ -50,8 +52,8 @@ func (p *pendingHandshakes) add(host string, c *Conn) (*pendingHandshake, error)
 	return h, nil
 }
 
-// finish removes a handshake and returns its error. If the handshake was ended by an eviction or by
-// close, finish returns that reason instead.
+// finish removes a handshake and returns its error. If the handshake was ended
+// by an eviction or by close, finish returns that reason instead.
 func (p *pendingHandshakes) finish(h *pendingHandshake, err error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -85,8 +87,9 @@ func (p *pendingHandshakes) removeLocked(h *pendingHandshake) {
 	p.handshakes = slices.DeleteFunc(p.handshakes, func(other *pendingHandshake) bool { return other == h })
 }
 
-// evictionCandidateLocked returns the oldest handshake of the host that has the most. It skips those with a valid hello, unless
-// they have more than half of the places: a hello may be a recorded one.
+// evictionCandidateLocked returns the oldest handshake of the host that has the
+// most. It skips those with a valid hello, unless they have more than half of
+// the places: a hello may be a recorded one.
 func (p *pendingHandshakes) evictionCandidateLocked() *pendingHandshake {
 	candidates := slices.DeleteFunc(slices.Clone(p.handshakes), func(h *pendingHandshake) bool { return h.conn.validHello.Load() })
 	if len(candidates) <= maxPendingHandshakes/2 {
@@ -105,7 +108,8 @@ func (p *pendingHandshakes) evictionCandidateLocked() *pendingHandshake {
 	return candidate
 }
 
-// hostKey returns the part of an address that identifies a host; see limit.NetworkOf.
+// hostKey returns the part of an address that identifies a host; see
+// limit.NetworkOf.
 func hostKey(a net.Addr) string {
 	host, _, err := net.SplitHostPort(a.String())
 	if err != nil {

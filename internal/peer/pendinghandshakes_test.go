@@ -17,8 +17,9 @@ import (
 	"example.com/chat/internal/peer/peerpb"
 )
 
-// A thousand streams are opened and send nothing. There are never more than maxPendingHandshakes
-// handshakes, the others are refused immediately, and nodes can open tunnels without a delay.
+// A thousand streams are opened and send nothing. There are never more than
+// maxPendingHandshakes handshakes, the others are refused immediately, and
+// nodes can open tunnels without a delay.
 func TestPendingHandshakes_Flood(t *testing.T) {
 	for name, hosts := range map[string]int{"one host": 1, "a thousand hosts": 1000} {
 		t.Run(name, func(t *testing.T) {
@@ -153,7 +154,8 @@ func TestPendingHandshakes_Close(t *testing.T) {
 	})
 }
 
-// Strangers with many addresses do not displace a valid hello, and recorded hellos do not displace a new handshake.
+// Strangers with many addresses do not displace a valid hello, and recorded
+// hellos do not displace a new handshake.
 func TestPendingHandshakes_ValidHello(t *testing.T) {
 	var p pendingHandshakes
 	add := func(host string, valid bool) *pendingHandshake {
@@ -186,7 +188,8 @@ func TestPendingHandshakes_EmptyFrames(t *testing.T) {
 	})
 }
 
-// After the handshake, a connection has no place in the limit of the listener, so it cannot be evicted.
+// After the handshake, a connection has no place in the limit of the listener,
+// so it cannot be evicted.
 func TestHandshake_ExemptsConn(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

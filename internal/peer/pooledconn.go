@@ -13,8 +13,8 @@ import (
 	"example.com/chat/internal/grpcdial"
 )
 
-// poolKey identifies a connection. Each purpose has its own HTTP/2 connections, so that bulk
-// traffic does not delay votes.
+// poolKey identifies a connection. Each purpose has its own HTTP/2 connections,
+// so that bulk traffic does not delay votes.
 type poolKey struct {
 	addr    string
 	purpose Purpose
@@ -26,21 +26,23 @@ type pooledConn struct {
 	failingSince time.Time // start of the first of the last consecutive handshakes that failed
 }
 
-// isUnused reports whether the connection can be closed without an effect on any tunnel or call.
+// isUnused reports whether the connection can be closed without an effect on
+// any tunnel or call.
 func (p *pooledConn) isUnused() bool {
 	return p.users == 0 && p.conn.GetState() == connectivity.Idle
 }
 
-// idleTimeout is the time after which unused connections and packet queues are given up. Otherwise
-// a node would never stop dialing the former addresses of other nodes.
+// idleTimeout is the time after which unused connections and packet queues are
+// given up. Otherwise a node would never stop dialing the former addresses of
+// other nodes.
 const idleTimeout = 5 * time.Minute
 
-// closeInBackground closes an unused connection. Close waits for goroutines, so it must not run
-// with a mutex held.
+// closeInBackground closes an unused connection. Close waits for goroutines, so
+// it must not run with a mutex held.
 func closeInBackground(conn *grpc.ClientConn) { go func() { _ = conn.Close() }() }
 
-// acquireConn returns the HTTP/2 connection for a key. The caller must call releaseConn. A new
-// connection replaces all unused ones.
+// acquireConn returns the HTTP/2 connection for a key. The caller must call
+// releaseConn. A new connection replaces all unused ones.
 func (t *Tunnels) acquireConn(key poolKey) (*pooledConn, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -64,7 +66,8 @@ func (t *Tunnels) acquireConn(key poolKey) (*pooledConn, error) {
 	return t.pool[key], nil
 }
 
-// removeConnLocked closes a connection and removes it from the pool. Its tunnels fail.
+// removeConnLocked closes a connection and removes it from the pool. Its
+// tunnels fail.
 func (t *Tunnels) removeConnLocked(key poolKey) {
 	closeInBackground(t.pool[key].conn)
 	delete(t.pool, key)
@@ -76,10 +79,11 @@ func (t *Tunnels) releaseConn(pooled *pooledConn) {
 	pooled.users--
 }
 
-// removeBrokenConns removes connections that have failed, so that the next call dials immediately.
-// It is called when another node opens a tunnel, because that node may have been unreachable until
-// now. gRPC's ResetConnectBackoff is no alternative: it has a data race on a map (clientconn.go),
-// which ends the process.
+// removeBrokenConns removes connections that have failed, so that the next call
+// dials immediately. It is called when another node opens a tunnel, because
+// that node may have been unreachable until now. gRPC's ResetConnectBackoff is
+// no alternative: it has a data race on a map (clientconn.go), which ends the
+// process.
 func (t *Tunnels) removeBrokenConns() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -112,12 +116,13 @@ func (t *Tunnels) recordHandshake(key poolKey, pooled *pooledConn, start time.Ti
 }
 
 // Preconnect begins to open the connections that this node needs if it, or the
-// node at addr, becomes the leader. It does not wait. With a slow name server or
-// a long round trip, a connection takes longer to open than an election lasts.
-// Call Preconnect regularly, because connections break or become idle.
+// node at addr, becomes the leader. It does not wait. With a slow name server
+// or a long round trip, a connection takes longer to open than an election
+// lasts. Call Preconnect regularly, because connections break or become idle.
 func (t *Tunnels) Preconnect(addr string) {
 	for _, p := range []Purpose{RaftControl, RaftBulk, Call} {
-		if pooled, err := t.acquireConn(poolKey{addr, p}); err == nil { // Dial returns the same error
+		// Dial returns the same error
+		if pooled, err := t.acquireConn(poolKey{addr, p}); err == nil {
 			pooled.conn.Connect()
 			t.releaseConn(pooled)
 		}

@@ -16,8 +16,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// Connections that are no longer used are closed and not dialled again. A connection with an idle
-// tunnel stays.
+// Connections that are no longer used are closed and not dialled again. A
+// connection with an idle tunnel stays.
 func TestPooledConn_Unused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var dials atomic.Int64
@@ -54,7 +54,8 @@ func TestPooledConn_Unused(t *testing.T) {
 		if _, err := dial(t, a, RaftControl, "b", "b"); err != nil {
 			t.Error(err)
 		}
-		_ = calls.Adopt(withTimeout(t, time.Second), "b", "b", "", node.Cluster{}) // fails, because b does not serve calls
+		// fails, because b does not serve calls
+		_ = calls.Adopt(withTimeout(t, time.Second), "b", "b", "", node.Cluster{})
 		for k := range a.pool {
 			if k.addr != "b" {
 				t.Errorf("a connection to %s for %s is left", k.addr, k.purpose)
@@ -75,8 +76,8 @@ func TestPooledConn_Unused(t *testing.T) {
 	})
 }
 
-// If a node that was unreachable opens a tunnel, it can be dialled immediately, without waiting for
-// gRPC's next attempt.
+// If a node that was unreachable opens a tunnel, it can be dialled immediately,
+// without waiting for gRPC's next attempt.
 func TestPooledConn_NodeReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, b, _ := newPair(t, nil)
@@ -108,8 +109,8 @@ func TestPooledConn_NodeReturns(t *testing.T) {
 	})
 }
 
-// If the host's server limits the age of connections, open tunnels survive, and new ones get a new
-// connection.
+// If the host's server limits the age of connections, open tunnels survive, and
+// new ones get a new connection.
 func TestPooledConn_GoAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _, accepted := newPair(t, nil, grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionAge: time.Minute}))

@@ -17,12 +17,13 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// RaftTransport runs raft's NetworkTransport over tunnels, without two of its features: the
-// heartbeat fast path, which can cause divergence (hashicorp/raft#695), and the pipeline, which can
-// hang (#611 and #612).
+// RaftTransport runs raft's NetworkTransport over tunnels, without two of its
+// features: the heartbeat fast path, which can cause divergence
+// (hashicorp/raft#695), and the pipeline, which can hang (#611 and #612).
 //
-// Votes and heartbeats use other tunnels than log entries and snapshots, so that they never wait
-// behind them. Calls from all tunnels go through the rpcInterceptor to one Consumer.
+// Votes and heartbeats use other tunnels than log entries and snapshots, so
+// that they never wait behind them. Calls from all tunnels go through the
+// rpcInterceptor to one Consumer.
 type RaftTransport struct {
 	*raft.NetworkTransport
 	bulk        *raft.NetworkTransport
@@ -30,13 +31,15 @@ type RaftTransport struct {
 	interceptor *rpcInterceptor
 	mutedUntil  atomic.Int64 // no calls to followers until then, in nanoseconds since 1970
 
-	mu          sync.Mutex                      // guards the fields below
-	unreachable map[raft.ServerID]chan struct{} // servers whose last call failed; closed when a call succeeds
+	mu sync.Mutex // guards the fields below
+	// servers whose last call failed; closed when a call succeeds
+	unreachable map[raft.ServerID]chan struct{}
 	failures    map[raft.ServerID]*failurePeriod
 	logger      *zap.Logger
 }
 
-// failurePeriod describes consecutive failures to send entries or a snapshot to a server that answers heartbeats.
+// failurePeriod describes consecutive failures to send entries or a snapshot to
+// a server that answers heartbeats.
 type failurePeriod struct {
 	first, last time.Time
 	logged      bool
@@ -45,8 +48,8 @@ type failurePeriod struct {
 const (
 	// failureLogDelay is the time after which the failures are logged.
 	failureLogDelay = 10 * time.Second
-	// maxFailureGap is the longest time between two failures of one period. After a longer one, the server did not answer
-	// heartbeats in between.
+	// maxFailureGap is the longest time between two failures of one period.
+	// After a longer one, the server did not answer heartbeats in between.
 	maxFailureGap = 2 * keepaliveTimeout
 )
 
@@ -56,10 +59,11 @@ var (
 	_ raft.WithClose   = (*RaftTransport)(nil)
 )
 
-// NewRaftTransport sets the handlers for raft's tunnels. localAddr is the address of this node for
-// the others. lookupAddr returns the current address of a node, which may differ from the one in
-// raft's configuration; it must not block. heartbeat is raft's HeartbeatTimeout. Votes and
-// heartbeats time out after twice that time.
+// NewRaftTransport sets the handlers for raft's tunnels. localAddr is the
+// address of this node for the others. lookupAddr returns the current address
+// of a node, which may differ from the one in raft's configuration; it must not
+// block. heartbeat is raft's HeartbeatTimeout. Votes and heartbeats time out
+// after twice that time.
 func NewRaftTransport(t *Tunnels, localAddr string, lookupAddr func(node string) (string, bool), heartbeat time.Duration, log hclog.Logger) *RaftTransport {
 	control := &raftStreamLayer{tunnels: t, localAddr: localAddr, lookupAddr: lookupAddr, purpose: RaftControl, accepted: make(chan net.Conn), closed: make(chan struct{})}
 	bulk := &raftStreamLayer{tunnels: t, localAddr: localAddr, lookupAddr: lookupAddr, purpose: RaftBulk, accepted: nil, closed: make(chan struct{})}
@@ -90,18 +94,19 @@ func (r *RaftTransport) Consumer() <-chan raft.RPC { return r.interceptor.out }
 // SetHeartbeatHandler does nothing, so that all heartbeats go through Consumer.
 func (*RaftTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// AppendEntriesPipeline returns an error, so that raft does not use the pipeline.
+// AppendEntriesPipeline returns an error, so that raft does not use the
+// pipeline.
 func (*RaftTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
-// Bind must be called after raft.NewRaft. Until then the interceptor answers no heartbeats, and
-// calls to unreachable servers are not delayed.
+// Bind must be called after raft.NewRaft. Until then the interceptor answers no
+// heartbeats, and calls to unreachable servers are not delayed.
 func (r *RaftTransport) Bind(running *raft.Raft) { r.interceptor.raft.Store(running) }
 
-// Mute stops all calls that a leader sends to followers, for the duration d. If d is longer than
-// the leader's lease, the leader steps down, and the others elect a new one. raft has no method for
-// that.
+// Mute stops all calls that a leader sends to followers, for the duration d. If
+// d is longer than the leader's lease, the leader steps down, and the others
+// elect a new one. raft has no method for that.
 func (r *RaftTransport) Mute(d time.Duration) { r.mutedUntil.Store(time.Now().Add(d).UnixNano()) }
 
 func (r *RaftTransport) isMuted() bool { return time.Now().UnixNano() < r.mutedUntil.Load() }
@@ -109,16 +114,18 @@ func (r *RaftTransport) isMuted() bool { return time.Now().UnixNano() < r.mutedU
 // errMuted is returned for calls to followers after Mute.
 var errMuted = errors.New("this node steps down")
 
-// RequestVote adds the server ID to the candidate's address. raft remembers its vote by that
-// address, and grants the same candidate the same vote again without a check of its log. Without
-// the ID, two servers that exchange their addresses would look like one candidate.
+// RequestVote adds the server ID to the candidate's address. raft remembers its
+// vote by that address, and grants the same candidate the same vote again
+// without a check of its log. Without the ID, two servers that exchange their
+// addresses would look like one candidate.
 func (r *RaftTransport) RequestVote(id raft.ServerID, a raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	named := *req
 	named.Addr = []byte(dialTarget(raft.ServerID(req.ID), raft.ServerAddress(req.Addr)))
 	return r.NetworkTransport.RequestVote(id, dialTarget(id, a), &named, resp)
 }
 
-// DecodePeer returns the address of a caller, without the server ID that RequestVote adds.
+// DecodePeer returns the address of a caller, without the server ID that
+// RequestVote adds.
 func (r *RaftTransport) DecodePeer(b []byte) raft.ServerAddress {
 	if _, addr, ok := strings.Cut(string(b), "@"); ok {
 		return raft.ServerAddress(addr)
@@ -126,7 +133,8 @@ func (r *RaftTransport) DecodePeer(b []byte) raft.ServerAddress {
 	return raft.ServerAddress(b)
 }
 
-// RequestPreVote asks whether the server would grant a vote (raft thesis, section 9.6).
+// RequestPreVote asks whether the server would grant a vote (raft thesis,
+// section 9.6).
 func (r *RaftTransport) RequestPreVote(id raft.ServerID, a raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if r.isMuted() { // with the longest log, this node would be elected again
 		return errMuted
@@ -134,12 +142,14 @@ func (r *RaftTransport) RequestPreVote(id raft.ServerID, a raft.ServerAddress, r
 	return r.NetworkTransport.RequestPreVote(id, dialTarget(id, a), req, resp)
 }
 
-// TimeoutNow asks the server to start an election, for a transfer of leadership.
+// TimeoutNow asks the server to start an election, for a transfer of
+// leadership.
 func (r *RaftTransport) TimeoutNow(id raft.ServerID, a raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	return r.NetworkTransport.TimeoutNow(id, dialTarget(id, a), req, resp)
 }
 
-// AppendEntries sends heartbeats immediately, and other calls when the server is reachable.
+// AppendEntries sends heartbeats immediately, and other calls when the server
+// is reachable.
 func (r *RaftTransport) AppendEntries(id raft.ServerID, a raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if r.isMuted() {
 		return errMuted
@@ -156,9 +166,9 @@ func (r *RaftTransport) AppendEntries(id raft.ServerID, a raft.ServerAddress, re
 	return r.recordResult(id, err)
 }
 
-// maxSnapshotWait is the longest wait for a server after which the same snapshot
-// is still sent. After a longer wait, the log behind the snapshot may be gone,
-// and errOldSnapshot makes raft open the newest snapshot.
+// maxSnapshotWait is the longest wait for a server after which the same
+// snapshot is still sent. After a longer wait, the log behind the snapshot may
+// be gone, and errOldSnapshot makes raft open the newest snapshot.
 const maxSnapshotWait = time.Minute
 
 var errOldSnapshot = errors.New("the server is reachable again, and receives the newest snapshot instead")
@@ -174,8 +184,9 @@ func (r *RaftTransport) InstallSnapshot(id raft.ServerID, a raft.ServerAddress, 
 	return r.recordResult(id, err)
 }
 
-// logFailures logs a warning if entries and snapshots do not reach a server for failureLogDelay, although it answers
-// heartbeats. A proxy that limits the size of messages can be the reason. err is the result of the last call.
+// logFailures logs a warning if entries and snapshots do not reach a server for
+// failureLogDelay, although it answers heartbeats. A proxy that limits the size
+// of messages can be the reason. err is the result of the last call.
 func (r *RaftTransport) logFailures(id raft.ServerID, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -201,8 +212,8 @@ func (r *RaftTransport) logFailures(id raft.ServerID, err error) {
 	}
 }
 
-// dialTarget adds the server ID to an address, because raftStreamLayer.Dial receives only an
-// address and the handshake needs the ID.
+// dialTarget adds the server ID to an address, because raftStreamLayer.Dial
+// receives only an address and the handshake needs the ID.
 func dialTarget(id raft.ServerID, a raft.ServerAddress) raft.ServerAddress {
 	return raft.ServerAddress(id) + "@" + a
 }
@@ -221,13 +232,15 @@ func (r *RaftTransport) recordResult(id raft.ServerID, err error) error {
 	return err
 }
 
-// waitReachable waits while the server is marked as unreachable and this node is its leader in the
-// term. Heartbeats are not delayed; the first one that succeeds ends the wait. raft ends the heartbeats
-// of a removed server only after the wait.
+// waitReachable waits while the server is marked as unreachable and this node
+// is its leader in the term. Heartbeats are not delayed; the first one that
+// succeeds ends the wait. raft ends the heartbeats of a removed server only
+// after the wait.
 //
-// Without this, raft would count the failures and wait up to 10.24 s before it calls the server
-// again (replication.go, maxFailureScale). If another server failed during that time, the cluster
-// could not commit, although a majority was healthy.
+// Without this, raft would count the failures and wait up to 10.24 s before it
+// calls the server again (replication.go, maxFailureScale). If another server
+// failed during that time, the cluster could not commit, although a majority
+// was healthy.
 func (r *RaftTransport) waitReachable(id raft.ServerID, term uint64) {
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
@@ -248,8 +261,9 @@ func (r *RaftTransport) waitReachable(id raft.ServerID, term uint64) {
 	}
 }
 
-// followerAddress returns the address of a server in raft's configuration. ok is
-// false if there is no such server, or if this node is not the leader in the term.
+// followerAddress returns the address of a server in raft's configuration. ok
+// is false if there is no such server, or if this node is not the leader in the
+// term.
 func (r *RaftTransport) followerAddress(id raft.ServerID, term uint64) (address raft.ServerAddress, ok bool) {
 	running := r.interceptor.raft.Load()
 	if running == nil || running.State() != raft.Leader || running.CurrentTerm() != term {
@@ -278,8 +292,8 @@ func isHeartbeat(r *raft.AppendEntriesRequest) bool {
 	return r.PrevLogEntry == 0 && r.PrevLogTerm == 0 && len(r.Entries) == 0 && r.LeaderCommitIndex == 0
 }
 
-// raftStreamLayer is a raft.StreamLayer for the tunnels of one purpose. The layer for RaftControl
-// accepts the tunnels of both purposes.
+// raftStreamLayer is a raft.StreamLayer for the tunnels of one purpose. The
+// layer for RaftControl accepts the tunnels of both purposes.
 type raftStreamLayer struct {
 	tunnels    *Tunnels
 	localAddr  string
@@ -308,11 +322,12 @@ func (l *raftStreamLayer) Accept() (net.Conn, error) {
 	}
 }
 
-// Dial opens a tunnel to a server. The address comes from dialTarget and raft's configuration. Only
-// a leader can change the configuration, so if a majority has moved, the servers must find each
-// other without it: Dial tries the address from lookupAddr first. Each address gets half of the
-// timeout, so that one without an answer leaves time for the other. A wrong address does no harm,
-// because the handshake proves the server ID.
+// Dial opens a tunnel to a server. The address comes from dialTarget and raft's
+// configuration. Only a leader can change the configuration, so if a majority
+// has moved, the servers must find each other without it: Dial tries the
+// address from lookupAddr first. Each address gets half of the timeout, so that
+// one without an answer leaves time for the other. A wrong address does no
+// harm, because the handshake proves the server ID.
 func (l *raftStreamLayer) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	select {
 	case <-l.closed: // raft's goroutines can still run after Close
@@ -345,8 +360,9 @@ func (l *raftStreamLayer) dialServer(server, addr string, timeout time.Duration)
 	return c, nil
 }
 
-// Close is called once, by NetworkTransport.Close. It also ends the accepted tunnels, because
-// NetworkTransport waits for their Read and does not close them.
+// Close is called once, by NetworkTransport.Close. It also ends the accepted
+// tunnels, because NetworkTransport waits for their Read and does not close
+// them.
 func (l *raftStreamLayer) Close() error {
 	close(l.closed)
 	l.tunnels.Disable(l.purpose)

@@ -22,7 +22,8 @@ import (
 	"example.com/chat/internal/dev/simnet"
 )
 
-// raftPair is the transports of the nodes a and b, on gRPC servers with default options.
+// raftPair is the transports of the nodes a and b, on gRPC servers with default
+// options.
 type raftPair struct {
 	net                *simnet.Net
 	aTunnels, bTunnels *Tunnels
@@ -64,7 +65,9 @@ func newRaftPair(t testing.TB, wrap func(i int, c net.Conn) net.Conn) *raftPair 
 			if err := r.Close(); err != nil {
 				t.Error(err)
 			}
-			time.Sleep(time.Minute) // the accept loop of NetworkTransport waits before it checks for the end
+			// the accept loop of NetworkTransport waits before it checks for
+			// the end
+			time.Sleep(time.Minute)
 		})
 		return x, r
 	}
@@ -94,8 +97,8 @@ func newHeartbeat() *raft.AppendEntriesRequest {
 	return &raft.AppendEntriesRequest{RPCHeader: fromA, Term: 3, Leader: []byte("a")}
 }
 
-// newEntries returns a request that is larger than the messages that a gRPC server with default
-// options accepts.
+// newEntries returns a request that is larger than the messages that a gRPC
+// server with default options accepts.
 func newEntries() *raft.AppendEntriesRequest {
 	r := newHeartbeat()
 	r.PrevLogEntry, r.PrevLogTerm, r.LeaderCommitIndex = 7, 2, 6
@@ -115,8 +118,8 @@ func newSnapshot(size int) *raft.InstallSnapshotRequest {
 	}
 }
 
-// All calls of raft and their responses arrive unchanged, whatever their size. Errors keep their
-// text.
+// All calls of raft and their responses arrive unchanged, whatever their size.
+// Errors keep their text.
 func TestRaft_Calls(t *testing.T) {
 	for name, tt := range map[string]struct {
 		req, resp any
@@ -152,7 +155,8 @@ func TestRaft_Calls(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := newRaftPair(t, nil)
 				p.handle = func(rpc raft.RPC) {
-					if v, ok := rpc.Command.(*raft.RequestVoteRequest); ok { // the transport adds the server ID
+					// the transport adds the server ID
+					if v, ok := rpc.Command.(*raft.RequestVoteRequest); ok {
 						if string(v.Addr) != string(v.ID)+"@"+string(fromA.Addr) {
 							t.Errorf("the candidate is %q", v.Addr)
 						}
@@ -182,8 +186,8 @@ func appendEntries(r *RaftTransport, req any) (any, error) {
 	return resp, r.AppendEntries("b", "b", req.(*raft.AppendEntriesRequest), resp)
 }
 
-// A snapshot of 20 MiB arrives complete, although the host's server accepts at most 4 MiB per
-// message, and further calls work.
+// A snapshot of 20 MiB arrives complete, although the host's server accepts at
+// most 4 MiB per message, and further calls work.
 func TestRaft_Snapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRaftPair(t, nil)
@@ -208,8 +212,8 @@ func TestRaft_Snapshot(t *testing.T) {
 
 func sha256Sum(b []byte) []byte { s := sha256.Sum256(b); return s[:] }
 
-// Heartbeats go to Consumer although raft has set a handler for them (hashicorp/raft#695), and
-// there is no pipeline (#611, #612).
+// Heartbeats go to Consumer although raft has set a handler for them
+// (hashicorp/raft#695), and there is no pipeline (#611, #612).
 func TestRaft_NoFastPath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRaftPair(t, nil)
@@ -259,7 +263,8 @@ func (j blockedConn) Write(b []byte) (int, error) {
 	return j.Conn.Write(b)
 }
 
-// While a snapshot is blocked for longer than any lease, heartbeats and votes are not delayed.
+// While a snapshot is blocked for longer than any lease, heartbeats and votes
+// are not delayed.
 func TestRaft_SeparateConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		open := make(chan struct{})
@@ -313,8 +318,8 @@ func TestRaft_SeparateConnections(t *testing.T) {
 	})
 }
 
-// The leader's machine vanishes during a snapshot. The follower, which processes no calls during
-// that time, notices within seconds.
+// The leader's machine vanishes during a snapshot. The follower, which
+// processes no calls during that time, notices within seconds.
 func TestRaft_SnapshotLeaderVanishes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRaftPair(t, nil)
@@ -348,7 +353,8 @@ func (endlessSnapshot) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// If an authenticated node sends invalid data, it loses its tunnel. Other tunnels are not affected.
+// If an authenticated node sends invalid data, it loses its tunnel. Other
+// tunnels are not affected.
 func TestRaft_Garbage(t *testing.T) {
 	for name, garbage := range map[string][]byte{
 		"an unknown call":    {0xff},
@@ -384,8 +390,8 @@ func TestRaft_Garbage(t *testing.T) {
 	}
 }
 
-// Close ends current calls on both sides immediately. Later calls fail until a new transport uses
-// the same tunnels.
+// Close ends current calls on both sides immediately. Later calls fail until a
+// new transport uses the same tunnels.
 func TestRaft_Close(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRaftPair(t, nil)
@@ -428,9 +434,10 @@ func TestRaft_Close(t *testing.T) {
 	})
 }
 
-// The first call reaches a server that is either at the address from lookupAddr or at the one in
-// raft's configuration. Another node at the wrong address is not mistaken for it, and a wrong
-// address without an answer leaves enough time for the right one.
+// The first call reaches a server that is either at the address from lookupAddr
+// or at the one in raft's configuration. Another node at the wrong address is
+// not mistaken for it, and a wrong address without an answer leaves enough time
+// for the right one.
 func TestRaft_Moved(t *testing.T) {
 	for name, tt := range map[string]struct {
 		known, configured string
@@ -473,8 +480,9 @@ func TestRaft_Moved(t *testing.T) {
 	}
 }
 
-// TestRaft_LogsFailures lets calls with entries fail. The transport logs one warning after failureLogDelay, and one line when
-// a call succeeds. Failures before and after a long time without calls are different periods.
+// TestRaft_LogsFailures lets calls with entries fail. The transport logs one
+// warning after failureLogDelay, and one line when a call succeeds. Failures
+// before and after a long time without calls are different periods.
 func TestRaft_LogsFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core, logs := observer.New(zap.InfoLevel)

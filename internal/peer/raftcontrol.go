@@ -30,8 +30,8 @@ func (l controlStreamLayer) Dial(target raft.ServerAddress, timeout time.Duratio
 //
 // A server announces the end with GOAWAY, for example after MaxConnectionAge.
 // After the grace period, a gRPC server stays silent for a second before it
-// closes the connection. The followers would elect another leader each time, and
-// the new leader would begin all transfers again. So controlConn opens a
+// closes the connection. The followers would elect another leader each time,
+// and the new leader would begin all transfers again. So controlConn opens a
 // successor after GOAWAY, and changes to it between two calls.
 //
 // raft uses a connection on one goroutine at a time.

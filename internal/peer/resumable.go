@@ -58,13 +58,15 @@ type resumableConn struct {
 	readDeadline  *deadline
 	writeDeadline *deadline
 
-	mu          sync.Mutex // guards the fields below
-	tunnel      *Conn      // nil while the tunnel is broken
-	unacked     [][]byte   // written frames that the other end has not read, with room for the acknowledgment
-	acked       uint64     // number of frames that the other end has read
-	lastAck     time.Time  // see lastProgress
-	read        uint64     // number of frames that Read has taken
-	ackSent     uint64     // value of read in the last frame that was sent
+	mu     sync.Mutex // guards the fields below
+	tunnel *Conn      // nil while the tunnel is broken
+	// written frames that the other end has not read, with room for the
+	// acknowledgment
+	unacked     [][]byte
+	acked       uint64    // number of frames that the other end has read
+	lastAck     time.Time // see lastProgress
+	read        uint64    // number of frames that Read has taken
+	ackSent     uint64    // value of read in the last frame that was sent
 	ackSentTime time.Time
 }
 
@@ -204,7 +206,8 @@ func (c *resumableConn) sendFrames(tunnel *Conn, next uint64) {
 	}
 }
 
-// frameAt returns the frame with a number, if it is written and not acknowledged.
+// frameAt returns the frame with a number, if it is written and not
+// acknowledged.
 func (c *resumableConn) frameAt(number uint64) (frame []byte, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -354,8 +357,8 @@ func (c *resumableConn) currentTunnel() *Conn {
 }
 
 // lastProgress returns when the other end has last acknowledged a part of the
-// written frames. An acknowledgment of all frames does not count, because it also
-// comes with a refusal.
+// written frames. An acknowledgment of all frames does not count, because it
+// also comes with a refusal.
 func (c *resumableConn) lastProgress() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()

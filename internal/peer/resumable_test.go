@@ -48,7 +48,8 @@ func (p *resumablePair) close() {
 	p.bConns.close()
 }
 
-// resetOften resets the connections between a and b at random times, until the test ends.
+// resetOften resets the connections between a and b at random times, until the
+// test ends.
 func resetOften(t *testing.T, n *simnet.Net, maxPause time.Duration) {
 	var resetter sync.WaitGroup
 	t.Cleanup(resetter.Wait)
@@ -164,7 +165,8 @@ func (c resettingConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// New tunnels are no progress. A connection fails if none of them delivers its data.
+// New tunnels are no progress. A connection fails if none of them delivers its
+// data.
 func TestResumableConn_NoProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dials := 0
@@ -178,7 +180,8 @@ func TestResumableConn_NoProgress(t *testing.T) {
 				return resettingConn{c}, err
 			}
 		})
-		_, _ = p.dialed.Write(make([]byte, 3000))                                    // Read fails otherwise
+		// Read fails otherwise
+		_, _ = p.dialed.Write(make([]byte, 3000))
 		_ = p.dialed.SetReadDeadline(time.Now().Add(keepaliveTimeout + time.Second)) // never fails
 		if _, err := p.dialed.Read(make([]byte, 1)); !errors.Is(err, errKeepaliveTimeout) {
 			t.Errorf("got %v", err)

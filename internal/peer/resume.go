@@ -125,7 +125,8 @@ func (s *resumableConns) accept(tunnel *Conn) net.Conn {
 	switch {
 	case err == nil && c == nil && len(frame) == nonceSize:
 		c, _ := s.start(tunnel, nonce, (*resumableConn).awaitTunnel) // nil after close
-		_, _ = tunnel.Write(make([]byte, ackSize))                   // c has nothing to send yet; its ReadFrame returns an error
+		// c has nothing to send yet; its ReadFrame returns an error
+		_, _ = tunnel.Write(make([]byte, ackSize))
 		return c
 	case err == nil && c != nil && len(received) == ackSize:
 		c.offer(resumeOffer{tunnel, binary.BigEndian.Uint64(received)})
@@ -153,7 +154,8 @@ func (c *resumableConn) offer(o resumeOffer) {
 func (c *resumableConn) awaitTunnel() (*Conn, uint64, error) {
 	select {
 	case o := <-c.offers:
-		_, _ = o.tunnel.Write(binary.BigEndian.AppendUint64(nil, c.received)) // ReadFrame returns the reason
+		// ReadFrame returns the reason
+		_, _ = o.tunnel.Write(binary.BigEndian.AppendUint64(nil, c.received))
 		return o.tunnel, o.peerReceived, nil
 	case <-time.After(resumeTimeout):
 	case <-c.ended:

@@ -15,13 +15,16 @@ import (
 	"example.com/chat/internal/peer/peerpb"
 )
 
-// SignalsFunc receives a stream of signals from the server with a node ID. It calls next until that fails, and returns the error.
+// SignalsFunc receives a stream of signals from the server with a node ID. It
+// calls next until that fails, and returns the error.
 type SignalsFunc func(from string, next func() (node.SignalFrame, error)) error
 
-// SendSignals opens a stream to a server, and sends frames until they end or the stream fails. frames is called when the
-// connection exists, with a context that ends with the stream.
+// SendSignals opens a stream to a server, and sends frames until they end or
+// the stream fails. frames is called when the connection exists, with a context
+// that ends with the stream.
 //
-// The stream has its own tunnel, so that signals never wait in the same buffer as forwarded commands.
+// The stream has its own tunnel, so that signals never wait in the same buffer
+// as forwarded commands.
 func (c *Calls) SendSignals(ctx context.Context, id, addr string, frames func(context.Context) iter.Seq[node.SignalFrame]) error {
 	conn, err := grpcdial.New(id+"@"+addr, nil, c.dialTunnel, 0) // the tunnel uses TLS
 	if err != nil {

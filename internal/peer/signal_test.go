@@ -14,7 +14,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// Frames arrive unchanged, but only while their sender is a server of the cluster.
+// Frames arrive unchanged, but only while their sender is a server of the
+// cluster.
 func TestSendSignals_OnlyServers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		frame := node.SignalFrame{

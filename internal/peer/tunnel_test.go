@@ -82,7 +82,8 @@ func TestConn_Conformance(t *testing.T) {
 	})
 }
 
-// Frames that Write sends fit into a buffer of 32 KiB, with their headers and tags.
+// Frames that Write sends fit into a buffer of 32 KiB, with their headers and
+// tags.
 func TestConn_FullFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, sent, end := newScriptedConn()
@@ -142,8 +143,9 @@ func TestConn_Bound(t *testing.T) {
 	})
 }
 
-// Each Dial returns, with or without an error, if its connection breaks meanwhile. With streams
-// that were not bound to their connection, time stood still in this test in nine of twelve runs.
+// Each Dial returns, with or without an error, if its connection breaks
+// meanwhile. With streams that were not bound to their connection, time stood
+// still in this test in nine of twelve runs.
 func TestDial_ConnectionBreaks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, b, _ := newPair(t, func(a, _ *Options) {
@@ -169,7 +171,8 @@ func TestDial_ConnectionBreaks(t *testing.T) {
 	})
 }
 
-// Up to bufferedFrames frames are received before they are read, and are returned in order.
+// Up to bufferedFrames frames are received before they are read, and are
+// returned in order.
 func TestConn_ReceiveBuffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var frames [][]byte
@@ -179,7 +182,8 @@ func TestConn_ReceiveBuffer(t *testing.T) {
 		c, _, end := newScriptedConn(frames...)
 		defer end()
 		synctest.Wait()
-		if left := len(c.stream.(*scriptedStream).in); left != len(frames)-bufferedFrames-1 { // receiveLoop holds one more
+		// receiveLoop holds one more
+		if left := len(c.stream.(*scriptedStream).in); left != len(frames)-bufferedFrames-1 {
 			t.Errorf("%d of %d frames are left", left, len(frames))
 		}
 		for _, want := range frames {
@@ -190,8 +194,8 @@ func TestConn_ReceiveBuffer(t *testing.T) {
 	})
 }
 
-// Up to bufferedFrames frames are written before they are sent. After Close, all of them are sent
-// in order before this side ends.
+// Up to bufferedFrames frames are written before they are sent. After Close,
+// all of them are sent in order before this side ends.
 func TestConn_SendBuffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -282,7 +286,8 @@ func TestTunnel_Refuses(t *testing.T) {
 	}
 }
 
-// A recorded tunnel cannot be replayed, because the recording has no proof for the new nonce.
+// A recorded tunnel cannot be replayed, because the recording has no proof for
+// the new nonce.
 func TestTunnel_Replay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, _, accepted := newPair(t, nil)
@@ -299,7 +304,8 @@ func TestTunnel_Replay(t *testing.T) {
 		}
 		stream := openUnauthenticatedStream(t, n)
 		for _, frame := range recorded {
-			_ = stream.Send(&peerpb.TunnelRequest{Data: frame}) // Recv returns the reason if it fails
+			// Recv returns the reason if it fails
+			_ = stream.Send(&peerpb.TunnelRequest{Data: frame})
 		}
 		_, _ = stream.Recv() // the nonce
 		if _, err := stream.Recv(); status.Code(err) != codes.Unauthenticated {
@@ -311,8 +317,8 @@ func TestTunnel_Replay(t *testing.T) {
 	})
 }
 
-// dialRecorded opens a tunnel from a to node b like Dial, and records the frames in both
-// directions.
+// dialRecorded opens a tunnel from a to node b like Dial, and records the
+// frames in both directions.
 func dialRecorded(t *testing.T, a *Tunnels, p Purpose, sent, received *[][]byte) *Conn {
 	t.Helper()
 	pooled, err := a.acquireConn(poolKey{"b", p})
@@ -381,8 +387,8 @@ func openStream(t *testing.T, cc *grpc.ClientConn) grpc.BidiStreamingClient[peer
 	return s
 }
 
-// A caller without the secret gets an error and no tunnel, immediately or when the handshake times
-// out.
+// A caller without the secret gets an error and no tunnel, immediately or when
+// the handshake times out.
 func TestTunnel_Stranger(t *testing.T) {
 	for name, tt := range map[string]struct {
 		frames [][]byte
@@ -403,7 +409,8 @@ func TestTunnel_Stranger(t *testing.T) {
 				stream := openUnauthenticatedStream(t, n)
 				start := time.Now()
 				for _, f := range tt.frames {
-					_ = stream.Send(&peerpb.TunnelRequest{Data: f}) // Recv returns the reason if it fails
+					// Recv returns the reason if it fails
+					_ = stream.Send(&peerpb.TunnelRequest{Data: f})
 				}
 				_, err := stream.Recv()
 				if got := status.Code(err); got != tt.want {
@@ -431,7 +438,8 @@ func TestTunnel_SlowHandshake(t *testing.T) {
 		start := time.Now()
 		go func() {
 			time.Sleep(handshakeTimeout - time.Millisecond)
-			_ = stream.Send(&peerpb.TunnelRequest{Data: recorded[0]}) // Recv returns the reason if it fails
+			// Recv returns the reason if it fails
+			_ = stream.Send(&peerpb.TunnelRequest{Data: recorded[0]})
 		}()
 		_, err := stream.Recv() // the nonce
 		if err == nil {
@@ -449,7 +457,8 @@ func TestTunnel_CallerFails(t *testing.T) {
 		core, logs := observer.New(zap.WarnLevel)
 		n, a, _, _ := newPair(t, func(_, b *Options) {
 			b.Logger = zap.New(core)
-			b.ClusterID = func() string { time.Sleep(time.Millisecond); return "c" } // b answers late
+			// b answers late
+			b.ClusterID = func() string { time.Sleep(time.Millisecond); return "c" }
 		})
 		var recorded [][]byte
 		_ = dialRecorded(t, a, Call, &recorded, nil).Close() // never fails
@@ -489,7 +498,8 @@ func TestTunnel_DisabledPurpose(t *testing.T) {
 	})
 }
 
-// Disable ends the tunnels of one purpose on both sides immediately, and no others.
+// Disable ends the tunnels of one purpose on both sides immediately, and no
+// others.
 func TestTunnel_Disable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b, accepted := newPair(t, nil)
@@ -520,8 +530,8 @@ func TestTunnel_Disable(t *testing.T) {
 	})
 }
 
-// The other side does not read. Write ends at its deadline, Close returns immediately, and the
-// stream ends after closeTimeout.
+// The other side does not read. Write ends at its deadline, Close returns
+// immediately, and the stream ends after closeTimeout.
 func TestTunnel_StuckPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b, accepted := newPair(t, nil)
@@ -551,8 +561,8 @@ func TestTunnel_StuckPeer(t *testing.T) {
 	})
 }
 
-// A connection loses all packets, but a new one would work. It is replaced within seconds, while
-// TCP would need a quarter of an hour.
+// A connection loses all packets, but a new one would work. It is replaced
+// within seconds, while TCP would need a quarter of an hour.
 func TestTunnel_DeadConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, _, _ := newPair(t, nil)

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/zap"
 )
 
-// Without a secret, the only proof is a certificate that TLS has verified and that is valid for the
-// node ID.
+// Without a secret, the only proof is a certificate that TLS has verified and
+// that is valid for the node ID.
 func TestVerifyPeer(t *testing.T) {
 	authority := newAuthority(t)
 	cert, err := x509.ParseCertificate(authority.issue(t, "n1")[0].Certificate[0])

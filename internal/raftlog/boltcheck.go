@@ -13,15 +13,19 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// checkBolt checks all pages in use of a bbolt file before bbolt opens it, because bbolt does not handle some damage:
+// checkBolt checks all pages in use of a bbolt file before bbolt opens it,
+// because bbolt does not handle some damage:
 //
-//   - It searches for free pages in a goroutine of its own, where a damaged length ends the process.
-//   - If one of the two meta pages is damaged, it uses the other one, and so loses the last transaction, with a vote that may
-//     have been given.
-//   - If the file is shorter than its pages, reading the missing part is a bus error.
+//   - It searches for free pages in a goroutine of its own, where a damaged
+//     length ends the process.
+//   - If one of the two meta pages is damaged, it uses the other one, and so
+//     loses the last transaction, with a vote that may have been given.
+//   - If the file is shorter than its pages, reading the missing part is a bus
+//     error.
 //
-// A power cut causes none of these. bbolt syncs all pages of a transaction before it writes the meta page. The 80 bytes at
-// the beginning of that page are in one sector, which a disk writes as a whole.
+// A power cut causes none of these. bbolt syncs all pages of a transaction
+// before it writes the meta page. The 80 bytes at the beginning of that page
+// are in one sector, which a disk writes as a whole.
 func checkBolt(path string) (err error) {
 	for range 3 { // another process may have the file open and write the pages
 		if err = checkBoltOnce(path); !errors.Is(err, chaterr.ErrCorrupt) {
@@ -60,7 +64,8 @@ func checkBoltOnce(path string) error {
 	return c.checkPage(newest.root)
 }
 
-// Format of a bbolt file. Numbers have the byte order of the machine, and sizes are in bytes:
+// Format of a bbolt file. Numbers have the byte order of the machine, and sizes
+// are in bytes:
 //
 //	page          number (8), kind (2), number of elements (2), number of continuation pages (4), elements
 //	meta page     magic, version, page size, flags (4 each), root, sequence, free list, number of pages,
@@ -136,7 +141,8 @@ func (c *pageChecker) checkPage(number uint64) error {
 	return nil
 }
 
-// treeNode is a page with its continuation pages, or the page in the value of a small bucket.
+// treeNode is a page with its continuation pages, or the page in the value of a
+// small bucket.
 type treeNode struct {
 	checker      *pageChecker
 	first        []byte // the beginning, which has been read

@@ -11,11 +11,13 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// checksumStore stores a CRC32C with each entry and value, because neither raft nor raft-boltdb does. Otherwise, a bit that
-// flips on the disk could be applied, or sent to followers. Reading fails with chaterr.ErrCorrupt if the checksum differs or
-// the data cannot be decoded.
+// checksumStore stores a CRC32C with each entry and value, because neither raft
+// nor raft-boltdb does. Otherwise, a bit that flips on the disk could be
+// applied, or sent to followers. Reading fails with chaterr.ErrCorrupt if the
+// checksum differs or the data cannot be decoded.
 //
-// The checksum of an entry follows its Extensions, because raft decodes the Data of configuration entries itself.
+// The checksum of an entry follows its Extensions, because raft decodes the
+// Data of configuration entries itself.
 type checksumStore struct{ Store }
 
 const checksumSize = crc32.Size
@@ -25,7 +27,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // StoreLog appends an entry.
 func (s checksumStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs appends entries. It stores copies, because raft continues to use the entries.
+// StoreLogs appends entries. It stores copies, because raft continues to use
+// the entries.
 func (s checksumStore) StoreLogs(logs []*raft.Log) error {
 	copies := make([]raft.Log, len(logs))
 	stored := make([]*raft.Log, len(logs))
@@ -62,8 +65,8 @@ func (s checksumStore) GetLog(index uint64, l *raft.Log) error {
 	return nil
 }
 
-// entryChecksum covers all fields that raft reads. It includes their lengths, so that no byte can move from one field to the
-// next.
+// entryChecksum covers all fields that raft reads. It includes their lengths,
+// so that no byte can move from one field to the next.
 func entryChecksum(l *raft.Log) uint32 {
 	var head [33]byte
 	binary.BigEndian.PutUint64(head[0:], l.Index)

@@ -17,8 +17,10 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// entryStore keeps raft's log entries in Pebble, by index. A batch of entries needs one fsync, of a segment file that is used
-// again. raft-boltdb would need two fsyncs, and would write whole pages. entryStore is safe for concurrent use.
+// entryStore keeps raft's log entries in Pebble, by index. A batch of entries
+// needs one fsync, of a segment file that is used again. raft-boltdb would need
+// two fsyncs, and would write whole pages. entryStore is safe for concurrent
+// use.
 type entryStore struct {
 	db    *pebble.DB
 	fault atomic.Pointer[error] // the first failed write; nothing is written after it
@@ -34,11 +36,14 @@ type segment struct {
 
 var _ raft.LogStore = (*entryStore)(nil)
 
-// randomSegmentSize returns the size at which Pebble begins another segment and writes the remaining entries of the last one
-// to a table. It is random, so that the nodes of a cluster do not do this at the same time (see storeOptions in package fsm).
+// randomSegmentSize returns the size at which Pebble begins another segment and
+// writes the remaining entries of the last one to a table. It is random, so
+// that the nodes of a cluster do not do this at the same time (see storeOptions
+// in package fsm).
 func randomSegmentSize() uint64 { return 6<<20 + rand.Uint64N(4<<20) }
 
-// openEntryStore opens the entries in a directory. With create, it creates them if they are missing.
+// openEntryStore opens the entries in a directory. With create, it creates them
+// if they are missing.
 func openEntryStore(fs files.FS, dir string, create, readOnly bool) (*entryStore, error) {
 	s := &entryStore{}
 	db, err := files.OpenPebble(fs, dir, &pebble.Options{
@@ -166,7 +171,8 @@ func (s *entryStore) commit(fill func(*pebble.Batch) error) error {
 	if err := b.Commit(pebble.Sync); err != nil {
 		return err
 	}
-	if current != nil && current == s.segment.Load() { // otherwise the batch may be in either segment
+	// otherwise the batch may be in either segment
+	if current != nil && current == s.segment.Load() {
 		current.written.Store(true)
 	}
 	// Commit also succeeds if the write was discarded (see files.OpenPebble).
@@ -191,8 +197,9 @@ func (s *entryStore) Close() error {
 	return err
 }
 
-// An encoded entry has these fields, with their sizes in bytes: format (1), type (1), term (8), time of the append in
-// nanoseconds since 1970 or 0 (8), length of the data (4), data, extensions.
+// An encoded entry has these fields, with their sizes in bytes: format (1),
+// type (1), term (8), time of the append in nanoseconds since 1970 or 0 (8),
+// length of the data (4), data, extensions.
 const (
 	entryFormat     = 1
 	entryHeaderSize = 1 + 1 + 8 + 8 + 4

@@ -16,7 +16,8 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// The fields of entries are the same after the store was closed and opened again.
+// The fields of entries are the same after the store was closed and opened
+// again.
 func TestEntryStore_Reopened(t *testing.T) {
 	on := files.FS{FS: vfs.NewMem()}
 	var want []*raft.Log
@@ -53,7 +54,8 @@ func TestEntryStore_Reopened(t *testing.T) {
 	}
 }
 
-// Only the newest entries of a long log are read. The size of the others is estimated.
+// Only the newest entries of a long log are read. The size of the others is
+// estimated.
 func TestEntryStore_LongLog(t *testing.T) {
 	const entries, size = 1000, 1000
 	s, err := openEntryStore(files.FS{FS: vfs.NewMem()}, "log", true, false)
@@ -78,7 +80,8 @@ func TestEntryStore_LongLog(t *testing.T) {
 	}
 }
 
-// Stores that receive the same entries do not all begin their segments at the same entries.
+// Stores that receive the same entries do not all begin their segments at the
+// same entries.
 func TestEntryStore_Segments(t *testing.T) {
 	segments := map[string]int{}
 	for range 8 {

@@ -12,15 +12,18 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// failStopStore stops the node, but not the process, at the first operation that fails or takes too long.
+// failStopStore stops the node, but not the process, at the first operation
+// that fails or takes too long.
 //
-// Raft itself panics if it cannot write a vote or a term or cannot read a committed entry (raft.go, setCurrentTerm and
-// processLogs). It elects a leader whose log cannot be written again and again (hashicorp/raft#614), and a leader whose disk
-// hangs remains the leader (#503, #666).
+// Raft itself panics if it cannot write a vote or a term or cannot read a
+// committed entry (raft.go, setCurrentTerm and processLogs). It elects a leader
+// whose log cannot be written again and again (hashicorp/raft#614), and a
+// leader whose disk hangs remains the leader (#503, #666).
 //
-// After a failed fsync, the contents of the disk are unknown, so no operation is repeated. The goroutine that called the
-// operation ends, so that raft never sees the error. An operation that hangs is not interrupted: its goroutine ends when it
-// returns.
+// After a failed fsync, the contents of the disk are unknown, so no operation
+// is repeated. The goroutine that called the operation ends, so that raft never
+// sees the error. An operation that hangs is not interrupted: its goroutine
+// ends when it returns.
 type failStopStore struct {
 	store   Store
 	timeout time.Duration
@@ -55,8 +58,9 @@ func (s *failStopStore) call(name string, operation func() error) error {
 	return nil // unreachable
 }
 
-// recoverPanic returns a panic of f as an error. bbolt panics on many kinds of damage. A part of its mapped file that cannot be
-// read is a bus error, which would end the process otherwise.
+// recoverPanic returns a panic of f as an error. bbolt panics on many kinds of
+// damage. A part of its mapped file that cannot be read is a bus error, which
+// would end the process otherwise.
 func recoverPanic(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

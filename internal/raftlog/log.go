@@ -1,8 +1,10 @@
-// Package raftlog stores raft's log entries, term and vote on disk. It detects damage with checksums, and stops the node at
-// the first disk operation that fails or hangs.
+// Package raftlog stores raft's log entries, term and vote on disk. It detects
+// damage with checksums, and stops the node at the first disk operation that
+// fails or hangs.
 //
-// Log contains the data, also of a stopped node. Storage adds what a running raft needs. DESIGN.md explains the layers
-// between raft and the files, and the defects of the raft library that they prevent.
+// Log contains the data, also of a stopped node. Storage adds what a running
+// raft needs. DESIGN.md explains the layers between raft and the files, and the
+// defects of the raft library that they prevent.
 package raftlog
 
 import (
@@ -18,7 +20,8 @@ import (
 	"example.com/chat/internal/memdisk"
 )
 
-// Store contains log entries, and values under keys, such as the term and the vote.
+// Store contains log entries, and values under keys, such as the term and the
+// vote.
 type Store interface {
 	raft.LogStore
 	raft.StableStore
@@ -37,14 +40,17 @@ const (
 //	log/       raft's log entries, in Pebble
 //	raft.head  a summary of what the other two must contain
 type Location struct {
-	// Dir is the directory of raft.db. It is on the machine's disk, because raft-boltdb supports no other file system.
+	// Dir is the directory of raft.db. It is on the machine's disk, because
+	// raft-boltdb supports no other file system.
 	Dir string
-	// Memory replaces raft.db if a node keeps its data in memory. Otherwise it is nil.
+	// Memory replaces raft.db if a node keeps its data in memory. Otherwise it
+	// is nil.
 	Memory *memdisk.Disk
 	// FS is the file system of all other files, and Path is their directory.
 	FS   files.FS
 	Path string
-	// WrapStore lets tests inject faults between the summary and the other files. Otherwise it is nil.
+	// WrapStore lets tests inject faults between the summary and the other
+	// files. Otherwise it is nil.
 	WrapStore func(Store) Store
 }
 
@@ -52,8 +58,9 @@ func (l Location) boltPath() string    { return filepath.Join(l.Dir, boltFile) }
 func (l Location) entriesPath() string { return filepath.Join(l.Path, entriesDir) }
 func (l Location) summaryPath() string { return filepath.Join(l.Path, summaryFile) }
 
-// Log is a raft log on disk, with checksums for all entries and values. Values must be used by one goroutine at a time, as
-// raft does. Everything else is safe for concurrent use.
+// Log is a raft log on disk, with checksums for all entries and values. Values
+// must be used by one goroutine at a time, as raft does. Everything else is
+// safe for concurrent use.
 type Log struct {
 	Store
 	files *summarizedStore // nil after New
@@ -66,8 +73,10 @@ func newLog(s Store, f *summarizedStore) *Log {
 	return &Log{Store: &voteStore{Store: checksumStore{batchedDeletes{s}}}, files: f}
 }
 
-// Open opens and locks a log. With create, it creates missing files. It fails with chaterr.ErrDataDirInUse if the log is
-// locked, and with chaterr.ErrCorrupt if the log is damaged or has lost entries, its term or its vote.
+// Open opens and locks a log. With create, it creates missing files. It fails
+// with chaterr.ErrDataDirInUse if the log is locked, and with
+// chaterr.ErrCorrupt if the log is damaged or has lost entries, its term or its
+// vote.
 func (l Location) Open(create bool) (*Log, error) {
 	if l.Memory != nil {
 		return l.openFiles(create)
@@ -108,8 +117,8 @@ func (l *Log) ExtentAtOpen() Extent {
 	return l.files.extentAtOpen
 }
 
-// Flush writes the entries of the current Pebble segment to a table, as Pebble does when the segment is full. It does not
-// wait.
+// Flush writes the entries of the current Pebble segment to a table, as Pebble
+// does when the segment is full. It does not wait.
 func (l *Log) Flush() error {
 	_, err := l.files.entries.db.AsyncFlush()
 	return err
@@ -138,10 +147,12 @@ func Term(s raft.StableStore) (uint64, error) {
 // SetTerm stores raft's current term. Raft must not be running.
 func SetTerm(s raft.StableStore, term uint64) error { return s.SetUint64([]byte(termKey), term) }
 
-// notFound is the text of the error that a raft.StableStore returns for a missing key. Raft compares the text.
+// notFound is the text of the error that a raft.StableStore returns for a
+// missing key. Raft compares the text.
 const notFound = "not found"
 
-// isNotFound reports whether err means that an entry or a value does not exist, and not that reading has failed.
+// isNotFound reports whether err means that an entry or a value does not exist,
+// and not that reading has failed.
 func isNotFound(err error) bool {
 	return errors.Is(err, raft.ErrLogNotFound) || err != nil && err.Error() == notFound
 }

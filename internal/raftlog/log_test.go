@@ -22,7 +22,8 @@ type testLog struct {
 	dir string
 }
 
-// openTestLog opens a new log. The test closes it at its end, if it is still open.
+// openTestLog opens a new log. The test closes it at its end, if it is still
+// open.
 func openTestLog(t testing.TB, dir string) testLog {
 	t.Helper()
 	l, err := diskLocation(dir).Open(true)
@@ -37,7 +38,8 @@ func diskLocation(dir string) Location {
 	return Location{Dir: dir, FS: files.FS{FS: files.Disk}, Path: dir}
 }
 
-// Open completes a log whose creation was interrupted by a power cut. It refuses damage that no power cut causes.
+// Open completes a log whose creation was interrupted by a power cut. It
+// refuses damage that no power cut causes.
 func TestLocation_OpenDamaged(t *testing.T) {
 	const create = true
 	for name, tt := range map[string]struct {

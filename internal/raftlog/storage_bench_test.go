@@ -11,7 +11,8 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// BenchmarkStorage stores batches of entries of 300 bytes and deletes old entries, as a running node does.
+// BenchmarkStorage stores batches of entries of 300 bytes and deletes old
+// entries, as a running node does.
 func BenchmarkStorage(b *testing.B) {
 	for _, batch := range []int{1, 16, 64, 1024} {
 		b.Run(fmt.Sprint("batch=", batch), func(b *testing.B) {

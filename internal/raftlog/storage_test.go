@@ -14,7 +14,8 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// SetSnapshot makes the snapshot's entry readable, never hides a stored entry, and deletes entries that conflict.
+// SetSnapshot makes the snapshot's entry readable, never hides a stored entry,
+// and deletes entries that conflict.
 func TestStorage_SetSnapshot(t *testing.T) {
 	for name, tt := range map[string]struct {
 		log         []*raft.Log
@@ -88,8 +89,8 @@ func returns(f func()) (ok bool) {
 	return ok
 }
 
-// The first error or panic is reported and ends the calling goroutine. So does each later call, but not the error for a
-// missing entry or value.
+// The first error or panic is reported and ends the calling goroutine. So does
+// each later call, but not the error for a missing entry or value.
 func TestFailStopStore_Fails(t *testing.T) {
 	ioError := errors.New("input/output error")
 	for name, damage := range map[string]func(*faultyStore){
@@ -99,7 +100,8 @@ func TestFailStopStore_Fails(t *testing.T) {
 			inner := &faultyStore{Store: raft.NewInmemStore()}
 			var reported []error
 			s := newFailStopStore(inner, time.Minute, func(err error) { reported = append(reported, err) })
-			if err := s.GetLog(1, new(raft.Log)); err != raft.ErrLogNotFound { // raft compares with ==
+			// raft compares with ==
+			if err := s.GetLog(1, new(raft.Log)); err != raft.ErrLogNotFound {
 				t.Errorf("missing entry: got %v", err)
 			}
 			if _, err := s.Get([]byte("none")); err == nil || err.Error() != notFound {
@@ -120,7 +122,8 @@ func TestFailStopStore_Fails(t *testing.T) {
 	}
 }
 
-// A call that takes too long is reported, and ends its goroutine when it returns.
+// A call that takes too long is reported, and ends its goroutine when it
+// returns.
 func TestFailStopStore_Hangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inner := &faultyStore{Store: raft.NewInmemStore()}
@@ -147,7 +150,8 @@ func TestFailStopStore_Hangs(t *testing.T) {
 	})
 }
 
-// A part of raft.db that cannot be read is reported, and does not end the process.
+// A part of raft.db that cannot be read is reported, and does not end the
+// process.
 func TestStorage_BusError(t *testing.T) {
 	l := openTestLog(t, t.TempDir())
 	values := make([]byte, 100<<10)
@@ -167,7 +171,8 @@ func TestStorage_BusError(t *testing.T) {
 	}
 }
 
-// Entries and values are the same for raft after the log was closed and opened again.
+// Entries and values are the same for raft after the log was closed and opened
+// again.
 func TestStorage_Reopened(t *testing.T) {
 	dir := t.TempDir()
 	for round := range 2 {

@@ -23,14 +23,17 @@ import (
 	"example.com/chat/internal/memdisk"
 )
 
-// summarizedStore keeps entries in Pebble and values in raft-boltdb, and a summary of both in a third file.
+// summarizedStore keeps entries in Pebble and values in raft-boltdb, and a
+// summary of both in a third file.
 //
-// Without it, some damage would not be noticed. bbolt has no checksums below its two meta pages, so a flipped bit can remove
-// the vote. Pebble treats damage at the end of a segment as a write that a power cut has interrupted.
+// Without it, some damage would not be noticed. bbolt has no checksums below
+// its two meta pages, so a flipped bit can remove the vote. Pebble treats
+// damage at the end of a segment as a write that a power cut has interrupted.
 //
-// The summary needs no fsync: it is written after each change, so after a power cut it promises less than the stores
-// contain, never more. Only before a change removes something that it promises, it is updated and synced. summarizedStore is
-// safe for concurrent use.
+// The summary needs no fsync: it is written after each change, so after a power
+// cut it promises less than the stores contain, never more. Only before a
+// change removes something that it promises, it is updated and synced.
+// summarizedStore is safe for concurrent use.
 type summarizedStore struct {
 	Store        // the entries and values; tests wrap them
 	entries      *entryStore
@@ -46,7 +49,8 @@ type summarizedStore struct {
 
 var _ Store = (*summarizedStore)(nil)
 
-// valueStore is raft-boltdb, or its replacement in memory. It also holds the lock of the log.
+// valueStore is raft-boltdb, or its replacement in memory. It also holds the
+// lock of the log.
 type valueStore interface {
 	raft.StableStore
 	io.Closer
@@ -57,8 +61,9 @@ var (
 	_ valueStore = (*memdisk.Log)(nil)
 )
 
-// contents summarizes a log. The summary contains it in JSON, with its length before it and a CRC32C after it. It is smaller
-// than a sector, which a disk writes as a whole.
+// contents summarizes a log. The summary contains it in JSON, with its length
+// before it and a CRC32C after it. It is smaller than a sector, which a disk
+// writes as a whole.
 type contents struct {
 	Format int               `json:"format"`
 	First  uint64            `json:"first"` // 0 if there are no entries
@@ -68,7 +73,8 @@ type contents struct {
 
 const summaryFormat = 1
 
-// summarizedKeys are the keys of the values that raft must never lose. Both values begin with a term, which only grows.
+// summarizedKeys are the keys of the values that raft must never lose. Both
+// values begin with a term, which only grows.
 var summarizedKeys = []string{termKey, voteKey}
 
 func (c contents) has(index uint64) bool { return c.First != 0 && c.First <= index && index <= c.Last }
@@ -82,7 +88,8 @@ func (c contents) encode() ([]byte, error) {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli)), nil
 }
 
-// decodeContents decodes the summary. The rest of a longer, earlier version may follow in b.
+// decodeContents decodes the summary. The rest of a longer, earlier version may
+// follow in b.
 func decodeContents(b []byte) (c contents, ok bool) {
 	if len(b) < 4 {
 		return c, false
@@ -94,7 +101,8 @@ func decodeContents(b []byte) (c contents, ok bool) {
 	return c, json.Unmarshal(b[4:n], &c) == nil && c.Format == summaryFormat
 }
 
-// checkPromised returns an error if something is missing that an earlier summary has promised.
+// checkPromised returns an error if something is missing that an earlier
+// summary has promised.
 func (c contents) checkPromised(promised contents) error {
 	if promised.Last > c.Last {
 		return fmt.Errorf("%s ends with entry %d, and had entry %d: %w", entriesDir, c.Last, promised.Last, chaterr.ErrCorrupt)
@@ -124,7 +132,8 @@ func (c contents) withEntries(logs []*raft.Log) (contents, error) {
 	return c, nil
 }
 
-// withoutEntries returns the contents after a range of entries was deleted, which must include an end of the log.
+// withoutEntries returns the contents after a range of entries was deleted,
+// which must include an end of the log.
 func (c contents) withoutEntries(low, high uint64) (contents, error) {
 	from, to := max(low, c.First), min(high, c.Last)
 	switch {
@@ -150,7 +159,8 @@ func (c contents) withValue(key, value []byte) contents {
 	return c
 }
 
-// openStores opens raft-boltdb, which locks the log, and Pebble. It compares them with the summary.
+// openStores opens raft-boltdb, which locks the log, and Pebble. It compares
+// them with the summary.
 func (l Location) openStores(create, readOnly bool) (*summarizedStore, error) {
 	values, err := l.openValues(readOnly)
 	if err != nil {
@@ -220,8 +230,9 @@ func (s *summarizedStore) readContents() (c contents, err error) {
 	return c, nil
 }
 
-// checkSummary compares the contents with the summary. A damaged summary promises nothing. The summary is created before the first
-// term, so a missing one was deleted, possibly to hide that entries are lost.
+// checkSummary compares the contents with the summary. A damaged summary
+// promises nothing. The summary is created before the first term, so a missing
+// one was deleted, possibly to hide that entries are lost.
 func (s *summarizedStore) checkSummary(fsys files.FS, name string) error {
 	b, err := fsys.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -261,9 +272,11 @@ func (s *summarizedStore) writeSummary(c contents) error {
 	return err
 }
 
-// updateLocked calls change, which changes the contents to next. The caller holds writeLock.
+// updateLocked calls change, which changes the contents to next. The caller
+// holds writeLock.
 func (s *summarizedStore) updateLocked(next contents, change func() error) error {
-	if next.checkPromised(s.currentContents()) != nil { // after a power cut, the summary must not promise what change removes
+	// after a power cut, the summary must not promise what change removes
+	if next.checkPromised(s.currentContents()) != nil {
 		if err := errors.Join(s.writeSummary(next), s.summary.SyncData()); err != nil {
 			return err
 		}
@@ -293,8 +306,9 @@ func (s *summarizedStore) FirstIndex() (uint64, error) { return s.currentContent
 // LastIndex returns 0 if there are no entries.
 func (s *summarizedStore) LastIndex() (uint64, error) { return s.currentContents().Last, nil }
 
-// GetLog reads an entry. It fails with chaterr.ErrCorrupt if the entry is lost. raft.ErrLogNotFound would be wrong then: raft
-// would assume that a snapshot has replaced the entry, or would panic.
+// GetLog reads an entry. It fails with chaterr.ErrCorrupt if the entry is lost.
+// raft.ErrLogNotFound would be wrong then: raft would assume that a snapshot
+// has replaced the entry, or would panic.
 func (s *summarizedStore) GetLog(index uint64, e *raft.Log) error {
 	existed := s.currentContents().has(index)
 	err := s.Store.GetLog(index, e)
@@ -327,7 +341,9 @@ func (s *summarizedStore) DeleteRange(low, high uint64) error {
 		return err
 	}
 	return s.updateLocked(next, func() error {
-		s.setContents(next) // before the deletion, so that a concurrent GetLog does not report the entries as lost
+		// before the deletion, so that a concurrent GetLog does not report the
+		// entries as lost
+		s.setContents(next)
 		return s.Store.DeleteRange(low, high)
 	})
 }
@@ -344,14 +360,16 @@ func (s *summarizedStore) SetUint64(key []byte, n uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, n))
 }
 
-// Close closes the files. raft-boltdb is the last one, because it holds the lock.
+// Close closes the files. raft-boltdb is the last one, because it holds the
+// lock.
 func (s *summarizedStore) Close() error {
 	var err error
 	if s.summary != nil {
 		err = s.summary.Close()
 	}
 	if s.entries != nil {
-		err = errors.Join(err, recoverPanic(s.entries.Close)) // Pebble panics if an entry is being read
+		// Pebble panics if an entry is being read
+		err = errors.Join(err, recoverPanic(s.entries.Close))
 	}
 	return errors.Join(err, s.values.Close())
 }

@@ -10,9 +10,10 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// Verify reads the whole log of a stopped node and changes nothing. It calls report for each problem, with the file in the
-// error. It returns the first and the last index, or 0 if there are no entries, and fails with chaterr.ErrDataDirInUse if
-// the log is locked.
+// Verify reads the whole log of a stopped node and changes nothing. It calls
+// report for each problem, with the file in the error. It returns the first and
+// the last index, or 0 if there are no entries, and fails with
+// chaterr.ErrDataDirInUse if the log is locked.
 func (l Location) Verify(report func(error)) (first, last uint64, err error) {
 	err = recoverPanic(func() (err error) {
 		if err = checkBolt(l.boltPath()); err != nil {

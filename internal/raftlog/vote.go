@@ -10,16 +10,19 @@ import (
 )
 
 const (
-	// Raft writes a vote under two keys, first the term and then the candidate (raft.go, persistVote).
+	// Raft writes a vote under two keys, first the term and then the candidate
+	// (raft.go, persistVote).
 	voteTermKey      = "LastVoteTerm"
 	voteCandidateKey = "LastVoteCand"
 	// voteKey is the key of the record that contains both.
 	voteKey = "Vote"
 )
 
-// voteStore writes the term and the candidate of a vote in one record. Raft writes them one after the other. After a crash
-// between the two writes, it would give the candidate of the old vote a vote in the new term, without a comparison of their
-// logs, so that committed entries could be lost (hashicorp/raft#661).
+// voteStore writes the term and the candidate of a vote in one record. Raft
+// writes them one after the other. After a crash between the two writes, it
+// would give the candidate of the old vote a vote in the new term, without a
+// comparison of their logs, so that committed entries could be lost
+// (hashicorp/raft#661).
 //
 // Raft votes in one goroutine, and voteStore is not safe for concurrent votes.
 type voteStore struct {

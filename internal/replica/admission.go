@@ -14,7 +14,8 @@ type Rates struct {
 	RoomsPerDay                              int
 }
 
-// admission decides which commands the leader proposes. Only proposeLoop uses it, except for countExtraBytes.
+// admission decides which commands the leader proposes. Only proposeLoop uses
+// it, except for countExtraBytes.
 type admission struct {
 	messages, messageBytes, rooms *limit.Rates[uint64]     // by account
 	changes                       *limit.Rates[changeKind] // commands that do not count as messages
@@ -22,23 +23,26 @@ type admission struct {
 	knownRooms                    map[directRoom]struct{}  // exist, or were counted
 }
 
-// changeKind is a kind of command of an account. Each kind has its own rate, so that no other command can keep an account from
-// logging out, blocking or deleting.
+// changeKind is a kind of command of an account. Each kind has its own rate, so
+// that no other command can keep an account from logging out, blocking or
+// deleting.
 type changeKind struct {
 	account uint64
 	kind    int32
 }
 
 const (
-	// minChangesPerSecond is the rate of a changeKind, unless that of messages is higher. The burst allows a change in each room.
+	// minChangesPerSecond is the rate of a changeKind, unless that of messages
+	// is higher. The burst allows a change in each room.
 	minChangesPerSecond = 50
 	changeBurst         = state.MaxRooms / minChangesPerSecond * time.Second
 	// bytesPerChange is the size of a payload that counts as one more change.
 	bytesPerChange = 512
 	// extraBytesPerChange is the same for Result.ExtraBytes.
 	extraBytesPerChange = 5 << 10
-	// noSpaceSlowdown divides the rate of a changeKind while the disks are full, but not its burst. Even a command without an effect
-	// stores the ID of its operation for a day.
+	// noSpaceSlowdown divides the rate of a changeKind while the disks are
+	// full, but not its burst. Even a command without an effect stores the ID
+	// of its operation for a day.
 	noSpaceSlowdown = 500
 )
 
@@ -48,7 +52,8 @@ type directRoom struct {
 	name    string
 }
 
-// maxKnownRooms is the number of direct rooms that an admission remembers. Another room replaces any of them.
+// maxKnownRooms is the number of direct rooms that an admission remembers.
+// Another room replaces any of them.
 const maxKnownRooms = 65_536
 
 func newAdmission(r Rates) admission {
@@ -67,7 +72,8 @@ func newAdmission(r Rates) admission {
 	}
 }
 
-// admit returns the commands of a batch that this node, as the leader, may propose. It finishes the others.
+// admit returns the commands of a batch that this node, as the leader, may
+// propose. It finishes the others.
 func (r *Replica) admit(batch []*proposal) []*proposal {
 	noSpace := r.noSpace.Load()
 	admitted := batch[:0]
@@ -87,7 +93,8 @@ func (r *Replica) admit(batch []*proposal) []*proposal {
 	return admitted
 }
 
-// allowWithoutSpace counts a command while the disks are full, and reports whether it may be proposed.
+// allowWithoutSpace counts a command while the disks are full, and reports
+// whether it may be proposed.
 func (a *admission) allowWithoutSpace(p *proposal) bool {
 	c := p.command
 	return !state.AddsData(c) && (p.exempt || c.Account == 0 || a.changesWithoutSpace.Take(changeKind{c.Account, int32(c.Kind)}) == 0)
@@ -118,7 +125,8 @@ func (a *admission) checkRates(p *proposal, view func() (*state.View, error)) er
 	return nil
 }
 
-// countExtraBytes counts bytes that the size of a command does not show. A reaction writes and delivers its whole message again.
+// countExtraBytes counts bytes that the size of a command does not show. A
+// reaction writes and delivers its whole message again.
 func (a *admission) countExtraBytes(batch []*proposal, results []*state.Result) {
 	for i, p := range batch {
 		switch c, n := p.command, int(results[i].ExtraBytes); {
@@ -131,7 +139,8 @@ func (a *admission) countExtraBytes(batch []*proposal, results []*state.Result) 
 	}
 }
 
-// countNamedRoom counts a public or private room. It undoes that if the command is a retry, or if the state refuses it.
+// countNamedRoom counts a public or private room. It undoes that if the command
+// is a retry, or if the state refuses it.
 func (a *admission) countNamedRoom(p *proposal) error {
 	account, done := p.command.Account, p.done
 	if err := a.countRoom(account); err != nil {
@@ -146,8 +155,8 @@ func (a *admission) countNamedRoom(p *proposal) error {
 	return nil
 }
 
-// countDirectRoom counts a direct room unless it exists. It counts each room once, although many messages may arrive before the
-// first one has created it.
+// countDirectRoom counts a direct room unless it exists. It counts each room
+// once, although many messages may arrive before the first one has created it.
 func (a *admission) countDirectRoom(account uint64, name []byte, view func() (*state.View, error)) error {
 	if _, ok := a.knownRooms[directRoom{account, string(name)}]; ok {
 		return nil

@@ -13,7 +13,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// countAdmitted returns how often an admission accepts a command at one time, up to 2,000.
+// countAdmitted returns how often an admission accepts a command at one time,
+// up to 2,000.
 func countAdmitted(a *admission, c *state.Command) (n int) {
 	p, q := &proposal{command: c}, newProposalQueue(1, maxBatchBytes)
 	q.push(p)
@@ -23,8 +24,9 @@ func countAdmitted(a *admission, c *state.Command) (n int) {
 	return n
 }
 
-// TestAdmission_AllCommands: each command of an account has a rate, which bounds its bytes and the messages that it names. No other
-// command keeps the account from logging out.
+// TestAdmission_AllCommands: each command of an account has a rate, which
+// bounds its bytes and the messages that it names. No other command keeps the
+// account from logging out.
 func TestAdmission_AllCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		actor, kinds := state.Actor{Account: 1}, 0
@@ -47,7 +49,8 @@ func TestAdmission_AllCommands(t *testing.T) {
 			check(m.New(), 1)
 			for i := range m.Descriptor().Fields().Len() {
 				switch f, payload := m.Descriptor().Fields().Get(i), m.New(); {
-				case f.FullName() == "chat.fsm.v1.DeleteReports.reports": // only the leader proposes it
+				case f.FullName() == "chat.fsm.v1.DeleteReports.reports":
+					// only the leader proposes it
 				case f.IsList() && f.Kind() == protoreflect.Uint64Kind:
 					for range 100 {
 						payload.Mutable(f).List().Append(protoreflect.ValueOfUint64(1))
@@ -66,7 +69,8 @@ func TestAdmission_AllCommands(t *testing.T) {
 	})
 }
 
-// TestAdmission_NoSpace: while the disks are full, an account can store few IDs of operations in an hour.
+// TestAdmission_NoSpace: while the disks are full, an account can store few IDs
+// of operations in an hour.
 func TestAdmission_NoSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, allowed := newAdmission(Rates{MessagesPerSecond: 50}), 0
@@ -82,7 +86,8 @@ func TestAdmission_NoSpace(t *testing.T) {
 	})
 }
 
-// TestAdmission_DeletedReply: the deletion of a reply counts the bytes of the root, which all members receive again.
+// TestAdmission_DeletedReply: the deletion of a reply counts the bytes of the
+// root, which all members receive again.
 func TestAdmission_DeletedReply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, l := newRetentionSim(t)
@@ -98,7 +103,8 @@ func TestAdmission_DeletedReply(t *testing.T) {
 	})
 }
 
-// TestProposalQueue_Cost: small commands for many messages fill an entry, and let a cheap command of another account go first.
+// TestProposalQueue_Cost: small commands for many messages fill an entry, and
+// let a cheap command of another account go first.
 func TestProposalQueue_Cost(t *testing.T) {
 	q := newProposalQueue(1000, 1<<20)
 	expensive, _ := state.NewCommand(state.Actor{Account: 1}, nil, &state.DeleteMessages{Seqs: make([]uint64, state.MaxDelete)})

@@ -16,10 +16,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The tests in this file show defects of the library that this module avoids outside the store. Each test names the test of
-// the workaround. If one of them fails, the defect is fixed upstream, and the workaround can be removed.
+// The tests in this file show defects of the library that this module avoids
+// outside the store. Each test names the test of the workaround. If one of them
+// fails, the defect is fixed upstream, and the workaround can be removed.
 
-// bareCluster is a cluster that uses only the library. ids begins with the leader.
+// bareCluster is a cluster that uses only the library. ids begins with the
+// leader.
 type bareCluster struct {
 	testNetwork
 	ids   []string
@@ -32,7 +34,8 @@ func newBareCluster(t *testing.T, n int) *bareCluster {
 	return newBareClusterWith(t, n, 300*time.Millisecond)
 }
 
-// newBareClusterWith uses another election timeout for all nodes except the first.
+// newBareClusterWith uses another election timeout for all nodes except the
+// first.
 func newBareClusterWith(t *testing.T, n int, timeout time.Duration) *bareCluster {
 	t.Helper()
 	ids := []string{"a", "b", "c", "d", "e"}[:n]
@@ -69,8 +72,9 @@ func (b *bareCluster) disconnect(x, y string) {
 	b.testNetwork[y].Disconnect(raft.ServerAddress(x))
 }
 
-// TestUpstream_VerifyLeader shows that VerifyLeader succeeds on a leader that reaches no other voter, if non-voters answer.
-// Reads do not use it, see TestReplica_Isolated.
+// TestUpstream_VerifyLeader shows that VerifyLeader succeeds on a leader that
+// reaches no other voter, if non-voters answer. Reads do not use it, see
+// TestReplica_Isolated.
 func TestUpstream_VerifyLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBareCluster(t, 5)
@@ -89,9 +93,10 @@ func TestUpstream_VerifyLeader(t *testing.T) {
 	})
 }
 
-// TestUpstream_AddressReuse shows that a leader counts the answers of another node for a dead voter if that node has the
-// voter's address. Two of five nodes then commit entries. Tunnels prevent this, because they name the node that must
-// answer: TestRaft_AnotherNode (package peer).
+// TestUpstream_AddressReuse shows that a leader counts the answers of another
+// node for a dead voter if that node has the voter's address. Two of five nodes
+// then commit entries. Tunnels prevent this, because they name the node that
+// must answer: TestRaft_AnotherNode (package peer).
 func TestUpstream_AddressReuse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBareCluster(t, 5)
@@ -110,7 +115,8 @@ func TestUpstream_AddressReuse(t *testing.T) {
 	})
 }
 
-// sendFromStranger sends one entry to a follower from a node that is not in the configuration, and marks it as committed.
+// sendFromStranger sends one entry to a follower from a node that is not in the
+// configuration, and marks it as committed.
 func (b *bareCluster) sendFromStranger(l raft.Log) (raft.AppendEntriesResponse, error) {
 	victim := b.ids[1]
 	_, from := raft.NewInmemTransport("evil")
@@ -126,8 +132,9 @@ func (b *bareCluster) sendFromStranger(l raft.Log) (raft.AppendEntriesResponse, 
 	return resp, err
 }
 
-// TestUpstream_Stranger shows that raft obeys a sender that is not in the configuration. The sender sets the term, and its
-// command is applied. Tunnels prevent this: TestTunnel_Stranger (package peer).
+// TestUpstream_Stranger shows that raft obeys a sender that is not in the
+// configuration. The sender sets the term, and its command is applied. Tunnels
+// prevent this: TestTunnel_Stranger (package peer).
 func TestUpstream_Stranger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBareCluster(t, 3)
@@ -141,8 +148,9 @@ func TestUpstream_Stranger(t *testing.T) {
 	})
 }
 
-// TestUpstream_SickLeader shows that a leader that cannot write its log steps down, and may be elected again and again.
-// Package raftlog stops the node permanently instead: TestReplica_Disk.
+// TestUpstream_SickLeader shows that a leader that cannot write its log steps
+// down, and may be elected again and again. Package raftlog stops the node
+// permanently instead: TestReplica_Disk.
 func TestUpstream_SickLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBareClusterWith(t, 3, 10*time.Second) // the others do not become candidates
@@ -158,8 +166,9 @@ func TestUpstream_SickLeader(t *testing.T) {
 	})
 }
 
-// TestUpstream_StuckTransfer covers hashicorp/raft#696. The leader refuses all writes while the last call of a leadership
-// transfer hangs, even after raft has given the transfer up. See TestReplica_StuckTransfer.
+// TestUpstream_StuckTransfer covers hashicorp/raft#696. The leader refuses all
+// writes while the last call of a leadership transfer hangs, even after raft
+// has given the transfer up. See TestReplica_StuckTransfer.
 func TestUpstream_StuckTransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBareCluster(t, 3)
@@ -189,8 +198,8 @@ type commitTracker struct {
 func (c *commitTracker) StageCommitIndex(i uint64) error { c.commit = i; return nil }
 func (c *commitTracker) GetCommitIndex() (uint64, error) { return c.commit, nil }
 
-// TestUpstream_RestoreCommittedLogs shows that the option RestoreCommittedLogs loses the configuration. This module does
-// not use it.
+// TestUpstream_RestoreCommittedLogs shows that the option RestoreCommittedLogs
+// loses the configuration. This module does not use it.
 func TestUpstream_RestoreCommittedLogs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newTestDisk(t, false, voters("a"), 1, entries(2, 100, 1, "x")).(*raft.InmemStore)
@@ -210,9 +219,11 @@ func TestUpstream_RestoreCommittedLogs(t *testing.T) {
 	})
 }
 
-// TestUpstream_SnapshotUnread covers the option NoSnapshotRestoreOnStart, which a durable state machine needs. Raft assumes
-// that the state machine contains the newest snapshot, and never passes its entries to a state that is behind. Package fsm
-// compares them before raft starts: TestOpen_AfterCrash (package fsm).
+// TestUpstream_SnapshotUnread covers the option NoSnapshotRestoreOnStart, which
+// a durable state machine needs. Raft assumes that the state machine contains
+// the newest snapshot, and never passes its entries to a state that is behind.
+// Package fsm compares them before raft starts: TestOpen_AfterCrash (package
+// fsm).
 func TestUpstream_SnapshotUnread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestNetwork("a")
@@ -234,8 +245,9 @@ func TestUpstream_SnapshotUnread(t *testing.T) {
 	})
 }
 
-// TestUpstream_CorruptSnapshot shows that NewRaft panics if the newest snapshot is damaged and the log before it was
-// deleted. Package fsm reads its snapshots before raft starts: TestOpen_Damaged (package fsm).
+// TestUpstream_CorruptSnapshot shows that NewRaft panics if the newest snapshot
+// is damaged and the log before it was deleted. Package fsm reads its snapshots
+// before raft starts: TestOpen_Damaged (package fsm).
 func TestUpstream_CorruptSnapshot(t *testing.T) {
 	dir := t.TempDir()
 	snaps, err := raft.NewFileSnapshotStore(dir, 2, io.Discard)
@@ -252,7 +264,8 @@ func TestUpstream_CorruptSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 		if i == 0 {
-			time.Sleep(2 * time.Millisecond) // the names of snapshots contain the time in milliseconds
+			// the names of snapshots contain the time in milliseconds
+			time.Sleep(2 * time.Millisecond)
 		}
 	}
 	d := raft.NewInmemStore()

@@ -11,12 +11,14 @@ import (
 	"example.com/chat/internal/raftlog"
 )
 
-// prepareStart checks whether raft can start with the log on disk. snapshot is the index of the newest snapshot, 0 if there
-// is none.
+// prepareStart checks whether raft can start with the log on disk. snapshot is
+// the index of the newest snapshot, 0 if there is none.
 //
-// It also repairs an interrupted bootstrap. BootstrapCluster writes term 1 and then the first entry, and refuses to run
-// when there is a term. After a power cut between the two, a node would wait forever, and so would a cluster in which this
-// happened to all nodes. Resetting the term is safe, because no node votes in term 1.
+// It also repairs an interrupted bootstrap. BootstrapCluster writes term 1 and
+// then the first entry, and refuses to run when there is a term. After a power
+// cut between the two, a node would wait forever, and so would a cluster in
+// which this happened to all nodes. Resetting the term is safe, because no node
+// votes in term 1.
 func prepareStart(logs raft.LogStore, stable raft.StableStore, snapshot uint64) error {
 	first, err := logs.FirstIndex()
 	if err != nil {
@@ -36,8 +38,9 @@ func prepareStart(logs raft.LogStore, stable raft.StableStore, snapshot uint64) 
 	return nil
 }
 
-// bootstrapCluster writes the first configuration if this node is a founder of the cluster that Dir has adopted. It runs
-// before raft starts, and has no effect if there is a log.
+// bootstrapCluster writes the first configuration if this node is a founder of
+// the cluster that Dir has adopted. It runs before raft starts, and has no
+// effect if there is a log.
 func (r *Replica) bootstrapCluster(logs raft.LogStore, snapshots raft.SnapshotStore, t raft.Transport) error {
 	c := r.options.Dir.Founders()
 	if !slices.ContainsFunc(c.Servers, func(s raft.Server) bool { return s.ID == r.raftConfig.LocalID }) {

@@ -10,15 +10,19 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// cleanupInterval is the time between two searches for data that must be removed.
+// cleanupInterval is the time between two searches for data that must be
+// removed.
 const cleanupInterval = time.Minute
 
-// cleanupTurn is the time after which a pass turns from the deleted rooms, and from the erased accounts, to its other work. One
-// account can have millions of threads.
+// cleanupTurn is the time after which a pass turns from the deleted rooms, and
+// from the erased accounts, to its other work. One account can have millions of
+// threads.
 const cleanupTurn = cleanupInterval / 2
 
-// cleanupLoop removes expired messages, reports and guests, and the data of deleted rooms and of erased accounts. The leader finds the
-// data in its own state, and removes it with many small commands, so that no command delays the others.
+// cleanupLoop removes expired messages, reports and guests, and the data of
+// deleted rooms and of erased accounts. The leader finds the data in its own
+// state, and removes it with many small commands, so that no command delays the
+// others.
 func (r *Replica) cleanupLoop() {
 	tick := time.NewTicker(cleanupInterval)
 	defer tick.Stop()
@@ -34,7 +38,9 @@ func (r *Replica) cleanupLoop() {
 		if !r.Leading() || r.Err() != nil {
 			continue
 		}
-		err := r.Linearizable(r.ctx) // a new leader may not have applied the last change of a retention time yet
+		// a new leader may not have applied the last change of a retention time
+		// yet
+		err := r.Linearizable(r.ctx)
 		if err == nil {
 			err = r.removeObsoleteData(erased)
 		}
@@ -42,7 +48,8 @@ func (r *Replica) cleanupLoop() {
 		if err == nil {
 			retention, err = readState(r, r.retention)
 		}
-		// The tick nearest to the due time counts, because a pass begins a varying time after its tick.
+		// The tick nearest to the due time counts, because a pass begins a
+		// varying time after its tick.
 		if now := time.Now(); err == nil && retention > 0 && now.Sub(lastPass) >= retention/60-cleanupInterval/2 {
 			if err = r.trimAllRooms(); err == nil {
 				lastPass = now
@@ -70,7 +77,8 @@ func readState[T any](r *Replica, read func(*state.View) (T, error)) (result T, 
 	return read(v)
 }
 
-// removeDeletedData removes the data of deleted rooms and of erased accounts, each for one cleanupTurn.
+// removeDeletedData removes the data of deleted rooms and of erased accounts,
+// each for one cleanupTurn.
 func (r *Replica) removeDeletedData(erased erasedRooms) error {
 	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
 		rooms, err := readState(r, (*state.View).DeletedRooms)
@@ -133,7 +141,8 @@ func (r *Replica) deleteExpiredReports(now time.Time) error {
 	}
 }
 
-// maxExpiredGuests is the number of guests that the leader deletes in one cleanupInterval.
+// maxExpiredGuests is the number of guests that the leader deletes in one
+// cleanupInterval.
 const maxExpiredGuests = 5000
 
 func (r *Replica) deleteExpiredGuests(now time.Time) error {
@@ -144,12 +153,13 @@ func (r *Replica) deleteExpiredGuests(now time.Time) error {
 	return err
 }
 
-// erasedRooms has the number of finished rooms of each account whose erasure has begun. The list of these rooms does not change
-// until all are finished.
+// erasedRooms has the number of finished rooms of each account whose erasure
+// has begun. The list of these rooms does not change until all are finished.
 type erasedRooms map[uint64]int
 
-// eraseAccount deletes the messages and reactions of a deleted account in all rooms, and then its other data. After the time
-// end, it leaves further rooms to the next call.
+// eraseAccount deletes the messages and reactions of a deleted account in all
+// rooms, and then its other data. After the time end, it leaves further rooms
+// to the next call.
 func (r *Replica) eraseAccount(account uint64, erased erasedRooms, end time.Time) error {
 	rooms, err := readState(r, func(v *state.View) ([]uint64, error) { return v.FormerRooms(account) })
 	if err != nil {
@@ -232,7 +242,8 @@ func (r *Replica) trimRooms(rooms []uint64, e expiry) error {
 	return nil
 }
 
-// removeExpiredMessages removes the expired messages of rooms, without those of their threads.
+// removeExpiredMessages removes the expired messages of rooms, without those of
+// their threads.
 func (r *Replica) removeExpiredMessages(rooms []uint64, e expiry) error {
 	var trims []pendingTrim
 	if _, err := readState(r, func(v *state.View) (bool, error) {
@@ -274,12 +285,14 @@ func (t pendingTrim) minCommands() int {
 	return int((t.firstSeq - t.reached + state.MaxTrim - 1) / state.MaxTrim)
 }
 
-// maxTrimsInFlight is the number of TrimRoom commands that are proposed together. They must remove more messages than clients can
-// add meanwhile, which is maxBatch for each of the batches in flight and for their own.
+// maxTrimsInFlight is the number of TrimRoom commands that are proposed
+// together. They must remove more messages than clients can add meanwhile,
+// which is maxBatch for each of the batches in flight and for their own.
 const maxTrimsInFlight = 12
 
-// proposeTrims executes the next commands of the first rooms concurrently, and records their progress. It fails only if all
-// commands fail, because a full queue refuses some of them.
+// proposeTrims executes the next commands of the first rooms concurrently, and
+// records their progress. It fails only if all commands fail, because a full
+// queue refuses some of them.
 func (r *Replica) proposeTrims(trims []pendingTrim) error {
 	var commands []*pendingTrim
 	for i, t := range trims {

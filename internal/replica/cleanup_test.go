@@ -36,7 +36,8 @@ func (l *clientLoad) sendTogether(r *Replica, n int) {
 	results.Wait()
 }
 
-// removedMessages returns the number of messages that were removed from the room.
+// removedMessages returns the number of messages that were removed from the
+// room.
 func (l *clientLoad) removedMessages(r *Replica) uint64 {
 	room, err := readState(r, func(v *state.View) (state.Room, error) { return v.Room(l.actor.Account, l.room) })
 	if err != nil {
@@ -45,8 +46,8 @@ func (l *clientLoad) removedMessages(r *Replica) uint64 {
 	return max(room.FirstSeq, 1) - 1
 }
 
-// The leader removes messages in less time than clients need to send them. Otherwise the state of a busy cluster would grow
-// without a limit.
+// The leader removes messages in less time than clients need to send them.
+// Otherwise the state of a busy cluster would grow without a limit.
 func TestCleanup_FasterThanSenders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, l := newRetentionSim(t)
@@ -67,7 +68,8 @@ func TestCleanup_FasterThanSenders(t *testing.T) {
 	})
 }
 
-// An erasure stops when its time is over, and the next pass continues with the next room.
+// An erasure stops when its time is over, and the next pass continues with the
+// next room.
 func TestCleanup_ErasureInTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, l := newRetentionSim(t)
@@ -107,7 +109,8 @@ func TestCleanup_FullQueue(t *testing.T) {
 	})
 }
 
-// A pass that other work has delayed does not make the leader omit the next one.
+// A pass that other work has delayed does not make the leader omit the next
+// one.
 func TestCleanup_PassAfterDelayedPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, l := newRetentionSim(t)
@@ -121,7 +124,8 @@ func TestCleanup_PassAfterDelayedPass(t *testing.T) {
 	})
 }
 
-// The leader repeats a failed pass after a minute, also if passes are days apart.
+// The leader repeats a failed pass after a minute, also if passes are days
+// apart.
 func TestCleanup_PassAfterFailedPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const retention = 365 * 24 * time.Hour
@@ -133,7 +137,8 @@ func TestCleanup_PassAfterFailedPass(t *testing.T) {
 		r, l := runWithOneMessage(s)
 		ahead.Store(int64(retention)) // the message expires
 		r.clock.set(time.Now().Add(retention))
-		for want, maxPending := range []int{0, 10} { // the queue refuses the commands of the first pass
+		// the queue refuses the commands of the first pass
+		for want, maxPending := range []int{0, 10} {
 			r.proposals.mu.Lock()
 			r.proposals.maxCount = maxPending
 			r.proposals.mu.Unlock()
@@ -145,7 +150,8 @@ func TestCleanup_PassAfterFailedPass(t *testing.T) {
 	})
 }
 
-// runWithOneMessage starts a simulation, and sends a message without an operation ID, so that the clocks can have any time.
+// runWithOneMessage starts a simulation, and sends a message without an
+// operation ID, so that the clocks can have any time.
 func runWithOneMessage(s *simulation) (*Replica, *clientLoad) {
 	s.run()
 	l := &clientLoad{sim: s}
@@ -159,7 +165,8 @@ func runWithOneMessage(s *simulation) (*Replica, *clientLoad) {
 	return r, l
 }
 
-// The cleanup never reads the clock of the machine directly. Here that clock is a year ahead of the time of the cluster.
+// The cleanup never reads the clock of the machine directly. Here that clock is
+// a year ahead of the time of the cluster.
 func TestCleanup_IgnoresMachineClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 1, 0, bugs{})

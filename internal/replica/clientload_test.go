@@ -30,7 +30,8 @@ type clientLoad struct {
 	readCount        int
 }
 
-// propose sends a command to random nodes until one of them has executed it. It returns nil if the load was stopped before.
+// propose sends a command to random nodes until one of them has executed it. It
+// returns nil if the load was stopped before.
 func (l *clientLoad) propose(r *rand.Rand, op []byte, payload proto.Message) *state.Result {
 	for !l.stopped.Load() {
 		if l.sim.bugs.retryAsNewOperation {
@@ -94,7 +95,8 @@ func newOperationID(r *rand.Rand) []byte {
 	return id[:]
 }
 
-// startLoad creates an account with a session and a room, and starts this number of senders and readers.
+// startLoad creates an account with a session and a room, and starts this
+// number of senders and readers.
 func startLoad(s *simulation, senders int) *clientLoad {
 	l := newLoad(s, "alice", 1)
 	for i := range senders {
@@ -104,7 +106,8 @@ func startLoad(s *simulation, senders int) *clientLoad {
 	return l
 }
 
-// newLoad creates an account with a session and a room. id is different for each account.
+// newLoad creates an account with a session and a room. id is different for
+// each account.
 func newLoad(s *simulation, name string, id byte) *clientLoad {
 	l := &clientLoad{sim: s, acknowledgedSeqs: map[string]uint64{}}
 	r := rand.New(rand.NewPCG(s.seed, uint64(id)))
@@ -151,7 +154,8 @@ func (l *clientLoad) read(i int) {
 	}
 }
 
-// checkRead checks that a linearizable read on a node returns everything that was acknowledged before it began.
+// checkRead checks that a linearizable read on a node returns everything that
+// was acknowledged before it began.
 func (l *clientLoad) checkRead(n *runningNode) {
 	want := l.newestSeq.Load()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
@@ -176,8 +180,8 @@ func (l *clientLoad) checkRead(n *runningNode) {
 	l.readCount++
 }
 
-// stopAndCheck stops the clients, and checks that every node has each acknowledged message once and under its sequence
-// number.
+// stopAndCheck stops the clients, and checks that every node has each
+// acknowledged message once and under its sequence number.
 func (l *clientLoad) stopAndCheck() {
 	l.stopped.Store(true)
 	l.goroutines.Wait()

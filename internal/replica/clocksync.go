@@ -11,15 +11,18 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// Clock returns the wall clock of this machine, and the clock for the times of log entries.
+// Clock returns the wall clock of this machine, and the clock for the times of
+// log entries.
 func (r *Replica) Clock() (wall, entries time.Time) { return r.clock.now() }
 
-// clockRetryInterval is the time between two calls of correctClock while the wall clock of the leader is wrong.
+// clockRetryInterval is the time between two calls of correctClock while the
+// wall clock of the leader is wrong.
 const clockRetryInterval = time.Minute
 
-// confirmClock reports whether the clock for log entries was compared with those of the other voters since this node has become
-// the leader. Otherwise it compares and corrects it. While it returns false, the leader must not write commands, because their
-// times could end all sessions.
+// confirmClock reports whether the clock for log entries was compared with
+// those of the other voters since this node has become the leader. Otherwise it
+// compares and corrects it. While it returns false, the leader must not write
+// commands, because their times could end all sessions.
 //
 // Only proposeLoop calls it.
 func (r *Replica) confirmClock() bool {
@@ -35,11 +38,14 @@ func (r *Replica) confirmClock() bool {
 	return true
 }
 
-// correctClock asks the other voters for their wall clocks, and corrects the clock for log entries. It returns false if no
-// majority answers; then the leader could not commit anything either.
+// correctClock asks the other voters for their wall clocks, and corrects the
+// clock for log entries. It returns false if no majority answers; then the
+// leader could not commit anything either.
 //
-// If a majority agrees with the wall clock of this node, that one is right. Only otherwise, correctClock waits for all voters, and
-// uses the lower median of their clocks. Of two clocks, this is the earlier one: a time that is too early can be corrected later.
+// If a majority agrees with the wall clock of this node, that one is right.
+// Only otherwise, correctClock waits for all voters, and uses the lower median
+// of their clocks. Of two clocks, this is the earlier one: a time that is too
+// early can be corrected later.
 func (r *Replica) correctClock(run *raftRun) bool {
 	ctx, cancel := context.WithTimeout(r.ctx, 2*r.options.Heartbeat)
 	defer cancel()
@@ -48,7 +54,8 @@ func (r *Replica) correctClock(run *raftRun) bool {
 		if r.delaysExpiry() { // before this node writes an entry
 			r.storeExpiryLimit(r.logTimeAtStart().UnixMilli())
 		}
-		if wall, entries := r.clock.now(); !wall.Equal(entries) { // the wall clock was wrong at the start, or is wrong now
+		// the wall clock was wrong at the start, or is wrong now
+		if wall, entries := r.clock.now(); !wall.Equal(entries) {
 			r.clock.set(r.lowerMedian([]time.Time{wall, entries}))
 		}
 		return true
@@ -89,7 +96,8 @@ func (r *Replica) correctClock(run *raftRun) bool {
 	return true
 }
 
-// otherVoters returns the voters except for this node, and the number of all voters.
+// otherVoters returns the voters except for this node, and the number of all
+// voters.
 func (r *Replica) otherVoters(run *raftRun) (others []raft.Server, voters int) {
 	for _, s := range run.GetConfiguration().Configuration().Servers {
 		if s.Suffrage == raft.Voter {
@@ -102,8 +110,9 @@ func (r *Replica) otherVoters(run *raftRun) (others []raft.Server, voters int) {
 	return others, voters
 }
 
-// lowerMedian returns the median of clocks, or of an even number of clocks the earlier one in the middle. It ignores clocks that are
-// earlier than the time of the newest log entry, unless all are: time does not go back.
+// lowerMedian returns the median of clocks, or of an even number of clocks the
+// earlier one in the middle. It ignores clocks that are earlier than the time
+// of the newest log entry, unless all are: time does not go back.
 func (r *Replica) lowerMedian(clocks []time.Time) time.Time {
 	slices.SortFunc(clocks, time.Time.Compare)
 	if logTime, err := readState(r, func(v *state.View) (int64, error) { return v.TimeMS(), nil }); err == nil {

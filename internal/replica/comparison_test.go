@@ -18,8 +18,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// corruptState changes the message counter of a room in the state of a stopped machine, with valid checksums, as faulty
-// memory would.
+// corruptState changes the message counter of a room in the state of a stopped
+// machine, with valid checksums, as faulty memory would.
 func (m *machine) corruptState(room uint64) {
 	t := m.sim.t
 	t.Helper()
@@ -56,8 +56,8 @@ func waitFor(t *testing.T, what string, f func() bool) {
 	}
 }
 
-// TestCompareStates checks that equal states are verified, also on a node that was away, and that an idle cluster writes no
-// comparisons.
+// TestCompareStates checks that equal states are verified, also on a node that
+// was away, and that an idle cluster writes no comparisons.
 func TestCompareStates(t *testing.T) {
 	runSimulation(t, func(s *simulation, l *clientLoad) {
 		t := s.t
@@ -85,8 +85,9 @@ func TestCompareStates(t *testing.T) {
 	})
 }
 
-// TestCompareStates_Diverged checks that a node whose state differs stops serving, replaces its state with that of another node,
-// and works again. It may be the leader. The others continue meanwhile.
+// TestCompareStates_Diverged checks that a node whose state differs stops
+// serving, replaces its state with that of another node, and works again. It
+// may be the leader. The others continue meanwhile.
 func TestCompareStates_Diverged(t *testing.T) {
 	for _, tt := range []struct{ leader, crashes bool }{{true, false}, {false, false}, {false, true}} {
 		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
@@ -104,7 +105,8 @@ func TestCompareStates_Diverged(t *testing.T) {
 						}
 						if m := s.leader(); m != nil {
 							to, addr := raft.ServerID(bad.id), raft.ServerAddress(bad.addr)
-							_ = m.node().replica.raft.Load().LeadershipTransferToServer(to, addr).Error() // it is repeated if it fails
+							// it is repeated if it fails
+							_ = m.node().replica.raft.Load().LeadershipTransferToServer(to, addr).Error()
 						}
 						return s.leader() == bad
 					})

@@ -23,7 +23,8 @@ var (
 	cutSeed = flag.Uint64("cutseed", 1, "random seed for the unsynced data that a power cut leaves")
 )
 
-// crashHistory is what one machine has done, with what a power cut at each place would have left.
+// crashHistory is what one machine has done, with what a power cut at each
+// place would have left.
 type crashHistory struct {
 	cuts        []powerCut
 	finalDisk   powerCut // after the node was closed
@@ -33,7 +34,8 @@ type crashHistory struct {
 	lastCommand []uint64            // by index of an entry, the last command up to it
 }
 
-// recordHistory runs a machine that executes commands, takes snapshots, shortens its log, and restarts once.
+// recordHistory runs a machine that executes commands, takes snapshots,
+// shortens its log, and restarts once.
 func recordHistory(t *testing.T, commands int, seed uint64) *crashHistory {
 	h := &crashHistory{}
 	synctest.Test(t, func(t *testing.T) {
@@ -64,7 +66,8 @@ func recordHistory(t *testing.T, commands int, seed uint64) *crashHistory {
 	return h
 }
 
-// computeStates applies the log entry by entry, and computes the hash of each state.
+// computeStates applies the log entry by entry, and computes the hash of each
+// state.
 func (h *crashHistory) computeStates(t *testing.T) {
 	h.stateHashes = map[uint64][32]byte{}
 	h.lastCommand = make([]uint64, len(h.entries)+1)
@@ -89,9 +92,10 @@ func (h *crashHistory) computeStates(t *testing.T) {
 	}
 }
 
-// TestPower_EveryWrite simulates a power cut at every write and every fsync of any file. The node must start again. Its log
-// must contain all that was written, and may contain what was being written. It must have every acknowledged command, and
-// its state must be that of its log.
+// TestPower_EveryWrite simulates a power cut at every write and every fsync of
+// any file. The node must start again. Its log must contain all that was
+// written, and may contain what was being written. It must have every
+// acknowledged command, and its state must be that of its log.
 func TestPower_EveryWrite(t *testing.T) {
 	h := recordHistory(t, heavy.Choose(80, 200), *cutSeed)
 	t.Logf("%d places for a power cut", len(h.cuts))
@@ -140,7 +144,8 @@ func (h *crashHistory) checkRestart(t *testing.T, c *powerCut) {
 	}
 }
 
-// formationIndex returns the index of the first command, which gives the cluster its ID.
+// formationIndex returns the index of the first command, which gives the
+// cluster its ID.
 func (h *crashHistory) formationIndex() uint64 {
 	for i, last := range h.lastCommand {
 		if last > 0 {
@@ -154,8 +159,9 @@ func sameContents(a, b logContents) bool {
 	return a.first == b.first && a.last == b.last && maps.Equal(a.values, b.values)
 }
 
-// TestPower_Cluster simulates power cuts on the machines of a cluster in turn, while clients send. Every machine must start
-// again. All must have every acknowledged message once, and equal states.
+// TestPower_Cluster simulates power cuts on the machines of a cluster in turn,
+// while clients send. Every machine must start again. All must have every
+// acknowledged message once, and equal states.
 func TestPower_Cluster(t *testing.T) { synctest.Test(t, testClusterPowerCuts) }
 
 func testClusterPowerCuts(t *testing.T) {

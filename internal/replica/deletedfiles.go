@@ -8,8 +8,10 @@ import (
 	"go.uber.org/zap"
 )
 
-// replaceDeletedFiles writes the newest log entries and a snapshot again if another program has deleted their files. The node could
-// not start without them. It returns a deleted path or "", and logs no second failure for the path of the previous call.
+// replaceDeletedFiles writes the newest log entries and a snapshot again if
+// another program has deleted their files. The node could not start without
+// them. It returns a deleted path or "", and logs no second failure for the
+// path of the previous call.
 func (r *Replica) replaceDeletedFiles(previous string) string {
 	segment, err := r.options.Dir.SaveDeletedSegment()
 	snapshot := r.options.FSM.Snapshots().Incomplete()

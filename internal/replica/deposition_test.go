@@ -31,8 +31,8 @@ type termAnswer struct {
 	time time.Time
 }
 
-// CurrentTerm asks a voter for its term. With the bug countNonvoters, it asks a non-voter instead. With reuseOldTerms, it
-// returns an earlier answer.
+// CurrentTerm asks a voter for its term. With the bug countNonvoters, it asks a
+// non-voter instead. With reuseOldTerms, it returns an earlier answer.
 func (a *faultyPeers) CurrentTerm(ctx context.Context, v node.Server) (uint64, error) {
 	id := v.ID
 	if a.sim.bugs.countNonvoters && (id == "n1" || id == "n2" || id == "n3") {
@@ -95,8 +95,9 @@ func (s *simulation) demoteExtraVoters() {
 	}
 }
 
-// deposeLeader has another voter elected while the old leader does not learn of it and still has its lease. The old leader
-// can reach only non-voters. Then clients read from it while the new leader acknowledges messages.
+// deposeLeader has another voter elected while the old leader does not learn of
+// it and still has its lease. The old leader can reach only non-voters. Then
+// clients read from it while the new leader acknowledges messages.
 func (s *simulation) deposeLeader(next *machine, l *clientLoad) {
 	old := s.leader()
 	if old == nil || slices.Contains(s.machines[3:], old) {
@@ -107,7 +108,8 @@ func (s *simulation) deposeLeader(next *machine, l *clientLoad) {
 	newNode.transport.Load().unreachable.Store(&id)
 	defer newNode.transport.Load().unreachable.Store(nil)
 	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(old.id), Addr: []byte(old.addr)}}
-	_ = oldNode.transport.Load().TimeoutNow(raft.ServerID(next.id), raft.ServerAddress(next.addr), req, new(raft.TimeoutNowResponse)) // an error has no effect: the reads below are valid either way
+	// an error has no effect: the reads below are valid either way
+	_ = oldNode.transport.Load().TimeoutNow(raft.ServerID(next.id), raft.ServerAddress(next.addr), req, new(raft.TimeoutNowResponse))
 	for i, m := range s.machines {
 		if m == old || i >= 3 {
 			for _, o := range s.machines[:3] {
@@ -151,8 +153,8 @@ func (l *clientLoad) sendToLeader(n *runningNode, text string) {
 	}
 }
 
-// TestSim_Reads checks that no read is stale while leaders are deposed without learning of it, and while connections break
-// and deliver late.
+// TestSim_Reads checks that no read is stale while leaders are deposed without
+// learning of it, and while connections break and deliver late.
 func TestSim_Reads(t *testing.T) {
 	heavy.OrRace(t)
 	reads := 0

@@ -30,7 +30,8 @@ var (
 	diskFaultSeed = flag.Uint64("diskfaultseed", 1, "random seed that selects the failing calls")
 )
 
-// faultyDisk makes one call of a machine's file system fail. The kind of a call is its name and the type of its file.
+// faultyDisk makes one call of a machine's file system fail. The kind of a call
+// is its name and the type of its file.
 type faultyDisk struct {
 	mu       sync.Mutex     // guards the fields below
 	calls    map[string]int // number of calls by kind
@@ -45,7 +46,8 @@ var _ errorfs.Injector = (*faultyDisk)(nil)
 
 func newFaultyDisk() *faultyDisk { return &faultyDisk{calls: map[string]int{}} }
 
-// takeCounts returns the number of calls of each kind since the last call of takeCounts.
+// takeCounts returns the number of calls of each kind since the last call of
+// takeCounts.
 func (d *faultyDisk) takeCounts() map[string]int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -65,8 +67,9 @@ var callNames = map[errorfs.OpKind]string{
 	errorfs.OpFileSyncTo: "sync to", errorfs.OpFileFlush: "flush",
 }
 
-// reportedCalls matches the kinds of calls whose failure must stop the node or its start. After other failures, the node
-// may continue: if it cannot link a file, it copies the file, and it takes another snapshot later.
+// reportedCalls matches the kinds of calls whose failure must stop the node or
+// its start. After other failures, the node may continue: if it cannot link a
+// file, it copies the file, and it takes another snapshot later.
 var reportedCalls = regexp.MustCompile(`^(create|rename|reuse|make directory|write|sync|close written|set) `)
 
 var (
@@ -110,7 +113,8 @@ func (d *faultyDisk) report(err error) {
 	}
 }
 
-// disarm returns the file of the call that has failed, if any, and the reported errors. No call fails afterwards.
+// disarm returns the file of the call that has failed, if any, and the reported
+// errors. No call fails afterwards.
 func (d *faultyDisk) disarm() (path string, reported []error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -147,7 +151,8 @@ func (c closeFaultFS) ReuseForWrite(from, to string, w vfs.DiskWriteCategory) (v
 	return closeFaultFile{f, c.disk, to}, err
 }
 
-// faultyLogStore makes calls of raft-boltdb fail, whose file is on the real disk.
+// faultyLogStore makes calls of raft-boltdb fail, whose file is on the real
+// disk.
 type faultyLogStore struct {
 	raftlog.Store
 	fault *faultyDisk
@@ -182,7 +187,8 @@ func startFaultyCluster(t *testing.T, d *faultyDisk) *faultyCluster {
 	return c
 }
 
-// taskLoop runs tasks until there are no more. It starts the machine, and again after its node has failed.
+// taskLoop runs tasks until there are no more. It starts the machine, and again
+// after its node has failed.
 func (c *faultyCluster) taskLoop() {
 	defer close(c.done)
 	d, refused := c.machine.faultyDisk, 0
@@ -226,8 +232,8 @@ func (c *faultyCluster) runTask(f func()) {
 	<-finished
 }
 
-// useDisk does everything that uses the disk: the node writes messages, begins a new log file, takes a snapshot, shortens
-// the log, stops and starts.
+// useDisk does everything that uses the disk: the node writes messages, begins
+// a new log file, takes a snapshot, shortens the log, stops and starts.
 func (c *faultyCluster) useDisk() {
 	if c.load == nil {
 		c.load = startLoad(c.simulation, 0)
@@ -235,7 +241,8 @@ func (c *faultyCluster) useDisk() {
 	c.send(3)
 	c.runTask(func() { _ = c.machine.node().dir.Log().Flush() })
 	c.send(1)
-	c.runTask(func() { c.machine.node().replica.raft.Load().Snapshot() }) // while messages are written
+	// while messages are written
+	c.runTask(func() { c.machine.node().replica.raft.Load().Snapshot() })
 	c.send(3)
 	c.runTask(c.machine.stop)
 	c.send(1)
@@ -265,7 +272,8 @@ func (c *faultyCluster) stop() {
 	}
 }
 
-// checkReported checks that the node has reported the failed call with its file. It returns false if no call has failed.
+// checkReported checks that the node has reported the failed call with its
+// file. It returns false if no call has failed.
 func (d *faultyDisk) checkReported(t *testing.T, kind string) bool {
 	synctest.Wait()
 	path, reported := d.disarm()
@@ -281,8 +289,9 @@ func (d *faultyDisk) checkReported(t *testing.T, kind string) bool {
 	return true
 }
 
-// TestDiskFault makes a call of each kind fail, one at a time, while a node is created, works, stops and starts. The node
-// or its start must name the file, and the node must start again with everything that it has acknowledged.
+// TestDiskFault makes a call of each kind fail, one at a time, while a node is
+// created, works, stops and starts. The node or its start must name the file,
+// and the node must start again with everything that it has acknowledged.
 func TestDiskFault(t *testing.T) {
 	heavy.OrRace(t)
 	var first, later map[string]int // number of calls of each kind

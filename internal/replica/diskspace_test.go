@@ -38,7 +38,8 @@ func TestIsLow(t *testing.T) {
 	}
 }
 
-// A node with a low disk frees the space of removed messages, but only if it has space for a flush. Other writes cause no snapshot.
+// A node with a low disk frees the space of removed messages, but only if it
+// has space for a flush. Other writes cause no snapshot.
 func TestReplica_ReclaimSpace(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -47,7 +48,8 @@ func TestReplica_ReclaimSpace(t *testing.T) {
 		s.run()
 		l, m := startLoad(s, 0), s.leader()
 		r := m.node().replica
-		// snapshotBytes returns the size of all snapshots after some minutes with the given free space.
+		// snapshotBytes returns the size of all snapshots after some minutes
+		// with the given free space.
 		snapshotBytes := func(free uint64) (n int64) {
 			m.fs.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: free, TotalBytes: 1 << 30})
 			time.Sleep(3 * reclaimInterval)

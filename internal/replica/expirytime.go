@@ -14,24 +14,30 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// The only voter of a cluster cannot distinguish a wrong clock from a long pause. If it starts more than maxStartGap after its last
-// log entry, nothing more expires for expiryDelay, so that NTP or an operator can correct the clock.
+// The only voter of a cluster cannot distinguish a wrong clock from a long
+// pause. If it starts more than maxStartGap after its last log entry, nothing
+// more expires for expiryDelay, so that NTP or an operator can correct the
+// clock.
 const maxStartGap, expiryDelay = 24 * time.Hour, time.Hour
 
-// ExpiryTime returns the time by which the leader decides that data has expired: the latest time that the clocks of a majority of
-// the voters have reached. A deletion cannot be undone, so it must not depend on one clock.
+// ExpiryTime returns the time by which the leader decides that data has
+// expired: the latest time that the clocks of a majority of the voters have
+// reached. A deletion cannot be undone, so it must not depend on one clock.
 func (r *Replica) ExpiryTime(ctx context.Context) (time.Time, error) {
 	e, err := r.confirmExpiry(ctx)
 	return e.now, err
 }
 
-// expiry contains the values, besides the state, that decide which messages have expired.
+// expiry contains the values, besides the state, that decide which messages
+// have expired.
 type expiry struct {
-	now       time.Time     // see ExpiryTime
-	retention time.Duration // the longest Options.Retention of the voters that answer; 0 is the longest
+	now time.Time // see ExpiryTime
+	// the longest Options.Retention of the voters that answer; 0 is the longest
+	retention time.Duration
 }
 
-// confirmExpiry asks the voters for their clocks and options. It fails unless a majority answers.
+// confirmExpiry asks the voters for their clocks and options. It fails unless a
+// majority answers.
 func (r *Replica) confirmExpiry(ctx context.Context) (expiry, error) {
 	retention := r.options.Retention
 	ctx, cancel := context.WithTimeout(ctx, 2*r.options.Heartbeat)
@@ -67,23 +73,26 @@ func (r *Replica) confirmExpiry(ctx context.Context) (expiry, error) {
 	return expiry{clocks[len(clocks)-majority], retention}, nil
 }
 
-// delaysExpiry reports whether this node, as the only voter, is within expiryDelay.
+// delaysExpiry reports whether this node, as the only voter, is within
+// expiryDelay.
 func (r *Replica) delaysExpiry() bool {
 	last := r.logTimeAtStart()
 	wall, _ := r.clock.now()
 	return r.clock.elapsed() < expiryDelay && last.UnixMilli() > 0 && wall.Sub(last) > maxStartGap
 }
 
-// storeExpiryLimit makes the next start repeat expiryDelay, unless ms is 0. The log cannot show that the delay was interrupted,
-// because its new entries have the unconfirmed time.
+// storeExpiryLimit makes the next start repeat expiryDelay, unless ms is 0. The
+// log cannot show that the delay was interrupted, because its new entries have
+// the unconfirmed time.
 func (r *Replica) storeExpiryLimit(ms int64) {
 	if err := r.options.Dir.SetExpiryLimitMS(ms); err != nil {
 		r.log.Warn("cannot store whether the clock is confirmed; check the disk and the clock", zap.Error(err))
 	}
 }
 
-// logTimeAtStart returns the time that the last log entry had at the first call, or before an interrupted expiryDelay. Only the
-// first call reads the disk.
+// logTimeAtStart returns the time that the last log entry had at the first
+// call, or before an interrupted expiryDelay. Only the first call reads the
+// disk.
 func (r *Replica) logTimeAtStart() time.Time {
 	if r.startLogTime.Load() == nil {
 		ms := cmp.Or(r.options.Dir.ExpiryLimitMS(), max(r.options.FSM.TimeMS(), r.options.Dir.LastEntryTimeMS()))
@@ -92,7 +101,8 @@ func (r *Replica) logTimeAtStart() time.Time {
 	return *r.startLogTime.Load()
 }
 
-// ClockFindings returns the problems with the time of the log. Only the leader has any. It does not block.
+// ClockFindings returns the problems with the time of the log. Only the leader
+// has any. It does not block.
 func (r *Replica) ClockFindings() (findings []cluster.Finding) {
 	if !r.Leading() {
 		return nil

@@ -97,9 +97,10 @@ func (s *simulation) leader() *machine {
 	return nil
 }
 
-// sendLateTimeoutNow makes a follower start an election, as after a transfer that was given up. The old leader receives
-// entries meanwhile, and learns of the new leader only by its heartbeats: the other requests of the new leader are lost,
-// and so are the messages of the old one.
+// sendLateTimeoutNow makes a follower start an election, as after a transfer
+// that was given up. The old leader receives entries meanwhile, and learns of
+// the new leader only by its heartbeats: the other requests of the new leader
+// are lost, and so are the messages of the old one.
 func (s *simulation) sendLateTimeoutNow(m, leader *machine, load *clientLoad) {
 	n := m.node()
 	if n == nil || leader == nil || leader == m {
@@ -113,7 +114,8 @@ func (s *simulation) sendLateTimeoutNow(m, leader *machine, load *clientLoad) {
 	newTransport.unreachable.Store(&id)
 	oldTransport.muted.Store(true)
 	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.id), Addr: []byte(leader.addr)}}
-	_ = oldTransport.TimeoutNow(raft.ServerID(m.id), raft.ServerAddress(m.addr), req, new(raft.TimeoutNowResponse)) // fails if the follower is not reachable
+	// fails if the follower is not reachable
+	_ = oldTransport.TimeoutNow(raft.ServerID(m.id), raft.ServerAddress(m.addr), req, new(raft.TimeoutNowResponse))
 	for range 40 {
 		s.appendMessages(leader, load, 1)
 		time.Sleep(3 * time.Millisecond)
@@ -123,8 +125,9 @@ func (s *simulation) sendLateTimeoutNow(m, leader *machine, load *clientLoad) {
 	s.appendMessages(m, load, 20) // at the indexes at which the old leader may have written entries
 }
 
-// createConflict isolates a machine with entries that no other machine has. Meanwhile the others continue, take snapshots
-// and delete the log before them. Then the machine restarts and is connected again.
+// createConflict isolates a machine with entries that no other machine has.
+// Meanwhile the others continue, take snapshots and delete the log before them.
+// Then the machine restarts and is connected again.
 func (s *simulation) createConflict(m *machine, l *clientLoad, r *rand.Rand) {
 	for _, o := range s.machines {
 		if o != m {
@@ -153,7 +156,8 @@ func (s *simulation) createConflict(m *machine, l *clientLoad, r *rand.Rand) {
 	m.start()
 }
 
-// appendMessages passes messages to the raft of a node without waiting for results.
+// appendMessages passes messages to the raft of a node without waiting for
+// results.
 func (s *simulation) appendMessages(m *machine, l *clientLoad, n int) {
 	at := m.node()
 	if at == nil {
@@ -197,10 +201,11 @@ func simulateAndCount(t *testing.T, nodes int, seed uint64, b bugs, script func(
 	return faults, reads
 }
 
-// TestSim runs random schedules of partitions, crashes, slow and failing disks and leadership transfers on three and five
-// nodes, while clients send and read. Each term must have one leader, and each index and term one entry. All nodes must
-// publish the same events. They must have every acknowledged message once, no read may be stale, and the states must be
-// equal at the end.
+// TestSim runs random schedules of partitions, crashes, slow and failing disks
+// and leadership transfers on three and five nodes, while clients send and
+// read. Each term must have one leader, and each index and term one entry. All
+// nodes must publish the same events. They must have every acknowledged message
+// once, no read may be stale, and the states must be equal at the end.
 func TestSim(t *testing.T) {
 	for seed := range uint64(*seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -231,7 +236,8 @@ func runLateTimeouts(s *simulation, l *clientLoad) {
 	}
 }
 
-// TestSim_FindsBugs switches on one bug after the other, and expects that the checks find it.
+// TestSim_FindsBugs switches on one bug after the other, and expects that the
+// checks find it.
 func TestSim_FindsBugs(t *testing.T) {
 	heavy.Only(t) // it tests the tests
 	for name, tt := range map[string]struct {

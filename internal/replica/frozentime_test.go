@@ -13,15 +13,18 @@ import (
 	"time"
 )
 
-// progressCount increases while time passes in a simulation. simulationCount is the number of running simulations.
+// progressCount increases while time passes in a simulation. simulationCount is
+// the number of running simulations.
 var progressCount, simulationCount atomic.Int64
 
-// frozenTimeout is how long the fake time of a bubble may stand still. It advances when all goroutines of the bubble wait
-// for it or for each other. It stands still while one of them waits for a mutex or runs an endless loop.
+// frozenTimeout is how long the fake time of a bubble may stand still. It
+// advances when all goroutines of the bubble wait for it or for each other. It
+// stands still while one of them waits for a mutex or runs an endless loop.
 const frozenTimeout = 3 * time.Minute
 
-// TestMain ends the tests when the fake time of a simulation stands still, and prints the goroutines that cause it. The
-// timeout of the test would come much later, and print a thousand goroutines that only wait.
+// TestMain ends the tests when the fake time of a simulation stands still, and
+// prints the goroutines that cause it. The timeout of the test would come much
+// later, and print a thousand goroutines that only wait.
 func TestMain(m *testing.M) {
 	go func() {
 		last, since := int64(0), time.Now()
@@ -48,7 +51,8 @@ func allStacks() []byte {
 	}
 }
 
-// blockingGoroutines returns the stacks of goroutines that prevent the time of their bubble from advancing.
+// blockingGoroutines returns the stacks of goroutines that prevent the time of
+// their bubble from advancing.
 func blockingGoroutines(stacks []byte) (found [][]byte) {
 	for g := range bytes.SplitSeq(stacks, []byte("\n\n")) {
 		head, _, _ := bytes.Cut(g, []byte("\n"))
@@ -59,7 +63,8 @@ func blockingGoroutines(stacks []byte) (found [][]byte) {
 	return found
 }
 
-// TestBlockingGoroutines checks that a goroutine that waits for a mutex is found, and one that sleeps is not.
+// TestBlockingGoroutines checks that a goroutine that waits for a mutex is
+// found, and one that sleeps is not.
 func TestBlockingGoroutines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var held sync.Mutex

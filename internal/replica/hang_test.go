@@ -11,8 +11,9 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// TestReplica_Hangs checks that a hanging write makes the node fail after DiskTimeout, whichever file it belongs to. Err
-// names the file, the node can be closed, and the others continue.
+// TestReplica_Hangs checks that a hanging write makes the node fail after
+// DiskTimeout, whichever file it belongs to. Err names the file, the node can
+// be closed, and the others continue.
 func TestReplica_Hangs(t *testing.T) {
 	for name, tt := range map[string]struct {
 		part string // of the file's name
@@ -61,8 +62,8 @@ func TestReplica_Hangs(t *testing.T) {
 	}
 }
 
-// TestReplica_LeaderLogHangs checks that a leader whose log hangs gives way after
-// StallTimeout, long before it fails.
+// TestReplica_LeaderLogHangs checks that a leader whose log hangs gives way
+// after StallTimeout, long before it fails.
 func TestReplica_LeaderLogHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})

@@ -16,7 +16,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// runAtLevel1 runs f on three nodes at level 1, because the founders did not say which level they support.
+// runAtLevel1 runs f on three nodes at level 1, because the founders did not
+// say which level they support.
 func runAtLevel1(t *testing.T, f func(t *testing.T, s *simulation)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -47,8 +48,9 @@ func registerCommand(name string) *state.Command {
 	return newCommand(state.Actor{}, nil, &state.RegisterAccount{Name: name, PasswordHash: "h"})
 }
 
-// TestPropose_AboveLevel: during a rolling upgrade, every node refuses a command that the cluster's level does not
-// include, writes nothing, and goes on. When the level is raised, the command works.
+// TestPropose_AboveLevel: during a rolling upgrade, every node refuses a
+// command that the cluster's level does not include, writes nothing, and goes
+// on. When the level is raised, the command works.
 func TestPropose_AboveLevel(t *testing.T) {
 	runAtLevel1(t, func(t *testing.T, s *simulation) {
 		leader := s.leader().node().replica
@@ -82,7 +84,8 @@ func TestPropose_AboveLevel(t *testing.T) {
 	})
 }
 
-// TestSubmit_AboveLevel: of several commands, only those above the cluster's level are refused.
+// TestSubmit_AboveLevel: of several commands, only those above the cluster's
+// level are refused.
 func TestSubmit_AboveLevel(t *testing.T) {
 	runAtLevel1(t, func(t *testing.T, s *simulation) {
 		mark := newCommand(state.Actor{}, nil, &state.MarkState{})
@@ -110,8 +113,9 @@ func TestSubmit_AboveLevel(t *testing.T) {
 	})
 }
 
-// TestForwarded_NewerVersion: a leader writes nothing that only the newer version of the forwarding node knows, and
-// the other commands of the same call are carried out.
+// TestForwarded_NewerVersion: a leader writes nothing that only the newer
+// version of the forwarding node knows, and the other commands of the same call
+// are carried out.
 func TestForwarded_NewerVersion(t *testing.T) {
 	field := protowire.AppendVarint(protowire.AppendTag(nil, 1000, protowire.VarintType), 1)
 	for name, newer := range map[string]func(*state.Command){
@@ -145,8 +149,9 @@ func TestForwarded_NewerVersion(t *testing.T) {
 	}
 }
 
-// TestPropose_NoState: a node that does not have the state of its cluster yet does not know the level. It sends the
-// caller to another node and does not ask for an upgrade.
+// TestPropose_NoState: a node that does not have the state of its cluster yet
+// does not know the level. It sends the caller to another node and does not ask
+// for an upgrade.
 func TestPropose_NoState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
@@ -160,7 +165,8 @@ func TestPropose_NoState(t *testing.T) {
 	})
 }
 
-// TestCommonLevel: a new cluster begins at the highest level that all its founders support.
+// TestCommonLevel: a new cluster begins at the highest level that all its
+// founders support.
 func TestCommonLevel(t *testing.T) {
 	current := state.CurrentLevel()
 	for name, tt := range map[string]struct {

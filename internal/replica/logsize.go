@@ -12,19 +12,24 @@ import (
 )
 
 const (
-	// defaultLogBytes is the default of Options.SnapshotBytes and Options.TrailingBytes.
+	// defaultLogBytes is the default of Options.SnapshotBytes and
+	// Options.TrailingBytes.
 	defaultLogBytes = 64 << 20
-	// stateSizeDivisor applies to large states. At least the size of the state, divided by it, stays in the log behind a
-	// snapshot, because followers need longer to install a large state.
+	// stateSizeDivisor applies to large states. At least the size of the state,
+	// divided by it, stays in the log behind a snapshot, because followers need
+	// longer to install a large state.
 	stateSizeDivisor = 8
-	// oldSnapshotDivisor determines when a snapshot is too old for followers: when the log behind it has more than
-	// Options.SnapshotBytes, divided by it. A follower receives a state faster than it applies the entries that lead to it.
+	// oldSnapshotDivisor determines when a snapshot is too old for followers:
+	// when the log behind it has more than Options.SnapshotBytes, divided by
+	// it. A follower receives a state faster than it applies the entries that
+	// lead to it.
 	oldSnapshotDivisor = 8
 )
 
-// limitLog limits the size of the log in bytes. It sets the number of entries that raft keeps behind a snapshot, and
-// requests a snapshot if necessary. superviseLoop calls it regularly. lastRequest is the result of the previous call: the
-// last entry at the time of the last request.
+// limitLog limits the size of the log in bytes. It sets the number of entries
+// that raft keeps behind a snapshot, and requests a snapshot if necessary.
+// superviseLoop calls it regularly. lastRequest is the result of the previous
+// call: the last entry at the time of the last request.
 func (r *Replica) limitLog(run *raftRun, lastRequest uint64) uint64 {
 	c := run.ReloadableConfig()
 	newest, ok := r.options.FSM.Snapshots().Newest()
@@ -46,7 +51,8 @@ func (r *Replica) limitLog(run *raftRun, lastRequest uint64) uint64 {
 	if r.logSize.BytesAfter(lastRequest) < r.options.SnapshotBytes {
 		return lastRequest
 	}
-	r.spawn(func() { _ = r.awaitFuture(run, run.Snapshot()) }) // raft logs an error and tries again itself
+	// raft logs an error and tries again itself
+	r.spawn(func() { _ = r.awaitFuture(run, run.Snapshot()) })
 	return run.LastIndex()
 }
 
@@ -66,22 +72,22 @@ func (r *Replica) CatchUpFindings() (findings []cluster.Finding) {
 	return findings
 }
 
-// recentSnapshots is the snapshot store for raft. raft sends the newest snapshot to followers, and refresh replaces it
-// before if it is too old.
+// recentSnapshots is the snapshot store for raft. raft sends the newest
+// snapshot to followers, and refresh replaces it before if it is too old.
 type recentSnapshots struct {
 	*fsm.Snapshots
 	refresh func()
 }
 
-// List returns the snapshots, the newest first. raft calls it when it starts, and before it sends a snapshot, on the
-// goroutine for that follower.
+// List returns the snapshots, the newest first. raft calls it when it starts,
+// and before it sends a snapshot, on the goroutine for that follower.
 func (s recentSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	s.refresh()
 	return s.Snapshots.List()
 }
 
-// refreshSnapshot takes a new snapshot if the newest one is too old for followers. If that fails, raft logs the error and
-// sends the old one.
+// refreshSnapshot takes a new snapshot if the newest one is too old for
+// followers. If that fails, raft logs the error and sends the old one.
 func (r *Replica) refreshSnapshot(run *raftRun) {
 	if r.raft.Load() != run { // raft is starting
 		return

@@ -40,8 +40,8 @@ func (m *machine) logBytes() uint64 {
 	return (last - first) * testMessageBytes
 }
 
-// The size of the log is limited on every node, also if a large number of entries may stay. A follower that needs deleted
-// entries receives a snapshot.
+// The size of the log is limited on every node, also if a large number of
+// entries may stay. A follower that needs deleted entries receives a snapshot.
 func TestReplica_LogBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newLimitedSim(t, 3)
@@ -65,8 +65,8 @@ func TestReplica_LogBytes(t *testing.T) {
 	})
 }
 
-// The entries that a node has at its start count for the limit. Otherwise the log
-// of a node that often restarts would grow without end.
+// The entries that a node has at its start count for the limit. Otherwise the
+// log of a node that often restarts would grow without end.
 func TestReplica_LogBytesAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 1, 0, bugs{})
@@ -83,8 +83,8 @@ func TestReplica_LogBytesAfterRestart(t *testing.T) {
 	})
 }
 
-// While a follower installs a snapshot, the log behind the snapshot stays, so that the follower needs no other one. Then
-// the log is truncated again.
+// While a follower installs a snapshot, the log behind the snapshot stays, so
+// that the follower needs no other one. Then the log is truncated again.
 func TestReplica_LogBehindSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newLimitedSim(t, 3)
@@ -118,7 +118,8 @@ func TestReplica_LogBehindSnapshot(t *testing.T) {
 	})
 }
 
-// Followers receive a snapshot with little log behind it, also if two followers need one at the same time.
+// Followers receive a snapshot with little log behind it, also if two followers
+// need one at the same time.
 func TestReplica_RecentSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newLimitedSim(t, 5)

@@ -29,7 +29,8 @@ import (
 	"example.com/chat/internal/raftlog"
 )
 
-// machine is a computer. It keeps its address and its files when its node stops.
+// machine is a computer. It keeps its address and its files when its node
+// stops.
 type machine struct {
 	sim        *simulation
 	id, addr   string
@@ -56,7 +57,8 @@ type runningNode struct {
 	replica   *Replica
 }
 
-// simDisk is a log in memory that outlives the node. Its writes can be slow or fail.
+// simDisk is a log in memory that outlives the node. Its writes can be slow or
+// fail.
 type simDisk struct {
 	*raft.InmemStore
 	sim           *simulation
@@ -114,7 +116,8 @@ func (m *machine) node() *runningNode {
 	return m.runningNode
 }
 
-// noMembership has only the method that Probe calls, because the simulation does not use package membership.
+// noMembership has only the method that Probe calls, because the simulation
+// does not use package membership.
 type noMembership struct{ peer.Membership }
 
 func (noMembership) Self() node.Info { return node.Info{Clock: time.Now()} }
@@ -122,21 +125,26 @@ func (noMembership) Self() node.Info { return node.Info{Clock: time.Now()} }
 // lossyTransport is a transport that can lose requests.
 type lossyTransport struct {
 	*peer.RaftTransport
-	sim             *simulation
-	unreachable     atomic.Pointer[raft.ServerID] // a server to which only heartbeats are delivered, or nil
-	muted           atomic.Bool                   // entries and heartbeats are lost
-	blockTimeoutNow atomic.Pointer[chan struct{}] // TimeoutNow fails when this channel is closed, and blocks until then; nil for no fault
+	sim *simulation
+	// a server to which only heartbeats are delivered, or nil
+	unreachable atomic.Pointer[raft.ServerID]
+	muted       atomic.Bool // entries and heartbeats are lost
+	// TimeoutNow fails when this channel is closed, and blocks until then; nil
+	// for no fault
+	blockTimeoutNow atomic.Pointer[chan struct{}]
 
 	appends       atomic.Int64 // number of messages to followers
 	snapshotDelay atomic.Int64 // nanoseconds before a snapshot is sent
 
-	heartbeatHandler     atomic.Pointer[func(raft.RPC)] // this field and those below are for the bug heartbeatFastPath
+	// this field and those below are for the bug heartbeatFastPath
+	heartbeatHandler     atomic.Pointer[func(raft.RPC)]
 	startOnce, closeOnce sync.Once
 	requests             chan raft.RPC
 	closed               chan struct{}
 }
 
-// SetHeartbeatHandler and Consumer provide the fast path for heartbeats that package peer disables, if that bug is on.
+// SetHeartbeatHandler and Consumer provide the fast path for heartbeats that
+// package peer disables, if that bug is on.
 func (l *lossyTransport) SetHeartbeatHandler(f func(raft.RPC)) { l.heartbeatHandler.Store(&f) }
 
 func (l *lossyTransport) Consumer() <-chan raft.RPC {
@@ -227,7 +235,8 @@ func (m *machine) start() {
 	}
 }
 
-// tryStart returns an error if the files cannot be opened. If raft does not start with them, it sets startErr instead.
+// tryStart returns an error if the files cannot be opened. If raft does not
+// start with them, it sets startErr instead.
 func (m *machine) tryStart() error {
 	n := &runningNode{}
 	err := os.MkdirAll(m.boltDir, 0o700)
@@ -302,7 +311,8 @@ func (m *machine) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return c, err
 }
 
-// wrapStore adds simulated power cuts or disk faults to the store of the raft log.
+// wrapStore adds simulated power cuts or disk faults to the store of the raft
+// log.
 func (m *machine) wrapStore(s raftlog.Store) raftlog.Store {
 	switch {
 	case m.faultyDisk != nil:
@@ -314,8 +324,9 @@ func (m *machine) wrapStore(s raftlog.Store) raftlog.Store {
 	}
 }
 
-// newStorage returns the storage for raft, with the defects that the test has switched on. Without simulated power cuts or
-// disk faults, the log is in memory.
+// newStorage returns the storage for raft, with the defects that the test has
+// switched on. Without simulated power cuts or disk faults, the log is in
+// memory.
 func (m *machine) newStorage(l *raftlog.Log, timeout time.Duration, fail func(error)) (*raftlog.Storage, error) {
 	if m.faultyDisk == nil && m.power == nil {
 		l = raftlog.New(m.disk)
@@ -338,8 +349,9 @@ const (
 	voteCandidateKey = "LastVoteCand"
 )
 
-// splitVotes stores a vote in two steps, as raft does without package raftlog: first the term, with the candidate of the
-// vote before, and then the candidate.
+// splitVotes stores a vote in two steps, as raft does without package raftlog:
+// first the term, with the candidate of the vote before, and then the
+// candidate.
 type splitVotes struct{ raft.StableStore }
 
 func (s splitVotes) SetUint64(key []byte, n uint64) error {
@@ -353,7 +365,8 @@ func (s splitVotes) SetUint64(key []byte, n uint64) error {
 	return s.Set([]byte(voteCandidateKey), candidate)
 }
 
-// isNotFound recognizes the error of a raft.StableStore for a missing key, as raft does.
+// isNotFound recognizes the error of a raft.StableStore for a missing key, as
+// raft does.
 func isNotFound(err error) bool { return err != nil && err.Error() == "not found" }
 
 // voteRecorder records each vote of raft before it is written.
@@ -379,7 +392,8 @@ func (b *voteRecorder) Set(key, value []byte) error {
 	return b.StableStore.Set(key, value)
 }
 
-// checkVote checks that the node has cast the vote that is on the machine's disk.
+// checkVote checks that the node has cast the vote that is on the machine's
+// disk.
 func (m *machine) checkVote(d raft.StableStore) error {
 	term, err := d.GetUint64([]byte(voteTermKey))
 	if isNotFound(err) {
@@ -401,7 +415,8 @@ func (m *machine) checkVote(d raft.StableStore) error {
 // stop closes the node as a host program does.
 func (m *machine) stop() { m.shutdown(func() {}) }
 
-// crash ends the node as a power cut does. Data in memory is lost, and a random part of the unsynced data.
+// crash ends the node as a power cut does. Data in memory is lost, and a random
+// part of the unsynced data.
 func (m *machine) crash() {
 	var left *vfs.MemFS
 	m.shutdown(func() { left = m.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: m.sim.rng}) })
@@ -460,5 +475,6 @@ func (m *machine) shutdown(before func()) {
 	m.runningNode = nil
 }
 
-// noAddress is an address book without entries. Nodes use the addresses in raft's configuration.
+// noAddress is an address book without entries. Nodes use the addresses in
+// raft's configuration.
 func noAddress(string) (string, bool) { return "", false }

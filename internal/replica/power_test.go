@@ -18,8 +18,9 @@ import (
 	"example.com/chat/internal/raftlog"
 )
 
-// powerSimulator simulates power cuts on a machine. It observes every write and every fsync, and can determine at each of
-// them what a power cut would leave: all synced data, and a random part of the other sectors.
+// powerSimulator simulates power cuts on a machine. It observes every write and
+// every fsync, and can determine at each of them what a power cut would leave:
+// all synced data, and a random part of the other sectors.
 type powerSimulator struct {
 	fs       *vfs.MemFS
 	boltPath string // of raft.db, which is on the real disk
@@ -52,8 +53,8 @@ type powerCut struct {
 	acknowledged           uint64      // index of the last acknowledged entry
 }
 
-// lockedLinksFS creates no links while the files are cloned. vfs.MemFS locks its mutexes in another order then, and both
-// operations would block forever.
+// lockedLinksFS creates no links while the files are cloned. vfs.MemFS locks
+// its mutexes in another order then, and both operations would block forever.
 type lockedLinksFS struct {
 	vfs.FS
 	power *powerSimulator
@@ -78,8 +79,9 @@ func (p *powerSimulator) beforeOperation(op errorfs.Op) error {
 	if p.boltImage == nil {
 		p.boltImage, _ = os.ReadFile(p.boltPath) // the file may not exist yet
 	}
-	// After the power cut, the files of this machine are not used again. Only the log returns errors, so that
-	// the node acknowledges nothing more: a Pebble with failed writes would leave goroutines behind.
+	// After the power cut, the files of this machine are not used again. Only
+	// the log returns errors, so that the node acknowledges nothing more: a
+	// Pebble with failed writes would leave goroutines behind.
 	_ = p.addCutPoint(fmt.Sprintf("before operation %d on %s", op.Kind, op.Path), p.boltImage, p.nextContents)
 	return nil
 }
@@ -134,8 +136,9 @@ func (c logContents) withValue(key, value []byte) logContents {
 
 var errPower = errors.New("power cut")
 
-// addCutPoint is called with mu held at each place where the power may fail. boltImage and next are the contents of raft.db
-// and of the log that a power cut may leave.
+// addCutPoint is called with mu held at each place where the power may fail.
+// boltImage and next are the contents of raft.db and of the log that a power
+// cut may leave.
 func (p *powerSimulator) addCutPoint(op string, boltImage []byte, next logContents) error {
 	if p.cut != nil {
 		return errPower
@@ -199,8 +202,8 @@ func (p *powerSimulator) currentContents() logContents {
 	return p.contents
 }
 
-// writeEntries runs a transaction of Pebble. Its files are in the machine's file system, so beforeOperation is called for
-// each write.
+// writeEntries runs a transaction of Pebble. Its files are in the machine's
+// file system, so beforeOperation is called for each write.
 func (s *powerStore) writeEntries(op string, next logContents, f func() error) error {
 	s.power.mu.Lock()
 	s.power.nextContents = next
@@ -217,8 +220,9 @@ func (s *powerStore) writeEntries(op string, next logContents, f func() error) e
 	return err
 }
 
-// writeValue runs a transaction of bbolt. It writes pages, syncs them, writes a meta page, and syncs that. The pages that
-// it writes were unused before, so their contents do not matter before the meta page is written.
+// writeValue runs a transaction of bbolt. It writes pages, syncs them, writes a
+// meta page, and syncs that. The pages that it writes were unused before, so
+// their contents do not matter before the meta page is written.
 func (s *powerStore) writeValue(op string, next logContents, f func() error) error {
 	s.power.mu.Lock()
 	defer s.power.mu.Unlock()
@@ -263,8 +267,9 @@ const (
 	sectorSize = 512
 )
 
-// tearFile returns a file to which a percentage of the changed sectors was written, and no meta page. A file that grows has
-// its new size, because that is synced first.
+// tearFile returns a file to which a percentage of the changed sectors was
+// written, and no meta page. A file that grows has its new size, because that
+// is synced first.
 func tearFile(before, after []byte, r *rand.Rand, percent int) []byte {
 	torn := make([]byte, len(after))
 	copy(torn, before)
@@ -309,7 +314,8 @@ func (p *powerSimulator) powerCut() *powerCut {
 	return p.cut
 }
 
-// blockWrites blocks all writes to files whose path contains a text, until unblock is called.
+// blockWrites blocks all writes to files whose path contains a text, until
+// unblock is called.
 func (p *powerSimulator) blockWrites(part string) (unblock func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

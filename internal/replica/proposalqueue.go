@@ -11,8 +11,9 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// maxBatch and maxBatchBytes limit the state.Cost and the size of the commands in one log entry. raft reads up to 128 entries
-// at once for a follower, so these constants also limit the leader's use of memory.
+// maxBatch and maxBatchBytes limit the state.Cost and the size of the commands
+// in one log entry. raft reads up to 128 entries at once for a follower, so
+// these constants also limit the leader's use of memory.
 const (
 	maxBatch      = 512
 	maxBatchBytes = 256 << 10
@@ -29,7 +30,8 @@ type proposal struct {
 	done      func(outcome) // called once; must not block
 }
 
-// cost is the share of a log entry that a proposal uses, in bytes. An entry of maxBatch small commands is also full.
+// cost is the share of a log entry that a proposal uses, in bytes. An entry of
+// maxBatch small commands is also full.
 func (p *proposal) cost() int { return p.size + (1+p.extraWork)*(maxBatchBytes/maxBatch) }
 
 // outcome is the result or the error of a proposal.
@@ -39,24 +41,33 @@ type outcome struct {
 	err    error
 }
 
-// proposalQueue holds commands until they are proposed. The senders take turns (deficit round robin), so that an account with
-// thousands of commands does not delay the others. The commands of one sender stay in order.
+// proposalQueue holds commands until they are proposed. The senders take turns
+// (deficit round robin), so that an account with thousands of commands does not
+// delay the others. The commands of one sender stay in order.
 //
-// If too many commands wait, the queue refuses the newest one of the sender with the largest share. Otherwise all clients of
-// an overloaded node would wait for seconds. A sender with a single waiting command keeps it.
+// If too many commands wait, the queue refuses the newest one of the sender
+// with the largest share. Otherwise all clients of an overloaded node would
+// wait for seconds. A sender with a single waiting command keeps it.
 type proposalQueue struct {
-	maxCount, maxBytes int                 // of waiting proposals
-	added              chan struct{}       // one slot; receives a value when nextBatch may return more
-	observe            func(time.Duration) // receives the time until the outcome of each proposal of this node; may be nil
+	maxCount, maxBytes int // of waiting proposals
+	// one slot; receives a value when nextBatch may return more
+	added chan struct{}
+	// receives the time until the outcome of each proposal of this node; may be
+	// nil
+	observe func(time.Duration)
 
-	mu           sync.Mutex // guards the fields below
-	senders      map[sender]*senderQueue
-	first, last  *senderQueue // turns: a linked list of senders with waiting proposals, without paused ones
-	shares       shareHeap    // senders with several waiting proposals
-	waiting      load
-	ready        load // waiting proposals of senders in turns
-	inFlight     int  // number of proposals that nextBatch has returned, without those of paused senders
-	pendingCount int  // number of all proposals without an outcome
+	mu      sync.Mutex // guards the fields below
+	senders map[sender]*senderQueue
+	// turns: a linked list of senders with waiting proposals, without paused
+	// ones
+	first, last *senderQueue
+	shares      shareHeap // senders with several waiting proposals
+	waiting     load
+	ready       load // waiting proposals of senders in turns
+	// number of proposals that nextBatch has returned, without those of paused
+	// senders
+	inFlight     int
+	pendingCount int // number of all proposals without an outcome
 	closed       bool
 }
 
@@ -66,15 +77,17 @@ type load struct{ count, bytes int }
 func (l *load) add(p *proposal)      { l.count, l.bytes = l.count+1, l.bytes+p.size }
 func (l *load) subtract(p *proposal) { l.count, l.bytes = l.count-1, l.bytes-p.size }
 
-// sender is an account, or 0 for commands without one. At the leader, the commands that other nodes have forwarded have turns
-// of their own: behind the many commands that an account can send directly to the leader, they would delay the other
-// commands of the same call.
+// sender is an account, or 0 for commands without one. At the leader, the
+// commands that other nodes have forwarded have turns of their own: behind the
+// many commands that an account can send directly to the leader, they would
+// delay the other commands of the same call.
 type sender struct {
 	account   uint64
 	forwarded bool
 }
 
-// senderQueue holds the waiting proposals of a sender. It exists while there are some, or while the sender is paused.
+// senderQueue holds the waiting proposals of a sender. It exists while there
+// are some, or while the sender is paused.
 type senderQueue struct {
 	sender    sender
 	waiting   []*proposal
@@ -86,14 +99,16 @@ type senderQueue struct {
 	paused    bool
 }
 
-// turnCredit is the credit of a sender for one turn. With up to 32 senders, each has its turn in every log entry.
+// turnCredit is the credit of a sender for one turn. With up to 32 senders,
+// each has its turn in every log entry.
 const turnCredit = maxBatchBytes / 32
 
 func newProposalQueue(maxCount, maxBytes int) proposalQueue {
 	return proposalQueue{maxCount: maxCount, maxBytes: maxBytes, added: make(chan struct{}, 1), senders: map[sender]*senderQueue{}}
 }
 
-// push adds proposals. It calls done for those that the queue refuses, which may be earlier ones.
+// push adds proposals. It calls done for those that the queue refuses, which
+// may be earlier ones.
 func (q *proposalQueue) push(proposals ...*proposal) {
 	now := time.Now()
 	for _, p := range proposals {
@@ -134,8 +149,9 @@ func (q *proposalQueue) wake() {
 	}
 }
 
-// evictLocked removes and returns the newest proposal of the sender with the largest share. That is p, which is not in the queue yet,
-// if no share is larger than that of its sender.
+// evictLocked removes and returns the newest proposal of the sender with the
+// largest share. That is p, which is not in the queue yet, if no share is
+// larger than that of its sender.
 func (q *proposalQueue) evictLocked(p *proposal) *proposal {
 	share := p.cost()
 	if own := q.senders[sender{p.command.Account, p.forwarded}]; own != nil {
@@ -148,7 +164,8 @@ func (q *proposalQueue) evictLocked(p *proposal) *proposal {
 	return q.removeLocked(q.shares[0], len(q.shares[0].waiting)-1)
 }
 
-// senderLocked returns the queue of the sender of p. It creates one if necessary.
+// senderLocked returns the queue of the sender of p. It creates one if
+// necessary.
 func (q *proposalQueue) senderLocked(p *proposal) *senderQueue {
 	key := sender{p.command.Account, p.forwarded}
 	s := q.senders[key]
@@ -180,8 +197,9 @@ func (q *proposalQueue) addLocked(p *proposal) {
 	}
 }
 
-// removeLocked removes the first or the last proposal of a sender. i is its index. If it is the only one, the sender must have
-// the next turn or be paused.
+// removeLocked removes the first or the last proposal of a sender. i is its
+// index. If it is the only one, the sender must have the next turn or be
+// paused.
 func (q *proposalQueue) removeLocked(s *senderQueue, i int) *proposal {
 	p := s.waiting[i]
 	s.waiting[i] = nil
@@ -223,9 +241,10 @@ func (q *proposalQueue) removeFirstTurnLocked() {
 	}
 }
 
-// nextBatch returns commands for one log entry. It returns nil while the queue is shorter than the number of commands in
-// flight and does not fill an entry. A single command is therefore proposed at once, and under load, entries are large
-// without a timer.
+// nextBatch returns commands for one log entry. It returns nil while the queue
+// is shorter than the number of commands in flight and does not fill an entry.
+// A single command is therefore proposed at once, and under load, entries are
+// large without a timer.
 func (q *proposalQueue) nextBatch() (batch []*proposal) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -252,8 +271,8 @@ func (q *proposalQueue) nextBatch() (batch []*proposal) {
 	return batch
 }
 
-// pause takes the turns from the sender of a part of a batch, until resume is called. Meanwhile the part does not count as in
-// flight.
+// pause takes the turns from the sender of a part of a batch, until resume is
+// called. Meanwhile the part does not count as in flight.
 func (q *proposalQueue) pause(part []*proposal) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -263,7 +282,8 @@ func (q *proposalQueue) pause(part []*proposal) {
 	for _, p := range s.waiting {
 		q.ready.subtract(p)
 	}
-	for other, last := q.first, q.last; other != nil; other = q.first { // all others keep their order
+	// all others keep their order
+	for other, last := q.first, q.last; other != nil; other = q.first {
 		q.removeFirstTurnLocked()
 		if other != s {
 			q.appendTurnLocked(other)
@@ -314,7 +334,8 @@ func (q *proposalQueue) pending() int {
 	return q.pendingCount
 }
 
-// close refuses the waiting proposals and all further ones with chaterr.ErrClosed.
+// close refuses the waiting proposals and all further ones with
+// chaterr.ErrClosed.
 func (q *proposalQueue) close() {
 	q.mu.Lock()
 	q.closed = true
@@ -331,7 +352,8 @@ func (q *proposalQueue) close() {
 	}
 }
 
-// shareHeap implements heap.Interface. The sender with the largest share comes first.
+// shareHeap implements heap.Interface. The sender with the largest share comes
+// first.
 type shareHeap []*senderQueue
 
 func (h shareHeap) Len() int           { return len(h) }

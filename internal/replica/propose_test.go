@@ -21,15 +21,16 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
-// newProposal returns a proposal of an account, whose command has the given number of bytes. It appends the error of its outcome
-// to errs.
+// newProposal returns a proposal of an account, whose command has the given
+// number of bytes. It appends the error of its outcome to errs.
 func newProposal(account uint64, size int, errs *[]error) *proposal {
 	c := &state.Command{Account: account}
 	c.Payload = make([]byte, max(0, size-proto.Size(c)-3))
 	return &proposal{command: c, done: func(o outcome) { *errs = append(*errs, o.err) }}
 }
 
-// TestQueue_Limits checks that a full queue refuses the newest proposals of the account with the largest share.
+// TestQueue_Limits checks that a full queue refuses the newest proposals of the
+// account with the largest share.
 func TestQueue_Limits(t *testing.T) {
 	var attacker, user []error
 	refused := func() [2]int {
@@ -82,7 +83,8 @@ func TestQueue_Limits(t *testing.T) {
 	}
 }
 
-// TestQueue_Turns checks that log entries contain the same number of bytes of each account, in the order of each account.
+// TestQueue_Turns checks that log entries contain the same number of bytes of
+// each account, in the order of each account.
 func TestQueue_Turns(t *testing.T) {
 	var errs []error
 	q := newProposalQueue(10000, 200<<20)
@@ -118,13 +120,15 @@ func TestQueue_Turns(t *testing.T) {
 	}
 }
 
-// TestQueue_Take checks when nextBatch returns commands: if none is in flight, if as many wait as are in flight, or if they
-// fill an entry.
+// TestQueue_Take checks when nextBatch returns commands: if none is in flight,
+// if as many wait as are in flight, or if they fill an entry.
 func TestQueue_Take(t *testing.T) {
 	q := newProposalQueue(4*maxBatch, 4*maxBatch)
 	inFlight := map[int][]*proposal{}
 	for i, step := range []struct {
-		push, finish, want int // number of new proposals, step whose batch is finished before, size of the next batch
+		// number of new proposals, step whose batch is finished before, size of
+		// the next batch
+		push, finish, want int
 	}{
 		{push: 1, want: 1},
 		{push: 1, want: 1},
@@ -153,8 +157,9 @@ func TestQueue_Take(t *testing.T) {
 	}
 }
 
-// TestReplica_Joins checks that commands that arrive while the leader writes an entry are joined into the next entry, or
-// into as many as they fill, and are executed soon afterwards.
+// TestReplica_Joins checks that commands that arrive while the leader writes an
+// entry are joined into the next entry, or into as many as they fill, and are
+// executed soon afterwards.
 func TestReplica_Joins(t *testing.T) {
 	const writeTime = 10 * time.Millisecond
 	for _, tt := range []struct {
@@ -164,7 +169,8 @@ func TestReplica_Joins(t *testing.T) {
 		{1, 1, 3 * writeTime / 2},
 		{40, 2, 5 * writeTime / 2}, // raft writes the second entry after the first
 		{maxBatch, 2, 5 * writeTime / 2},
-		{3*maxBatch + 10, 5, 5 * writeTime}, // raft writes the entries that have arrived meanwhile together
+		// raft writes the entries that have arrived meanwhile together
+		{3*maxBatch + 10, 5, 5 * writeTime},
 	} {
 		t.Run(fmt.Sprint(tt.commands), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -209,8 +215,9 @@ func TestReplica_Joins(t *testing.T) {
 	}
 }
 
-// TestReplica_Beside checks that, while followers write, a new entry begins as soon as as many commands wait as are in
-// flight. The rest follows when an entry is done.
+// TestReplica_Beside checks that, while followers write, a new entry begins as
+// soon as as many commands wait as are in flight. The rest follows when an
+// entry is done.
 func TestReplica_Beside(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
@@ -246,9 +253,10 @@ func TestReplica_Beside(t *testing.T) {
 	})
 }
 
-// TestReplica_Submit submits many commands at once, through the leader or a follower. Each must have one outcome, whatever
-// happens to the leader meanwhile. Acknowledged messages must exist under their sequence numbers. Without faults, the
-// leader must keep their order.
+// TestReplica_Submit submits many commands at once, through the leader or a
+// follower. Each must have one outcome, whatever happens to the leader
+// meanwhile. Acknowledged messages must exist under their sequence numbers.
+// Without faults, the leader must keep their order.
 func TestReplica_Submit(t *testing.T) {
 	const n = 1000 // MaxPending of the simulation
 	for name, tt := range map[string]struct {
@@ -320,8 +328,9 @@ func TestReplica_Submit(t *testing.T) {
 	}
 }
 
-// TestPropose_Fair: one account sends on 24 streams without a pause. The messages of another account do not fail, and take at most
-// five times as long as before.
+// TestPropose_Fair: one account sends on 24 streams without a pause. The
+// messages of another account do not fail, and take at most five times as long
+// as before.
 func TestPropose_Fair(t *testing.T) {
 	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -403,8 +412,9 @@ func isolateMachine(s *simulation, of *machine) {
 	}
 }
 
-// TestPropose_ClosedBeforeClockCheck: a leader that is closed before it has compared its clock writes no entry. A time in the
-// future would end all sessions.
+// TestPropose_ClosedBeforeClockCheck: a leader that is closed before it has
+// compared its clock writes no entry. A time in the future would end all
+// sessions.
 func TestPropose_ClosedBeforeClockCheck(t *testing.T) {
 	runSimulation(t, func(s *simulation, l *clientLoad) {
 		leader := s.leader()

@@ -9,18 +9,21 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// View returns a view of the state that this node has applied. The caller must close it.
+// View returns a view of the state that this node has applied. The caller must
+// close it.
 func (r *Replica) View() (*state.View, error) { return r.options.FSM.View() }
 
 // Applied returns the index of the last command that this node has applied.
 func (r *Replica) Applied() uint64 { return r.options.FSM.Applied() }
 
-// Formed reports whether this node has applied the command that gives its cluster an ID.
+// Formed reports whether this node has applied the command that gives its
+// cluster an ID.
 func (r *Replica) Formed() bool { return r.options.FSM.ClusterID() != "" }
 
-// WaitApplied waits until this node has applied the entry with this index, which must be committed. The error is that of
-// ctx, or wraps chaterr.ErrFault. It wraps chaterr.ErrNoLeader if this node is not a server of its cluster, because it may
-// never receive the entry.
+// WaitApplied waits until this node has applied the entry with this index,
+// which must be committed. The error is that of ctx, or wraps chaterr.ErrFault.
+// It wraps chaterr.ErrNoLeader if this node is not a server of its cluster,
+// because it may never receive the entry.
 func (r *Replica) WaitApplied(ctx context.Context, index uint64) error {
 	if index <= r.Applied() {
 		return nil
@@ -35,8 +38,10 @@ func (r *Replica) WaitApplied(ctx context.Context, index uint64) error {
 	return r.options.FSM.WaitApplied(ctx, index)
 }
 
-// Linearizable waits until this node has applied everything that any node had acknowledged before the call. A read of the
-// state after it is linearizable. The error is chaterr.ErrNoLeader or that of ctx, or it wraps chaterr.ErrFault.
+// Linearizable waits until this node has applied everything that any node had
+// acknowledged before the call. A read of the state after it is linearizable.
+// The error is chaterr.ErrNoLeader or that of ctx, or it wraps
+// chaterr.ErrFault.
 func (r *Replica) Linearizable(ctx context.Context) error {
 	if err := r.Err(); err != nil {
 		return err
@@ -48,7 +53,8 @@ func (r *Replica) Linearizable(ctx context.Context) error {
 	return r.WaitApplied(ctx, index)
 }
 
-// LeaderReadIndex returns the index up to which another node must apply the log before a linearizable read.
+// LeaderReadIndex returns the index up to which another node must apply the log
+// before a linearizable read.
 func (r *Replica) LeaderReadIndex(ctx context.Context) (uint64, error) {
 	if err := r.Err(); err != nil {
 		return 0, err
@@ -59,7 +65,8 @@ func (r *Replica) LeaderReadIndex(ctx context.Context) (uint64, error) {
 	return r.leaderReads.do(ctx)
 }
 
-// fetchReadIndex returns the read index from the leader, which may be this node.
+// fetchReadIndex returns the read index from the leader, which may be this
+// node.
 func (r *Replica) fetchReadIndex() (uint64, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, r.options.ProposeTimeout)
 	defer cancel()
@@ -79,15 +86,17 @@ func (r *Replica) fetchReadIndex() (uint64, error) {
 			continue
 		}
 		if errors.Is(err, chaterr.ErrUnknownOutcome) {
-			err = fmt.Errorf("%w: %s does not answer", chaterr.ErrNoLeader, id) // a read changes nothing, so it has no outcome
+			// a read changes nothing, so it has no outcome
+			err = fmt.Errorf("%w: %s does not answer", chaterr.ErrNoLeader, id)
 		}
 		return index, err
 	}
 }
 
-// CurrentTerm returns raft's current term. The leader asks for it to find out whether it is still the leader: when
-// CurrentTerm returns, this node has not voted in a later term. Raft stores a new term, and then sets it in memory, before
-// it votes in it.
+// CurrentTerm returns raft's current term. The leader asks for it to find out
+// whether it is still the leader: when CurrentTerm returns, this node has not
+// voted in a later term. Raft stores a new term, and then sets it in memory,
+// before it votes in it.
 func (r *Replica) CurrentTerm() (uint64, error) {
 	run := r.raft.Load()
 	if run == nil {

@@ -22,7 +22,8 @@ import (
 	"example.com/chat/internal/peer"
 )
 
-// startRealNodes starts n nodes on loopback connections and real disks. It returns them and the leader.
+// startRealNodes starts n nodes on loopback connections and real disks. It
+// returns them and the leader.
 func startRealNodes(b *testing.B, n int) (all []*Replica, leader *Replica) {
 	b.Helper()
 	var c node.Cluster
@@ -100,8 +101,9 @@ func startRealNode(b *testing.B, path string, c node.Cluster, self node.Info, li
 	return r
 }
 
-// BenchmarkLinearizable measures concurrent reads at the leader of three nodes. It compares two ways to confirm the leader:
-// questions to the voters, and a barrier, which is an entry that a majority must write and sync.
+// BenchmarkLinearizable measures concurrent reads at the leader of three nodes.
+// It compares two ways to confirm the leader: questions to the voters, and a
+// barrier, which is an entry that a majority must write and sync.
 func BenchmarkLinearizable(b *testing.B) {
 	_, leader := startRealNodes(b, 3)
 	barrier := sharedCall{spawn: leader.spawn, run: func() (uint64, error) {

@@ -11,11 +11,13 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// confirmReadIndex returns the index of the last command that may have been acknowledged before the call. It returns
-// chaterr.ErrNoLeader if this node is not the leader (raft thesis, section 6.4). It writes nothing.
+// confirmReadIndex returns the index of the last command that may have been
+// acknowledged before the call. It returns chaterr.ErrNoLeader if this node is
+// not the leader (raft thesis, section 6.4). It writes nothing.
 //
-// VerifyLeader of the raft library does not prove this, because it counts non-voters and answers to requests from before
-// the call. DESIGN.md contains the proof for this function.
+// VerifyLeader of the raft library does not prove this, because it counts
+// non-voters and answers to requests from before the call. DESIGN.md contains
+// the proof for this function.
 func (r *Replica) confirmReadIndex() (uint64, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, r.options.ProposeTimeout)
 	defer cancel()
@@ -31,12 +33,15 @@ func (r *Replica) confirmReadIndex() (uint64, error) {
 		commit := run.CommitIndex()
 		if r.confirmTerm(ctx, run, term) {
 			index, err := r.lastAppliedEntry(commit)
-			if now, ok := run.currentTerm(); now != term || !ok { // a later leader may have replaced entries, or the state
+			// a later leader may have replaced entries, or the state
+			if now, ok := run.currentTerm(); now != term || !ok {
 				err = chaterr.ErrNoLeader
 			}
 			return index, err
 		}
-		select { // try again: perhaps only a connection broke. Raft deposes a leader without a majority
+		// try again: perhaps only a connection broke. Raft deposes a leader
+		// without a majority
+		select {
 		case <-time.After(r.options.Heartbeat / 10):
 		case <-r.failed:
 			return 0, r.failure
@@ -46,8 +51,8 @@ func (r *Replica) confirmReadIndex() (uint64, error) {
 	}
 }
 
-// currentTerm returns raft's term. ok is false if raft is restarting, because the next run may already have voted in a
-// higher term.
+// currentTerm returns raft's term. ok is false if raft is restarting, because
+// the next run may already have voted in a higher term.
 func (run *raftRun) currentTerm() (term uint64, ok bool) {
 	term = run.CurrentTerm()
 	select {
@@ -58,8 +63,9 @@ func (run *raftRun) currentTerm() (term uint64, ok bool) {
 	}
 }
 
-// commitInTerm ensures that an entry of this leader's own term is committed. Before that, the leader may not know all
-// entries that earlier leaders have committed (raft paper, section 8).
+// commitInTerm ensures that an entry of this leader's own term is committed.
+// Before that, the leader may not know all entries that earlier leaders have
+// committed (raft paper, section 8).
 func (r *Replica) commitInTerm(run *raftRun, term uint64) error {
 	if r.confirmedTerm.Load() == term {
 		return nil
@@ -74,8 +80,9 @@ func (r *Replica) commitInTerm(run *raftRun, term uint64) error {
 	return r.Err()
 }
 
-// confirmTerm asks the voters for their current terms. It reports whether a majority of them was in this leader's term
-// after the call had begun. This node counts if it is a voter.
+// confirmTerm asks the voters for their current terms. It reports whether a
+// majority of them was in this leader's term after the call had begun. This
+// node counts if it is a voter.
 func (r *Replica) confirmTerm(ctx context.Context, run *raftRun, term uint64) bool {
 	f := run.GetConfiguration() // the newest in the log, committed or not, which raft also uses
 	if f.Error() != nil {
@@ -114,8 +121,9 @@ func (r *Replica) isInTerm(ctx context.Context, s raft.Server, term uint64) bool
 	return err == nil && current == term
 }
 
-// lastAppliedEntry returns the index of the last entry up to commit that state machines apply. These are commands and
-// configurations. Entries that are no longer in the log are part of a snapshot of this node's state.
+// lastAppliedEntry returns the index of the last entry up to commit that state
+// machines apply. These are commands and configurations. Entries that are no
+// longer in the log are part of a snapshot of this node's state.
 func (r *Replica) lastAppliedEntry(commit uint64) (uint64, error) {
 	for i := commit; i > r.options.FSM.Applied(); i-- {
 		var l raft.Log

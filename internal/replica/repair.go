@@ -15,12 +15,14 @@ import (
 	"example.com/chat/internal/raftlog"
 )
 
-// maxRepairPause is the longest pause between two attempts to get the state of another node.
+// maxRepairPause is the longest pause between two attempts to get the state of
+// another node.
 const maxRepairPause = 30 * time.Second
 
-// HandleFSMFault is called when the state machine has stopped because of an error. If the state has diverged, the replica
-// replaces it with the state of another node, and serves no requests until then. After any other error, the replica fails.
-// HandleFSMFault does not wait.
+// HandleFSMFault is called when the state machine has stopped because of an
+// error. If the state has diverged, the replica replaces it with the state of
+// another node, and serves no requests until then. After any other error, the
+// replica fails. HandleFSMFault does not wait.
 func (r *Replica) HandleFSMFault(err error) {
 	if !errors.Is(err, chaterr.ErrDiverged) {
 		r.Fail(err)
@@ -33,11 +35,13 @@ func (r *Replica) HandleFSMFault(err error) {
 	}
 }
 
-// replaceState replaces the state while raft does not run. It asks the other servers in turn until one of them sends its
-// state. It returns false if the replica fails or is closed before.
+// replaceState replaces the state while raft does not run. It asks the other
+// servers in turn until one of them sends its state. It returns false if the
+// replica fails or is closed before.
 //
-// The log entries behind the received snapshot and the vote remain on disk. The node therefore still has all that it has
-// acknowledged, and can continue as a voter.
+// The log entries behind the received snapshot and the vote remain on disk. The
+// node therefore still has all that it has acknowledged, and can continue as a
+// voter.
 func (r *Replica) replaceState() bool {
 	ctx, cancel := context.WithCancel(r.ctx)
 	defer cancel()
@@ -48,7 +52,9 @@ func (r *Replica) replaceState() bool {
 		case <-ctx.Done():
 		}
 	}()
-	r.storage.SetRestart(nil) // raft does not run, so a snapshot that conflicts with the log needs no restart
+	// raft does not run, so a snapshot that conflicts with the log needs no
+	// restart
+	r.storage.SetRestart(nil)
 	for pause := r.options.Heartbeat; ; pause = min(2*pause, maxRepairPause) {
 		servers, _, err := r.Servers()
 		if err != nil {
@@ -94,8 +100,8 @@ func (r *Replica) importState(ctx context.Context, s node.Server) error {
 	return r.options.FSM.Repair()
 }
 
-// raiseTerm sets raft's term to the term of an imported snapshot if that is higher, as if a leader of that term had sent
-// the snapshot.
+// raiseTerm sets raft's term to the term of an imported snapshot if that is
+// higher, as if a leader of that term had sent the snapshot.
 func raiseTerm(s raft.StableStore, term uint64) error {
 	current, err := raftlog.Term(s)
 	if err != nil {

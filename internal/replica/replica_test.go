@@ -19,7 +19,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// TestClock checks that the clock follows a wall clock that drifts, but not one that jumps.
+// TestClock checks that the clock follows a wall clock that drifts, but not one
+// that jumps.
 func TestClock(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for name, tt := range map[string]struct {
@@ -68,8 +69,9 @@ func (s *simulation) followers() (f []*machine) {
 	return f
 }
 
-// TestReplica_Disk checks that a node whose disk fails or hangs stops serving and reports why, whether it is the leader or
-// a follower. The others continue, and so does the process. The node can be started again.
+// TestReplica_Disk checks that a node whose disk fails or hangs stops serving
+// and reports why, whether it is the leader or a follower. The others continue,
+// and so does the process. The node can be started again.
 func TestReplica_Disk(t *testing.T) {
 	heavy.OrRace(t)
 	for name, tt := range map[string]struct {
@@ -119,8 +121,9 @@ func TestReplica_Disk(t *testing.T) {
 	}
 }
 
-// TestBootstrap checks that nodes form a cluster whether they learn of it before or after their start. If the disk of one
-// node fails at any of the first writes, the node reports it.
+// TestBootstrap checks that nodes form a cluster whether they learn of it
+// before or after their start. If the disk of one node fails at any of the
+// first writes, the node reports it.
 func TestBootstrap(t *testing.T) {
 	for _, adoptLater := range []bool{false, true} {
 		for writes := range int64(8) {
@@ -154,8 +157,9 @@ func TestBootstrap(t *testing.T) {
 	}
 }
 
-// TestReplica_Vote checks that a node fails if it cannot write a vote or a term. Raft itself panics then (setCurrentTerm in
-// raft.go), which would end the process.
+// TestReplica_Vote checks that a node fails if it cannot write a vote or a
+// term. Raft itself panics then (setCurrentTerm in raft.go), which would end
+// the process.
 func TestReplica_Vote(t *testing.T) {
 	runSimulation(t, func(s *simulation, l *clientLoad) {
 		leader := s.leader()
@@ -184,7 +188,8 @@ func TestReplica_Vote(t *testing.T) {
 	})
 }
 
-// TestReplica_CorruptEntry checks that a log entry that has changed on disk is neither applied nor sent to other nodes.
+// TestReplica_CorruptEntry checks that a log entry that has changed on disk is
+// neither applied nor sent to other nodes.
 func TestReplica_CorruptEntry(t *testing.T) {
 	runSimulation(t, func(s *simulation, l *clientLoad) {
 		for range 5 {
@@ -218,8 +223,8 @@ func TestReplica_CorruptEntry(t *testing.T) {
 	})
 }
 
-// TestReplica_Isolated checks that a leader without a connection to the others acknowledges no message and no linearizable
-// read, while the others continue.
+// TestReplica_Isolated checks that a leader without a connection to the others
+// acknowledges no message and no linearizable read, while the others continue.
 func TestReplica_Isolated(t *testing.T) {
 	runSimulation(t, func(s *simulation, l *clientLoad) {
 		old := s.leader()
@@ -245,8 +250,9 @@ func TestReplica_Isolated(t *testing.T) {
 	})
 }
 
-// TestReplica_LeaderVanishes checks that a follower continues as soon as there is a new leader, even if it has sent as many
-// batches as it may, and requests for an index, to an old leader that vanished without closing its connections.
+// TestReplica_LeaderVanishes checks that a follower continues as soon as there
+// is a new leader, even if it has sent as many batches as it may, and requests
+// for an index, to an old leader that vanished without closing its connections.
 func TestReplica_LeaderVanishes(t *testing.T) {
 	runSimulation(t, func(s *simulation, l *clientLoad) {
 		old, follower := s.leader(), s.followers()[0]
@@ -282,7 +288,8 @@ func TestReplica_LeaderVanishes(t *testing.T) {
 	})
 }
 
-// TestProgressMonitor checks that a leader that commits nothing is detected, but not an idle one.
+// TestProgressMonitor checks that a leader that commits nothing is detected,
+// but not an idle one.
 func TestProgressMonitor(t *testing.T) {
 	r := &fakeProgress{state: raft.Leader, term: 1, last: 10, commit: 10}
 	monitor := &progressMonitor{timeout: 10 * time.Second, raft: r}
@@ -319,7 +326,8 @@ func TestProgressMonitor(t *testing.T) {
 	}
 }
 
-// TestReplica_StuckTransfer checks that a leader soon accepts writes again after a leadership transfer that hangs.
+// TestReplica_StuckTransfer checks that a leader soon accepts writes again
+// after a leadership transfer that hangs.
 func TestReplica_StuckTransfer(t *testing.T) {
 	runSimulation(t, func(s *simulation, l *clientLoad) {
 		old, target := s.leader(), s.followers()[0]
@@ -379,7 +387,8 @@ func (o otherClocks) Probe(context.Context, string, string) (node.Info, error) {
 	return node.Info{Clock: time.Now().Add(time.Duration(o.ahead.Load()))}, nil
 }
 
-// TestConfirmClock: the clock for log entries follows most of the other clocks, also when these are corrected.
+// TestConfirmClock: the clock for log entries follows most of the other clocks,
+// also when these are corrected.
 func TestConfirmClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var ahead atomic.Int64

@@ -15,8 +15,8 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
-// Followers apply an entry immediately after its commit, also if they received it long before. An idle leader sends few
-// messages.
+// Followers apply an entry immediately after its commit, also if they received
+// it long before. An idle leader sends few messages.
 func TestReplica_CommitNotifications(t *testing.T) {
 	heavy.OrRace(t)
 	t.Run("three nodes", func(t *testing.T) { testCommitNotifications(t, 3, 2, 0) })
@@ -58,7 +58,8 @@ func testCommitNotifications(t *testing.T, machines, fastFollowers int, slowWrit
 		time.Sleep(time.Second)
 		before := leader.node().transport.Load().appends.Load()
 		time.Sleep(time.Minute)
-		if n := leader.node().transport.Load().appends.Load() - before; n > int64(machines-1)*60*14 { // heartbeats included
+		// heartbeats included
+		if n := leader.node().transport.Load().appends.Load() - before; n > int64(machines-1)*60*14 {
 			t.Errorf("the idle leader sent %d messages in a minute", n)
 		} else {
 			t.Logf("sends took up to %v, and followers applied them up to %v later; %d messages in a quiet minute", longestSend, longestDelay, n)
@@ -66,7 +67,8 @@ func testCommitNotifications(t *testing.T, machines, fastFollowers int, slowWrit
 	})
 }
 
-// Followers write an entry at the same time as the leader, so that a send takes as long as one write.
+// Followers write an entry at the same time as the leader, so that a send takes
+// as long as one write.
 func TestReplica_ParallelWrites(t *testing.T) {
 	const write = 10 * time.Millisecond
 	synctest.Test(t, func(t *testing.T) {
@@ -83,7 +85,8 @@ func TestReplica_ParallelWrites(t *testing.T) {
 			if _, err := l.sendThrough(leader, "x"); err != nil {
 				t.Fatal(err)
 			}
-			if took := time.Since(start); took > write+write/2 && i > 0 { // the first one may wait for the entry of a comparison
+			// the first one may wait for the entry of a comparison
+			if took := time.Since(start); took > write+write/2 && i > 0 {
 				t.Errorf("send %d took %v", i, took)
 			}
 			time.Sleep(30 * time.Millisecond)
@@ -91,8 +94,8 @@ func TestReplica_ParallelWrites(t *testing.T) {
 	})
 }
 
-// A restarted follower learns the commit index as soon as the leader has connected to it again, although there are no new
-// commits.
+// A restarted follower learns the commit index as soon as the leader has
+// connected to it again, although there are no new commits.
 func TestReplica_RestartedFollower(t *testing.T) {
 	heavy.Only(t)
 	for downtime, limit := range map[time.Duration]time.Duration{
@@ -129,8 +132,8 @@ func TestReplica_RestartedFollower(t *testing.T) {
 	}
 }
 
-// The address of a follower does not change while another change waits for this follower to confirm it. The other change
-// succeeds without delay.
+// The address of a follower does not change while another change waits for this
+// follower to confirm it. The other change succeeds without delay.
 func TestReplica_AddressChangeRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
@@ -157,8 +160,8 @@ func TestReplica_AddressChangeRefused(t *testing.T) {
 	})
 }
 
-// raft changes the address of a follower when it has written the change to its log. Until then it receives no response of
-// this follower.
+// raft changes the address of a follower when it has written the change to its
+// log. Until then it receives no response of this follower.
 func TestReplica_AddressChangeDelaysResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
@@ -177,7 +180,8 @@ func TestReplica_AddressChangeDelaysResponses(t *testing.T) {
 		var call sync.WaitGroup
 		call.Go(func() {
 			header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.id), Addr: []byte(leader.addr)}
-			req := &raft.AppendEntriesRequest{RPCHeader: header, Term: 1, PrevLogEntry: 1, PrevLogTerm: 1} // the follower refuses the old term
+			// the follower refuses the old term
+			req := &raft.AppendEntriesRequest{RPCHeader: header, Term: 1, PrevLogEntry: 1, PrevLogTerm: 1}
 			err := transport.AppendEntries(raft.ServerID(follower.id), raft.ServerAddress(follower.addr), req, new(raft.AppendEntriesResponse))
 			received.Store(true)
 			if err != nil {

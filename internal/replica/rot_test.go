@@ -25,9 +25,10 @@ import (
 
 var flips = flag.Int("flips", defaultFlips, "number of bits that TestRot flips")
 
-// TestRot flips one random bit in the files of a stopped node, again and again. Large files are chosen more often in half
-// of the cases. The node must detect the damage when it starts or when it reads the damaged place, or all that it returns
-// must be correct. It must not panic.
+// TestRot flips one random bit in the files of a stopped node, again and again.
+// Large files are chosen more often in half of the cases. The node must detect
+// the damage when it starts or when it reads the damaged place, or all that it
+// returns must be correct. It must not panic.
 func TestRot(t *testing.T) {
 	heavy.OrRace(t)
 	h, r := recordHistory(t, heavy.Choose(80, 200), 1), rand.New(rand.NewPCG(*cutSeed, 9))
@@ -100,7 +101,8 @@ func (c *powerCut) flipBit(t *testing.T, r *rand.Rand) string {
 	return fmt.Sprintf("%s at %d of %d", name, at, len(all[name]))
 }
 
-// checkDamagedNode starts a machine and reads all its data. It returns how the damage was detected.
+// checkDamagedNode starts a machine and reads all its data. It returns how the
+// damage was detected.
 func (h *crashHistory) checkDamagedNode(t *testing.T, c *powerCut) string {
 	s := prepareSimulation(t, 1, 1, bugs{})
 	s.compareEvery = 24 * time.Hour
@@ -154,7 +156,8 @@ func (h *crashHistory) checkDamagedNode(t *testing.T, c *powerCut) string {
 	return "harmless"
 }
 
-// returns calls f on a new goroutine. It reports false if f has ended the goroutine, as package raftlog does after a fault.
+// returns calls f on a new goroutine. It reports false if f has ended the
+// goroutine, as package raftlog does after a fault.
 func returns(f func()) (ok bool) {
 	done := make(chan struct{})
 	go func() {
@@ -191,7 +194,8 @@ func (h *crashHistory) readLog(t *testing.T, n *Replica) string {
 	return ""
 }
 
-// readSnapshots installs each snapshot on another node, and compares the states.
+// readSnapshots installs each snapshot on another node, and compares the
+// states.
 func (h *crashHistory) readSnapshots(t *testing.T, m *machine) string {
 	from := m.node().fsm
 	all, err := from.Snapshots().List()

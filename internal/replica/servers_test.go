@@ -14,7 +14,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// TestMarkRemoved: every node can mark servers, and reads the marks when the call returns.
+// TestMarkRemoved: every node can mark servers, and reads the marks when the
+// call returns.
 func TestMarkRemoved(t *testing.T) {
 	runAtLevel1(t, func(t *testing.T, s *simulation) {
 		for _, m := range s.machines {
@@ -35,7 +36,8 @@ func TestMarkRemoved(t *testing.T) {
 			if err != nil || len(got) != 2 || got[0] != (node.Removal{ServerID: "x/1", Operator: "ann", Time: got[0].Time}) || got[0].Time.Sub(now).Abs() > time.Second {
 				t.Errorf("%s: got %v, %v", m.id, got, err)
 			}
-			many := slices.Repeat([]string{"x/1", "y/1"}, state.MaxRemove) // one node may have many marks, for different directories
+			// one node may have many marks, for different directories
+			many := slices.Repeat([]string{"x/1", "y/1"}, state.MaxRemove)
 			if err := r.MarkKept(t.Context(), many); err != nil {
 				t.Fatal(err)
 			}
@@ -59,7 +61,8 @@ func serversVersion(t *testing.T, r *Replica) uint64 {
 	return version
 }
 
-// TestChangeServers_Outdated: a change that was planned from an earlier configuration fails and has no effect.
+// TestChangeServers_Outdated: a change that was planned from an earlier
+// configuration fails and has no effect.
 func TestChangeServers_Outdated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
@@ -84,8 +87,9 @@ func TestChangeServers_Outdated(t *testing.T) {
 	})
 }
 
-// TestPropose_Removed: the leader refuses the commands of a server that was removed. The server receives no further log entries, and
-// does not wait for them.
+// TestPropose_Removed: the leader refuses the commands of a server that was
+// removed. The server receives no further log entries, and does not wait for
+// them.
 func TestPropose_Removed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})

@@ -7,8 +7,9 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// sharedCall runs a function for several callers at once. A caller that arrives during a run gets the result of the next
-// run, which begins after the caller has arrived.
+// sharedCall runs a function for several callers at once. A caller that arrives
+// during a run gets the result of the next run, which begins after the caller
+// has arrived.
 type sharedCall struct {
 	run   func() (uint64, error)
 	spawn func(func()) bool
@@ -64,8 +65,8 @@ func (c *sharedCall) runLoop() {
 	}
 }
 
-// runOnce runs the function once. It also sets a result if the function ends its goroutine, as a failed disk operation
-// does.
+// runOnce runs the function once. It also sets a result if the function ends
+// its goroutine, as a failed disk operation does.
 func (c *sharedCall) runOnce(result *sharedResult) {
 	defer close(result.ready)
 	result.err = chaterr.ErrClosed

@@ -14,7 +14,8 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
-// diskLatency is how long the writes of a disk take. If interval is not 0, every interval-th write takes longest.
+// diskLatency is how long the writes of a disk take. If interval is not 0,
+// every interval-th write takes longest.
 type diskLatency struct {
 	usual, longest time.Duration
 	interval       int64
@@ -27,8 +28,9 @@ func (l diskLatency) String() string {
 	return fmt.Sprintf("%v, every %dth %v", l.usual, l.interval, l.longest)
 }
 
-// TestStability checks that disks that are slow, or stall for longer than the leader's lease, cause no new term and no
-// failed proposal. The disks are those of one follower, of both, or of all three nodes.
+// TestStability checks that disks that are slow, or stall for longer than the
+// leader's lease, cause no new term and no failed proposal. The disks are those
+// of one follower, of both, or of all three nodes.
 func TestStability(t *testing.T) {
 	heavy.OrRace(t)
 	const ms = time.Millisecond
@@ -66,7 +68,8 @@ func percentile(took []time.Duration, percent int) time.Duration {
 	return took[(len(took)-1)*percent/100].Round(time.Millisecond)
 }
 
-// sendSteadily sends messages at a steady rate to all nodes in turn. It returns how long the successful ones took.
+// sendSteadily sends messages at a steady rate to all nodes in turn. It returns
+// how long the successful ones took.
 func (l *clientLoad) sendSteadily(d time.Duration, perSecond int) (took []time.Duration, failed int) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -92,8 +95,8 @@ func (l *clientLoad) sendSteadily(d time.Duration, perSecond int) (took []time.D
 	return took, failed
 }
 
-// TestFailover measures how long it takes, after the leader was killed or isolated, until another node acknowledges a
-// message that was sent afterwards.
+// TestFailover measures how long it takes, after the leader was killed or
+// isolated, until another node acknowledges a message that was sent afterwards.
 func TestFailover(t *testing.T) {
 	heavy.OrRace(t)
 	sizes, failovers := []int{3, 5}, min(*seeds, 16)
@@ -106,7 +109,8 @@ func TestFailover(t *testing.T) {
 				var elected, acked []time.Duration
 				for seed := range uint64(max(*seeds/20, 1)) {
 					synctest.Test(t, func(t *testing.T) {
-						s := newSimulation(t, nodes, 3*seed, bugs{}) // this seed has a network delay of 0.2 ms
+						// this seed has a network delay of 0.2 ms
+						s := newSimulation(t, nodes, 3*seed, bugs{})
 						l := startLoad(s, 0)
 						r := rand.New(rand.NewPCG(seed, 6))
 						for range failovers {
@@ -156,8 +160,9 @@ func (m *machine) isolate() {
 	}
 }
 
-// measureFailover makes the leader fail under load. It returns how long it takes until there is another leader, and until
-// that has acknowledged a message.
+// measureFailover makes the leader fail under load. It returns how long it
+// takes until there is another leader, and until that has acknowledged a
+// message.
 func (s *simulation) measureFailover(l *clientLoad, old *machine, fail func(*machine)) (elected, acked time.Duration) {
 	others := slices.DeleteFunc(slices.Clone(s.machines), func(m *machine) bool { return m == old })
 	var work sync.WaitGroup

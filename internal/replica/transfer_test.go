@@ -85,7 +85,8 @@ func leaveBehind(s *simulation, l *clientLoad, bytes int, snapshot bool) (leader
 	return leader, follower
 }
 
-// awaitCatchUp waits until a follower has applied what the leader has applied now.
+// awaitCatchUp waits until a follower has applied what the leader has applied
+// now.
 func awaitCatchUp(t *testing.T, leader, follower *machine, limit time.Duration) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
@@ -98,8 +99,9 @@ func awaitCatchUp(t *testing.T, leader, follower *machine, limit time.Duration) 
 	}
 }
 
-// A follower catches up in about the time that the bytes need, also if a message,
-// a single entry or a snapshot needs longer than any timeout or connection.
+// A follower catches up in about the time that the bytes need, also if a
+// message, a single entry or a snapshot needs longer than any timeout or
+// connection.
 func TestTransfer_SlowLink(t *testing.T) {
 	for name, tt := range map[string]struct {
 		bytes, bitsPerSecond       int
@@ -140,7 +142,8 @@ func (s *simulation) installCount() (count int) {
 	return count
 }
 
-// A leader keeps its term although its servers end each connection after seconds.
+// A leader keeps its term although its servers end each connection after
+// seconds.
 func TestTransfer_ShortConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newTransferSim(t, func(s *simulation) { s.serverOptions = []grpc.ServerOption{shortConnections} })
@@ -173,8 +176,8 @@ func TestTransfer_SlowMajority(t *testing.T) {
 	})
 }
 
-// The files of a snapshot that have arrived are not sent again, also if the leader
-// has a newer snapshot by then.
+// The files of a snapshot that have arrived are not sent again, also if the
+// leader has a newer snapshot by then.
 func TestTransfer_SnapshotInterrupted(t *testing.T) {
 	for name, interrupt := range map[string]func(s *simulation, leader, follower *machine){
 		"the link fails": func(s *simulation, leader, follower *machine) {
@@ -275,9 +278,9 @@ func (c *smallPacketConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// If a link passes heartbeats but no entries, each attempt fails after 12 s, and
-// the next one has a new connection. So the follower continues soon after the
-// link has healed, however long that took.
+// If a link passes heartbeats but no entries, each attempt fails after 12 s,
+// and the next one has a new connection. So the follower continues soon after
+// the link has healed, however long that took.
 func TestTransfer_NoProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const maxAttempt = 14 * time.Second
@@ -301,8 +304,8 @@ func TestTransfer_NoProgress(t *testing.T) {
 	})
 }
 
-// A follower that catches up does not hide that the leader cannot commit with the
-// other follower. If that one is down, the leader waits for the transfer.
+// A follower that catches up does not hide that the leader cannot commit with
+// the other follower. If that one is down, the leader waits for the transfer.
 func TestTransfer_StuckLeader(t *testing.T) {
 	for name, otherIsDown := range map[string]bool{"the other follower receives no entries": false, "the other follower is down": true} {
 		t.Run(name, func(t *testing.T) {
@@ -330,14 +333,15 @@ func TestTransfer_StuckLeader(t *testing.T) {
 	}
 }
 
-// The log behind a snapshot stays during the transfer, whatever the number of its
-// entries. All limits have their defaults.
+// The log behind a snapshot stays during the transfer, whatever the number of
+// its entries. All limits have their defaults.
 func TestTransfer_ManyEntries(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newTransferSim(t, nil)
 		leader, follower := leaveBehind(s, l, 8<<20, true)
-		s.net.SetBandwidth(leader.addr, follower.addr, 200_000) // the snapshot needs more than five minutes
+		// the snapshot needs more than five minutes
+		s.net.SetBandwidth(leader.addr, follower.addr, 200_000)
 		follower.start()
 		send := func() {
 			if _, err := l.sendThrough(leader, "hi"); err != nil {
@@ -364,7 +368,8 @@ func TestTransfer_ManyEntries(t *testing.T) {
 	})
 }
 
-// The leader reports a follower that needs another snapshot, until it has caught up.
+// The leader reports a follower that needs another snapshot, until it has
+// caught up.
 func TestTransfer_Repeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newTransferSim(t, func(s *simulation) {

@@ -17,8 +17,9 @@ import (
 	"example.com/chat/internal/raftlog"
 )
 
-// Each test in this file runs twice: with the library alone, where the defect must occur, and with package raftlog, where it
-// must not. If the library alone passes, the defect is fixed upstream, and the workaround can be removed.
+// Each test in this file runs twice: with the library alone, where the defect
+// must occur, and with package raftlog, where it must not. If the library alone
+// passes, the defect is fixed upstream, and the workaround can be removed.
 
 // recordingFSM is a state machine that records its commands.
 type recordingFSM struct {
@@ -68,7 +69,8 @@ type emptySnapshot struct{}
 func (emptySnapshot) Persist(s raft.SnapshotSink) error { return s.Close() }
 func (emptySnapshot) Release()                          {}
 
-// notifyingSnapshots is a snapshot store that calls onDurable when a snapshot is durable, as package fsm does.
+// notifyingSnapshots is a snapshot store that calls onDurable when a snapshot
+// is durable, as package fsm does.
 type notifyingSnapshots struct {
 	raft.SnapshotStore
 	onDurable func(index, term uint64) error
@@ -92,13 +94,15 @@ func (s notifyingSink) Close() error {
 	return s.store.onDurable(s.index, s.term)
 }
 
-// testNetwork has the transports of one test by node ID. They are in memory and have no pipeline.
+// testNetwork has the transports of one test by node ID. They are in memory and
+// have no pipeline.
 type testNetwork map[string]*testTransport
 
 type testTransport struct {
 	*raft.InmemTransport
-	installs        atomic.Int32
-	blockTimeoutNow atomic.Pointer[chan struct{}] // TimeoutNow blocks until this channel is closed; nil for no fault
+	installs atomic.Int32
+	// TimeoutNow blocks until this channel is closed; nil for no fault
+	blockTimeoutNow atomic.Pointer[chan struct{}]
 }
 
 func (w *testTransport) TimeoutNow(id raft.ServerID, a raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
@@ -146,8 +150,8 @@ type restartableRaft struct {
 
 func (l *restartableRaft) shutdown() { _ = l.current.Load().Shutdown().Error() }
 
-// start runs raft on a disk, with package raftlog (layers) or without. With a timeout of a minute, the node does not become
-// a candidate during the test.
+// start runs raft on a disk, with package raftlog (layers) or without. With a
+// timeout of a minute, the node does not become a candidate during the test.
 func (w testNetwork) start(t *testing.T, id string, timeout time.Duration, d raftlog.Store, snaps raft.SnapshotStore, layers bool) (*restartableRaft, *recordingFSM) {
 	t.Helper()
 	c := raft.DefaultConfig()
@@ -190,12 +194,14 @@ func (w testNetwork) start(t *testing.T, id string, timeout time.Duration, d raf
 	return l, f
 }
 
-// unclosedTransport is a transport that can be used again after a restart of raft.
+// unclosedTransport is a transport that can be used again after a restart of
+// raft.
 type unclosedTransport struct{ *testTransport }
 
 func (unclosedTransport) Close() error { return nil }
 
-// newTestDisk returns a disk that contains a configuration as entry 1, and other entries.
+// newTestDisk returns a disk that contains a configuration as entry 1, and
+// other entries.
 func newTestDisk(t *testing.T, layers bool, c raft.Configuration, term uint64, logs ...[]*raft.Log) raftlog.Store {
 	t.Helper()
 	inner := raft.NewInmemStore()
@@ -213,7 +219,8 @@ func newTestDisk(t *testing.T, layers bool, c raft.Configuration, term uint64, l
 	return inner
 }
 
-// newCompactedDisk returns a disk with a snapshot of the entries up to snap, and ten entries after it.
+// newCompactedDisk returns a disk with a snapshot of the entries up to snap,
+// and ten entries after it.
 func (w testNetwork) newCompactedDisk(t *testing.T, id string, layers bool, c raft.Configuration, snap uint64) (raftlog.Store, raft.SnapshotStore) {
 	t.Helper()
 	snaps := raft.NewInmemSnapshotStore()
@@ -249,8 +256,9 @@ func waitUntil(t *testing.T, what string, ok func() bool) {
 	}
 }
 
-// TestUpstream_HalfWrittenVote covers hashicorp/raft#661. After a crash between the two writes of a vote, a candidate gets
-// the vote although its log is older than the voter's.
+// TestUpstream_HalfWrittenVote covers hashicorp/raft#661. After a crash between
+// the two writes of a vote, a candidate gets the vote although its log is older
+// than the voter's.
 func TestUpstream_HalfWrittenVote(t *testing.T) {
 	for _, layers := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -280,12 +288,14 @@ func TestUpstream_HalfWrittenVote(t *testing.T) {
 	}
 }
 
-// TestUpstream_InstallLivelock covers hashicorp/raft#697. A follower whose entries conflict with a snapshot installs it
-// again and again, and never gets the entries after it.
+// TestUpstream_InstallLivelock covers hashicorp/raft#697. A follower whose
+// entries conflict with a snapshot installs it again and again, and never gets
+// the entries after it.
 func TestUpstream_InstallLivelock(t *testing.T) {
 	heavy.OrRace(t)
 	for _, layers := range []bool{false, true} {
-		t.Run(fmt.Sprint("layers ", layers), func(t *testing.T) { // in real time, because the library alone never stops
+		// in real time, because the library alone never stops
+		t.Run(fmt.Sprint("layers ", layers), func(t *testing.T) {
 			c := voters("L", "F", "G")
 			w := newTestNetwork("L", "F", "G")
 			w.connect("L", "F")
@@ -305,9 +315,10 @@ func TestUpstream_InstallLivelock(t *testing.T) {
 	}
 }
 
-// TestUpstream_StaleVote installs a snapshot of a later term on a follower with conflicting entries. Raft still remembers
-// the last of these entries as its last one. It therefore votes for a candidate that has these entries, but not those that
-// the snapshot contains and that are committed.
+// TestUpstream_StaleVote installs a snapshot of a later term on a follower with
+// conflicting entries. Raft still remembers the last of these entries as its
+// last one. It therefore votes for a candidate that has these entries, but not
+// those that the snapshot contains and that are committed.
 func TestUpstream_StaleVote(t *testing.T) {
 	for _, layers := range []bool{false, true} {
 		t.Run(fmt.Sprint("layers ", layers), func(t *testing.T) {
@@ -342,10 +353,12 @@ func TestUpstream_StaleVote(t *testing.T) {
 	}
 }
 
-// TestUpstream_StaleEntries shows that entries that conflict with an installed snapshot stay in the log. In term 2, F alone
-// appends entries. In term 3, the others commit different ones and compact their logs. F returns, installs their snapshot,
-// and becomes the leader. G was away all the time, and now applies entries of F that were never committed. Step 7 of
-// InstallSnapshot in figure 13 of the raft paper prevents this.
+// TestUpstream_StaleEntries shows that entries that conflict with an installed
+// snapshot stay in the log. In term 2, F alone appends entries. In term 3, the
+// others commit different ones and compact their logs. F returns, installs
+// their snapshot, and becomes the leader. G was away all the time, and now
+// applies entries of F that were never committed. Step 7 of InstallSnapshot in
+// figure 13 of the raft paper prevents this.
 func TestUpstream_StaleEntries(t *testing.T) {
 	const stale, snap = 200, 300
 	for _, layers := range []bool{false, true} {
@@ -383,8 +396,9 @@ func TestUpstream_StaleEntries(t *testing.T) {
 	}
 }
 
-// TestUpstream_DiskHang covers hashicorp/raft#503, #614 and #666. A leader whose disk hangs remains the leader, even while
-// it shuts down. Only closing its transport helps, as Replica.Fail does.
+// TestUpstream_DiskHang covers hashicorp/raft#503, #614 and #666. A leader
+// whose disk hangs remains the leader, even while it shuts down. Only closing
+// its transport helps, as Replica.Fail does.
 func TestUpstream_DiskHang(t *testing.T) {
 	for remedy, want := range map[string]bool{"nothing": false, "shutdown": false, "cut": true} {
 		t.Run(remedy, func(t *testing.T) {
@@ -421,7 +435,8 @@ func TestUpstream_DiskHang(t *testing.T) {
 						_ = shutdown.Error()
 					}
 				}()
-				rafts[old].Apply([]byte("x"), time.Second) // raft may never answer this future if it shuts down
+				// raft may never answer this future if it shuts down
+				rafts[old].Apply([]byte("x"), time.Second)
 				time.Sleep(time.Second)
 				switch remedy {
 				case "shutdown":

@@ -6,14 +6,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// When the address of a follower changes, raft's main goroutine writes the new address under a lock. The goroutine that
-// replicates to this follower reads the address without the lock when it processes a response (hashicorp/raft#681; see
-// updateLastAppended and handleStaleTerm in raft's replication.go). It could read a mixture of both addresses, or memory
-// behind the end of a string. Transport therefore gives raft no response of the follower while the address changes, except to
-// heartbeats, for which raft uses a copy of the address.
+// When the address of a follower changes, raft's main goroutine writes the new
+// address under a lock. The goroutine that replicates to this follower reads
+// the address without the lock when it processes a response
+// (hashicorp/raft#681; see updateLastAppended and handleStaleTerm in raft's
+// replication.go). It could read a mixture of both addresses, or memory behind
+// the end of a string. Transport therefore gives raft no response of the
+// follower while the address changes, except to heartbeats, for which raft uses
+// a copy of the address.
 
-// maxProcessingTime is how long raft may take to process a response. It then calls the transport again, after at most two
-// CommitTimeouts; this is twice as much.
+// maxProcessingTime is how long raft may take to process a response. It then
+// calls the transport again, after at most two CommitTimeouts; this is twice as
+// much.
 const maxProcessingTime = 4 * CommitTimeout
 
 // addressChange is a change of a follower's address that is in progress.
@@ -24,10 +28,12 @@ type addressChange struct {
 	done      chan struct{} // closed when raft may receive responses again
 }
 
-// ChangeAddress calls change, which must return after raft's main goroutine has changed the address of a follower.
-// Meanwhile raft receives no response of this follower to AppendEntries. Responses to InstallSnapshot are not delayed:
-// raft reads the address after them only if they contain a newer term, and then this node is no longer the leader. term is
-// the current term. There must be only one call at a time.
+// ChangeAddress calls change, which must return after raft's main goroutine has
+// changed the address of a follower. Meanwhile raft receives no response of
+// this follower to AppendEntries. Responses to InstallSnapshot are not delayed:
+// raft reads the address after them only if they contain a newer term, and then
+// this node is no longer the leader. term is the current term. There must be
+// only one call at a time.
 func (t *Transport) ChangeAddress(id raft.ServerID, term uint64, change func()) {
 	c := &addressChange{follower: id, term: term, processed: make(chan struct{}), done: make(chan struct{})}
 	t.mu.Lock()
@@ -50,8 +56,9 @@ func (t *Transport) ChangeAddress(id raft.ServerID, term uint64, change func()) 
 	close(c.done)
 }
 
-// beginResponse is called before raft receives a response of a follower. It waits while the address of the follower changes.
-// Then it records in openResponses, with the term of the leader, that raft processes a response.
+// beginResponse is called before raft receives a response of a follower. It
+// waits while the address of the follower changes. Then it records in
+// openResponses, with the term of the leader, that raft processes a response.
 func (t *Transport) beginResponse(id raft.ServerID, term uint64) {
 	t.mu.Lock()
 	c := t.addressChange
@@ -68,7 +75,8 @@ func (t *Transport) beginResponse(id raft.ServerID, term uint64) {
 	}
 }
 
-// finishResponse is called when raft sends the next message to a follower, and therefore has processed the last response.
+// finishResponse is called when raft sends the next message to a follower, and
+// therefore has processed the last response.
 func (t *Transport) finishResponse(id raft.ServerID, term uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -9,8 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The address of a follower changes only after raft has processed the last response of this follower, and raft receives the
-// next response only after the change. Other followers are not affected.
+// The address of a follower changes only after raft has processed the last
+// response of this follower, and raft receives the next response only after the
+// change. Other followers are not affected.
 func TestChangeAddress_DelaysResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, b := newLeader(t)
@@ -49,8 +50,9 @@ func TestChangeAddress_DelaysResponses(t *testing.T) {
 	})
 }
 
-// ChangeAddress does not wait if raft processes no response, waits for a limited time if raft's goroutine for the follower
-// has ended, and ends when the transport is closed.
+// ChangeAddress does not wait if raft processes no response, waits for a
+// limited time if raft's goroutine for the follower has ended, and ends when
+// the transport is closed.
 func TestChangeAddress_Wait(t *testing.T) {
 	for name, tt := range map[string]struct {
 		term   uint64

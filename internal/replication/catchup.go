@@ -18,10 +18,12 @@ const catchUpTimeout = 2 * time.Minute
 // deleted meanwhile, the follower needs another snapshot, which takes as long
 // again. A follower with a slow connection would never catch up.
 type catchUp struct {
-	installing   int       // number of calls of InstallSnapshot in progress
-	lastProgress time.Time // when the follower last confirmed entries, or a transfer of a snapshot began or ended
-	installed    bool      // the follower has installed a snapshot
-	repeats      bool      // the follower has needed another snapshot after that
+	installing int // number of calls of InstallSnapshot in progress
+	// when the follower last confirmed entries, or a transfer of a snapshot
+	// began or ended
+	lastProgress time.Time
+	installed    bool // the follower has installed a snapshot
+	repeats      bool // the follower has needed another snapshot after that
 }
 
 // InstallSnapshot sends a snapshot to a follower.

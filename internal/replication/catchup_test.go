@@ -41,7 +41,8 @@ func TestCatchingUp(t *testing.T) {
 	})
 }
 
-// slowInstaller is a transport on which the installation of a snapshot has a fixed duration.
+// slowInstaller is a transport on which the installation of a snapshot has a
+// fixed duration.
 type slowInstaller struct {
 	RaftTransport
 	duration time.Duration

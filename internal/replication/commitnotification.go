@@ -2,15 +2,19 @@ package replication
 
 import "github.com/hashicorp/raft"
 
-// A commit notification is a message without entries that a leader sends to a follower immediately after a commit, unless
-// new entries are about to be sent. raft sends the commit index with the next entries, or after CommitTimeout. Subscribers
-// on followers would wait for it while there are few messages.
+// A commit notification is a message without entries that a leader sends to a
+// follower immediately after a commit, unless new entries are about to be sent.
+// raft sends the commit index with the next entries, or after CommitTimeout.
+// Subscribers on followers would wait for it while there are few messages.
 //
-// The notification contains the committed entry as the previous entry, and the follower has confirmed that it has this
-// entry. Logs with an entry of the same index and term are equal up to that entry (Log Matching, figure 3 of the raft
-// paper). The follower may therefore commit it, even if another node is the leader by now.
+// The notification contains the committed entry as the previous entry, and the
+// follower has confirmed that it has this entry. Logs with an entry of the same
+// index and term are equal up to that entry (Log Matching, figure 3 of the raft
+// paper). The follower may therefore commit it, even if another node is the
+// leader by now.
 
-// notifyFollowers sends commit notifications for an entry that this node has applied.
+// notifyFollowers sends commit notifications for an entry that this node has
+// applied.
 func (t *Transport) notifyFollowers(committed entryID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -20,8 +24,9 @@ func (t *Transport) notifyFollowers(committed entryID) {
 	}
 }
 
-// notifyCommitLocked sends a commit notification if the last entry of the follower is the committed one, if the follower
-// does not know that, and if there is no newer entry.
+// notifyCommitLocked sends a commit notification if the last entry of the
+// follower is the committed one, if the follower does not know that, and if
+// there is no newer entry.
 func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
 	index := p.match.index
 	if p.match != t.lastCommitted || p.confirmedCommit >= index || p.notifiedCommit >= index || t.lastStored > index {
@@ -42,8 +47,8 @@ func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
 	})
 }
 
-// WrapFSM returns an FSM for raft.NewRaft that applies entries with fsm, and then sends commit notifications to the
-// followers.
+// WrapFSM returns an FSM for raft.NewRaft that applies entries with fsm, and
+// then sends commit notifications to the followers.
 func (t *Transport) WrapFSM(fsm raft.BatchingFSM) raft.BatchingFSM { return notifyingFSM{fsm, t} }
 
 type notifyingFSM struct {

@@ -8,7 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A follower is notified only if the committed entry is the last one that it has confirmed, by index and term.
+// A follower is notified only if the committed entry is the last one that it
+// has confirmed, by index and term.
 func TestCommitNotification_Entry(t *testing.T) {
 	for name, tt := range map[string]struct {
 		committed    entryID
@@ -65,7 +66,8 @@ func (r *recordingTransport) AppendEntries(_ raft.ServerID, _ raft.ServerAddress
 	return nil
 }
 
-// If a notification is lost, raft's next message is not delayed, because it contains the commit index.
+// If a notification is lost, raft's next message is not delayed, because it
+// contains the commit index.
 func TestCommitNotification_Lost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, b := newLeader(t)
@@ -79,7 +81,8 @@ func TestCommitNotification_Lost(t *testing.T) {
 		}
 		notification.response <- nil
 
-		for _, want := range []time.Duration{0, maxEmptyDelay} { // the second message contains nothing new
+		// the second message contains nothing new
+		for _, want := range []time.Duration{0, maxEmptyDelay} {
 			time.Sleep(2 * CommitTimeout)
 			start := time.Now()
 			result := sendToB(leader, newRequest(11, nil))

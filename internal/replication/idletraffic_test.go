@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Heartbeats to all followers are sent together and often enough, also if one follower does not respond. After Close they
-// are not delayed.
+// Heartbeats to all followers are sent together and often enough, also if one
+// follower does not respond. After Close they are not delayed.
 func TestHeartbeat_Delay(t *testing.T) {
 	const timeout = testHeartbeatTimeout
 	synctest.Test(t, func(t *testing.T) {
@@ -61,7 +61,8 @@ func TestHeartbeat_Delay(t *testing.T) {
 	})
 }
 
-// heartbeatRecorder records when each follower receives heartbeats. The follower "unresponsive" does not respond.
+// heartbeatRecorder records when each follower receives heartbeats. The
+// follower "unresponsive" does not respond.
 type heartbeatRecorder struct {
 	RaftTransport
 	unblock chan struct{}
@@ -86,8 +87,9 @@ func newEmptyRequest(prev, commit uint64) *raft.AppendEntriesRequest {
 	return &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: prev, PrevLogTerm: 3, LeaderCommitIndex: commit}
 }
 
-// A message without entries is delayed only if it contains nothing new, and only until there is a new entry. A message
-// directly after the previous one, as in a leadership transfer, is not delayed.
+// A message without entries is delayed only if it contains nothing new, and
+// only until there is a new entry. A message directly after the previous one,
+// as in a leadership transfer, is not delayed.
 func TestEmptyMessage_Delay(t *testing.T) {
 	for name, tt := range map[string]struct {
 		pause time.Duration // since raft's last message
@@ -123,8 +125,9 @@ func TestEmptyMessage_Delay(t *testing.T) {
 	}
 }
 
-// A follower that a heartbeat does not reach may have restarted. The delayed message to it is sent immediately, so that it
-// learns the commit index. Further failed heartbeats do not release the messages to other followers.
+// A follower that a heartbeat does not reach may have restarted. The delayed
+// message to it is sent immediately, so that it learns the commit index.
+// Further failed heartbeats do not release the messages to other followers.
 func TestEmptyMessage_HeartbeatFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, b := newLeader(t)

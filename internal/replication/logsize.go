@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// entryOverhead is the size of an entry in the log on disk, without its data.
+	// entryOverhead is the size of an entry in the log on disk, without its
+	// data.
 	entryOverhead = 22
 	// markPrecision determines how many marks a LogSize keeps. The entries
 	// between two marks are a single one, or have at most the size of all later
@@ -22,16 +23,18 @@ func entrySize(l *raft.Log) uint64 { return uint64(entryOverhead + len(l.Data) +
 
 // LogSize knows the size of each suffix of the log, with an error of less than
 // one percent. raft limits the log by the number of entries, but one entry has
-// between a hundred bytes and 256 KiB. The zero value is an empty log. A LogSize
-// is safe for concurrent use.
+// between a hundred bytes and 256 KiB. The zero value is an empty log. A
+// LogSize is safe for concurrent use.
 type LogSize struct {
-	mu      sync.Mutex // guards the fields below
-	marks   []sizeMark // sorted; the first one is before the first entry, and the last one at the last entry
-	thinned int        // length of marks after the last call of thinLocked
+	mu sync.Mutex // guards the fields below
+	// sorted; the first one is before the first entry, and the last one at the
+	// last entry
+	marks   []sizeMark
+	thinned int // length of marks after the last call of thinLocked
 }
 
-// sizeMark has the total size of all entries up to an index. The entries between
-// two marks count as equally large.
+// sizeMark has the total size of all entries up to an index. The entries
+// between two marks count as equally large.
 type sizeMark struct{ index, total uint64 }
 
 // Reset records the entries that the log has at the start of the node: those
@@ -44,7 +47,8 @@ func (s *LogSize) Reset(first, last, bytes uint64) {
 	}
 }
 
-// add records the sizes of new entries. They may replace entries with the same indexes.
+// add records the sizes of new entries. They may replace entries with the same
+// indexes.
 func (s *LogSize) add(logs []*raft.Log) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -27,10 +27,11 @@ func entriesForMessage(logs []*raft.Log) []*raft.Log {
 // maxMessageBytes.
 //
 // It may send only the first entries, and then removes the others from req.
-// raft takes the follower's position from req after the call (updateLastAppended
-// in its replication.go), and continues there. raft thus learns of the progress
-// on a slow link, and can commit. On a fast link, one call sends several
-// messages, because raft reads all entries from the disk again for each call.
+// raft takes the follower's position from req after the call
+// (updateLastAppended in its replication.go), and continues there. raft thus
+// learns of the progress on a slow link, and can commit. On a fast link, one
+// call sends several messages, because raft reads all entries from the disk
+// again for each call.
 func (t *Transport) replicateInParts(id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if len(entriesForMessage(req.Entries)) == len(req.Entries) {
 		return t.replicate(id, address, req, resp)

@@ -17,8 +17,8 @@ func newLargeEntries(first, last uint64) []*raft.Log {
 	return logs
 }
 
-// A large request becomes several messages. raft learns exactly which entries the
-// follower has confirmed.
+// A large request becomes several messages. raft learns exactly which entries
+// the follower has confirmed.
 func TestMessageSize_Parts(t *testing.T) {
 	accepted := &raft.AppendEntriesResponse{Term: 3, Success: true}
 	for name, tt := range map[string]struct {

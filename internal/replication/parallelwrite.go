@@ -6,15 +6,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raft writes entries to the leader's disk before it sends them to followers, so that a commit takes two writes, one after
-// the other. Transport sends new entries while the leader writes them (raft thesis, section 10.2.1). When raft asks to send
-// the same entries, the response of the follower is there already, or on its way.
+// raft writes entries to the leader's disk before it sends them to followers,
+// so that a commit takes two writes, one after the other. Transport sends new
+// entries while the leader writes them (raft thesis, section 10.2.1). When raft
+// asks to send the same entries, the response of the follower is there already,
+// or on its way.
 
-// maxUnrequestedEntries is how many entries Transport sends to a follower before raft asks to send the first of them. raft
-// stops asking when a server was removed, and so this limit ends the messages to that server.
+// maxUnrequestedEntries is how many entries Transport sends to a follower
+// before raft asks to send the first of them. raft stops asking when a server
+// was removed, and so this limit ends the messages to that server.
 const maxUnrequestedEntries = 2 * MaxAppendEntries
 
-// entryID identifies a log entry. Two logs that contain an entry with the same ID are equal up to that entry.
+// entryID identifies a log entry. Two logs that contain an entry with the same
+// ID are equal up to that entry.
 type entryID struct{ index, term uint64 }
 
 // followerProgress is what a leader knows of one follower during its term.
@@ -66,9 +70,10 @@ func (t *Transport) replicate(id raft.ServerID, address raft.ServerAddress, req 
 	return err
 }
 
-// awaitConfirmation waits while entries are on their way to a follower. It sets resp and returns true when the follower has
-// confirmed all entries of req. Otherwise the caller must send req. If call is not nil, other messages with entries wait
-// until the caller has passed it to finishCallLocked.
+// awaitConfirmation waits while entries are on their way to a follower. It sets
+// resp and returns true when the follower has confirmed all entries of req.
+// Otherwise the caller must send req. If call is not nil, other messages with
+// entries wait until the caller has passed it to finishCallLocked.
 func (t *Transport) awaitConfirmation(id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (call *appendCall, confirmed bool) {
 	last := lastEntry(req)
 	for {
@@ -97,7 +102,8 @@ func (t *Transport) awaitConfirmation(id raft.ServerID, address raft.ServerAddre
 	}
 }
 
-// sendNewEntries sends entries to the followers before they are stored, if this node is the leader that has created them.
+// sendNewEntries sends entries to the followers before they are stored, if this
+// node is the leader that has created them.
 func (t *Transport) sendNewEntries(logs []*raft.Log) {
 	if len(logs) == 0 {
 		return
@@ -115,7 +121,8 @@ func (t *Transport) sendNewEntries(logs []*raft.Log) {
 	}
 }
 
-// lastSent returns the index of the last entry that was confirmed, is on its way or is in the queue.
+// lastSent returns the index of the last entry that was confirmed, is on its
+// way or is in the queue.
 func (p *followerProgress) lastSent() uint64 {
 	switch {
 	case len(p.queue) > 0:
@@ -127,7 +134,8 @@ func (p *followerProgress) lastSent() uint64 {
 	}
 }
 
-// sendQueueLocked sends the entries in the queue, unless others are on their way.
+// sendQueueLocked sends the entries in the queue, unless others are on their
+// way.
 func (t *Transport) sendQueueLocked(id raft.ServerID, p *followerProgress) {
 	if p.call != nil || len(p.queue) == 0 {
 		return
@@ -135,7 +143,8 @@ func (t *Transport) sendQueueLocked(id raft.ServerID, p *followerProgress) {
 	entries := entriesForMessage(p.queue)
 	req := &raft.AppendEntriesRequest{
 		RPCHeader: p.header, Leader: p.leader, Term: p.term, PrevLogEntry: p.match.index, PrevLogTerm: p.match.term, Entries: entries,
-		// The message proves that the logs are equal up to PrevLogEntry, so it commits no later entry.
+		// The message proves that the logs are equal up to PrevLogEntry, so it
+		// commits no later entry.
 		LeaderCommitIndex: min(t.lastCommitted.index, p.match.index),
 	}
 	call := &appendCall{last: lastEntry(req), done: make(chan struct{})}
@@ -152,8 +161,8 @@ func (t *Transport) sendQueueLocked(id raft.ServerID, p *followerProgress) {
 	}
 }
 
-// finishCallLocked records the result of a message, and sends what had to wait for it. call is nil if no other message
-// waits for this one.
+// finishCallLocked records the result of a message, and sends what had to wait
+// for it. call is nil if no other message waits for this one.
 func (t *Transport) finishCallLocked(id raft.ServerID, p *followerProgress, call *appendCall, req *raft.AppendEntriesRequest, success bool) {
 	if call != nil {
 		close(call.done)
@@ -176,7 +185,8 @@ func (t *Transport) finishCallLocked(id raft.ServerID, p *followerProgress, call
 	t.notifyCommitLocked(id, p)
 }
 
-// lastEntry returns the last entry that a follower has in common with the leader after it has accepted a message.
+// lastEntry returns the last entry that a follower has in common with the
+// leader after it has accepted a message.
 func lastEntry(req *raft.AppendEntriesRequest) entryID {
 	if n := len(req.Entries); n > 0 {
 		return entryID{req.Entries[n-1].Index, req.Entries[n-1].Term}
@@ -184,9 +194,10 @@ func lastEntry(req *raft.AppendEntriesRequest) entryID {
 	return entryID{req.PrevLogEntry, req.PrevLogTerm}
 }
 
-// WrapLogStore returns a log store for raft.NewRaft. It sends new entries to the followers and adds their sizes to size
-// before it stores them in logs. If logs cannot store an entry, the node must stop: followers may have the entry, and the
-// leader must not create another one with the same index and term.
+// WrapLogStore returns a log store for raft.NewRaft. It sends new entries to
+// the followers and adds their sizes to size before it stores them in logs. If
+// logs cannot store an entry, the node must stop: followers may have the entry,
+// and the leader must not create another one with the same index and term.
 func (t *Transport) WrapLogStore(logs raft.LogStore, size *LogSize) raft.LogStore {
 	return logStore{logs, t, size}
 }

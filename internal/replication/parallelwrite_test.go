@@ -9,14 +9,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raft receives a response when the follower has confirmed all entries of the message, and not before. If the follower does
-// not confirm them, the message itself is sent.
+// raft receives a response when the follower has confirmed all entries of the
+// message, and not before. If the follower does not confirm them, the message
+// itself is sent.
 func TestParallelWrite_Confirmation(t *testing.T) {
 	accepted := &raft.AppendEntriesResponse{Term: 3, Success: true}
 	for name, tt := range map[string]struct {
-		response  *raft.AppendEntriesResponse // to the entries that were sent before raft asked for it
-		request   *raft.AppendEntriesRequest  // of raft
-		wantSizes []int                       // number of entries in each message that follows
+		// to the entries that were sent before raft asked for it
+		response  *raft.AppendEntriesResponse
+		request   *raft.AppendEntriesRequest // of raft
+		wantSizes []int                      // number of entries in each message that follows
 	}{
 		"confirmed":             {accepted, newRequest(10, newEntries(11, 12, 3)), nil},
 		"fewer entries":         {accepted, newRequest(10, newEntries(11, 11, 3)), nil},
@@ -59,8 +61,8 @@ func TestParallelWrite_Confirmation(t *testing.T) {
 	}
 }
 
-// New entries wait for the response to the previous ones, and are then sent together. A message commits no entry that the
-// follower has not confirmed.
+// New entries wait for the response to the previous ones, and are then sent
+// together. A message commits no entry that the follower has not confirmed.
 func TestParallelWrite_Queue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, b := newLeader(t)
@@ -98,7 +100,8 @@ func TestParallelWrite_MaxAppendEntries(t *testing.T) {
 	})
 }
 
-// Entries are sent early only if they directly follow the last confirmed entry and belong to the leader's term.
+// Entries are sent early only if they directly follow the last confirmed entry
+// and belong to the leader's term.
 func TestParallelWrite_OtherEntries(t *testing.T) {
 	for name, logs := range map[string][]*raft.Log{
 		"gap": newEntries(12, 12, 3), "another term": newEntries(11, 11, 4), "overlap": newEntries(10, 11, 3),
@@ -118,7 +121,8 @@ func TestParallelWrite_OtherEntries(t *testing.T) {
 	}
 }
 
-// raft no longer sends messages to a removed server. Transport then stops as well.
+// raft no longer sends messages to a removed server. Transport then stops as
+// well.
 func TestParallelWrite_RemovedServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, b := newLeader(t)

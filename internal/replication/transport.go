@@ -1,10 +1,13 @@
-// Package replication makes a raft leader replicate faster and send fewer messages. It wraps the transport, the log store
-// and the FSM that a program gives to raft.NewRaft:
+// Package replication makes a raft leader replicate faster and send fewer
+// messages. It wraps the transport, the log store and the FSM that a program
+// gives to raft.NewRaft:
 //
-//   - A leader sends new entries to its followers while it writes them to its own disk.
+//   - A leader sends new entries to its followers while it writes them to its
+//     own disk.
 //   - Followers learn of a commit immediately.
 //   - Messages without news are delayed, so that an idle cluster costs little.
-//   - Messages are limited in bytes, and the size of the log is known in bytes, so that it can be limited.
+//   - Messages are limited in bytes, and the size of the log is known in bytes,
+//     so that it can be limited.
 //
 // DESIGN.md explains why this is safe.
 package replication
@@ -17,11 +20,12 @@ import (
 )
 
 const (
-	// CommitTimeout is the value for raft.Config. When there are no new entries, raft sends the commit index to each
-	// follower after this time.
+	// CommitTimeout is the value for raft.Config. When there are no new
+	// entries, raft sends the commit index to each follower after this time.
 	CommitTimeout = 50 * time.Millisecond
-	// MaxAppendEntries is the value for raft.Config: the largest number of entries in one message. It is higher than
-	// raft's default, because each message waits for the response to the previous one.
+	// MaxAppendEntries is the value for raft.Config: the largest number of
+	// entries in one message. It is higher than raft's default, because each
+	// message waits for the response to the previous one.
 	MaxAppendEntries = 128
 )
 
@@ -32,8 +36,8 @@ type RaftTransport interface {
 	raft.WithClose
 }
 
-// Transport is the transport for raft.NewRaft. On a leader, it keeps track of the log of each follower. It is safe for
-// concurrent use.
+// Transport is the transport for raft.NewRaft. On a leader, it keeps track of
+// the log of each follower. It is safe for concurrent use.
 type Transport struct {
 	RaftTransport
 	spawn          func(func()) bool
@@ -59,8 +63,9 @@ var (
 	_ raft.WithClose   = (*Transport)(nil)
 )
 
-// NewTransport returns a transport that sends with inner. heartbeatTimeout is raft's. spawn must start a goroutine for the
-// function that it receives, or return false if the node is being closed.
+// NewTransport returns a transport that sends with inner. heartbeatTimeout is
+// raft's. spawn must start a goroutine for the function that it receives, or
+// return false if the node is being closed.
 func NewTransport(inner RaftTransport, heartbeatTimeout time.Duration, spawn func(func()) bool) *Transport {
 	return &Transport{
 		RaftTransport: inner, spawn: spawn, heartbeatDelay: heartbeatTimeout / heartbeatDelayDivisor, closed: make(chan struct{}),
@@ -75,8 +80,9 @@ func (t *Transport) Close() error {
 	return t.RaftTransport.Close()
 }
 
-// AppendEntries sends a message of raft to a follower. If the follower has confirmed all entries of the message already, it
-// returns without sending them again. It may shorten req.Entries to those that the follower has confirmed.
+// AppendEntries sends a message of raft to a follower. If the follower has
+// confirmed all entries of the message already, it returns without sending them
+// again. It may shorten req.Entries to those that the follower has confirmed.
 func (t *Transport) AppendEntries(id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if len(req.Entries) == 0 && req.PrevLogEntry == 0 {
 		return t.sendHeartbeat(id, address, req, resp)

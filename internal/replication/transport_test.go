@@ -10,7 +10,8 @@ import (
 
 const testHeartbeatTimeout = 300 * time.Millisecond
 
-// blockingTransport passes each message to the test, which decides on the response.
+// blockingTransport passes each message to the test, which decides on the
+// response.
 type blockingTransport struct {
 	RaftTransport
 	messages chan *message
@@ -37,8 +38,8 @@ func (b *blockingTransport) accept() {
 	(<-b.messages).response <- &raft.AppendEntriesResponse{Success: true}
 }
 
-// newLeader returns the transport of a leader in term 3, and the inner transport. Follower b has confirmed entry 10, the
-// last one.
+// newLeader returns the transport of a leader in term 3, and the inner
+// transport. Follower b has confirmed entry 10, the last one.
 func newLeader(t *testing.T) (*Transport, *blockingTransport) {
 	t.Helper()
 	b := &blockingTransport{messages: make(chan *message)}
@@ -69,7 +70,8 @@ type result struct {
 	err error
 }
 
-// sendToB calls AppendEntries for follower b, as raft does, on a separate goroutine.
+// sendToB calls AppendEntries for follower b, as raft does, on a separate
+// goroutine.
 func sendToB(leader *Transport, req *raft.AppendEntriesRequest) chan result {
 	done := make(chan result, 1)
 	go func() {

@@ -13,7 +13,8 @@ import (
 
 var textFile = flag.String("texts", "", "file with one message on each line, instead of random words")
 
-// readTexts returns the texts of the flag, or n texts whose words have Zipf's distribution.
+// readTexts returns the texts of the flag, or n texts whose words have Zipf's
+// distribution.
 func readTexts(n int) (texts []string) {
 	if *textFile != "" {
 		return strings.FieldsFunc(string(must(os.ReadFile(*textFile))), func(r rune) bool { return r == '\n' })

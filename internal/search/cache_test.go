@@ -22,7 +22,8 @@ func (s *testState) expectResults(v *state.View, c *Cache, words string, want in
 	}
 }
 
-// TestCache_SkipsBlocks: a later search reads only the block with a changed message.
+// TestCache_SkipsBlocks: a later search reads only the block with a changed
+// message.
 func TestCache_SkipsBlocks(t *testing.T) {
 	s, c := newTestState(t), NewCache(1<<20)
 	s.send(s.lobby, 4*blockSize, "old")
@@ -35,8 +36,9 @@ func TestCache_SkipsBlocks(t *testing.T) {
 	}
 }
 
-// TestCache_InterruptedSearch interrupts a search at each of its reads: by its cancellation, or by an edit and another search.
-// Afterwards, the old and the new view both have exact results.
+// TestCache_InterruptedSearch interrupts a search at each of its reads: by its
+// cancellation, or by an edit and another search. Afterwards, the old and the
+// new view both have exact results.
 func TestCache_InterruptedSearch(t *testing.T) {
 	s, c := newTestState(t), NewCache(1<<20)
 	s.send(s.lobby, minBlockSize, "text")
@@ -53,7 +55,8 @@ func TestCache_InterruptedSearch(t *testing.T) {
 			s.expectResults(s.openView(), c, "new", 1)
 			return nil
 		})
-		_, _ = ReadPage(interrupted, c, s.newQuery("old"), Cursor{}, func(state.Message) bool { return true }) // may be canceled
+		// may be canceled
+		_, _ = ReadPage(interrupted, c, s.newQuery("old"), Cursor{}, func(state.Message) bool { return true })
 		s.expectResults(before, c, "old", 1)
 		if s.state.Applied() == before.Applied() {
 			s.editFirst("new")
@@ -62,7 +65,8 @@ func TestCache_InterruptedSearch(t *testing.T) {
 	}
 }
 
-// TestCache_ReplacedStore: filters of a diverged state do not apply to the snapshot that replaces it.
+// TestCache_ReplacedStore: filters of a diverged state do not apply to the
+// snapshot that replaces it.
 func TestCache_ReplacedStore(t *testing.T) {
 	c := NewCache(1 << 20)
 	for _, text := range []string{"diverged", "repaired"} {
@@ -72,7 +76,8 @@ func TestCache_ReplacedStore(t *testing.T) {
 	}
 }
 
-// TestCache_ManyChanges: a search finds an edit that follows more changes than it reads.
+// TestCache_ManyChanges: a search finds an edit that follows more changes than
+// it reads.
 func TestCache_ManyChanges(t *testing.T) {
 	heavy.Only(t)
 	s, c := newTestState(t), NewCache(1<<20)

@@ -9,15 +9,18 @@ import (
 )
 
 const (
-	// blockSize is the number of messages that one filter covers. Fewer than minBlockSize are read without a filter.
+	// blockSize is the number of messages that one filter covers. Fewer than
+	// minBlockSize are read without a filter.
 	blockSize, minBlockSize = 256, 16
 	// bitsPerWord and probes give a filter 0.3 % false positives.
 	bitsPerWord, probes = 12, 8
-	// maxFilterCost limits the work for one filter. A block with longer messages is always read.
+	// maxFilterCost limits the work for one filter. A block with longer
+	// messages is always read.
 	maxFilterCost = pageBudget / 2
 )
 
-// filter is a Bloom filter of the words and senders in a block of messages. It never changes.
+// filter is a Bloom filter of the words and senders in a block of messages. It
+// never changes.
 type filter struct {
 	last uint64 // number of the last message that it covers
 	bits []byte // nil if the block may contain everything
@@ -26,11 +29,13 @@ type filter struct {
 // blockStart returns the number of the first message in the block of a message.
 func blockStart(seq uint64) uint64 { return seq - (seq-1)%blockSize }
 
-// canSkipBlock reports whether no message matches from the start of a block up to seq. It creates a missing filter.
+// canSkipBlock reports whether no message matches from the start of a block up
+// to seq. It creates a missing filter.
 func (s *pageSearch) canSkipBlock(room state.SearchRoom, seq uint64) bool {
 	first := blockStart(seq)
 	last := min(first+blockSize-1, room.Last)
-	// With the filter of a partly hidden block, page tokens would reveal which words the hidden messages contain.
+	// With the filter of a partly hidden block, page tokens would reveal which
+	// words the hidden messages contain.
 	if first < room.First || last-first+1 < minBlockSize || len(s.hashes) == 0 {
 		return false
 	}
@@ -41,7 +46,8 @@ func (s *pageSearch) canSkipBlock(room state.SearchRoom, seq uint64) bool {
 		return false
 	}
 	if f.last < seq {
-		if f = s.readFilter(room.ID, first, last); s.view.Err() == nil { // a canceled call has not read all messages
+		// a canceled call has not read all messages
+		if f = s.readFilter(room.ID, first, last); s.view.Err() == nil {
 			s.cache.put(room, filters, first, f)
 		}
 	}
@@ -69,7 +75,8 @@ func appendHashes(hashes []uint64, seed maphash.Seed, words []byte) []uint64 {
 	return hashes
 }
 
-// newFilter returns a filter whose size depends on the number of different hashes. It overwrites hashes.
+// newFilter returns a filter whose size depends on the number of different
+// hashes. It overwrites hashes.
 func newFilter(last uint64, hashes []uint64) filter {
 	slices.Sort(hashes)
 	hashes = slices.Compact(hashes)
@@ -98,7 +105,8 @@ func (f filter) mayContain(hashes []uint64) bool {
 	return true
 }
 
-// locateBit derives all probes from the two halves of one hash (Kirsch and Mitzenmacher, 2006).
+// locateBit derives all probes from the two halves of one hash (Kirsch and
+// Mitzenmacher, 2006).
 func (f filter) locateBit(hash uint64, probe uint32) (index uint64, mask byte) {
 	bit := uint64(uint32(hash)+probe*uint32(hash>>32)) * uint64(8*len(f.bits)) >> 32
 	return bit / 8, 1 << (bit % 8)

@@ -13,7 +13,8 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// testState is a state with three users, who are members of one room. The log time is the index of the entry.
+// testState is a state with three users, who are members of one room. The log
+// time is the index of the entry.
 type testState struct {
 	t     testing.TB
 	db    *pebble.DB

@@ -7,8 +7,9 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// SortKey is the place of a message among the results, which begin with the greatest key. It is the same on all nodes. A reply
-// in a thread has the key of the root message, with its own number as Reply.
+// SortKey is the place of a message among the results, which begin with the
+// greatest key. It is the same on all nodes. A reply in a thread has the key of
+// the root message, with its own number as Reply.
 type SortKey struct {
 	Position  state.Position // zero for a root message that has expired
 	Room, Seq uint64
@@ -19,7 +20,8 @@ func (k SortKey) compare(o SortKey) int {
 	return cmp.Or(k.Position.Compare(o.Position), cmp.Compare(k.Room, o.Room), cmp.Compare(k.Seq, o.Seq), cmp.Compare(k.Reply, o.Reply))
 }
 
-// step is a small part of a search. It finds no message with a greater key than its own, and can add further steps.
+// step is a small part of a search. It finds no message with a greater key than
+// its own, and can add further steps.
 type step struct {
 	key SortKey
 	run func()

@@ -1,5 +1,6 @@
-// Package search finds messages by words, sender and time. It reads the stored messages, and skips blocks of them with filters
-// that a node keeps in memory. DESIGN.md describes the order of the results and the limits.
+// Package search finds messages by words, sender and time. It reads the stored
+// messages, and skips blocks of them with filters that a node keeps in memory.
+// DESIGN.md describes the order of the results and the limits.
 package search
 
 import (
@@ -13,39 +14,47 @@ import (
 
 // The unit of work is the comparison of one short message.
 const (
-	// pageBudget is the work for one page. Each room adds roomBudget, because each page repeats the first step in it.
+	// pageBudget is the work for one page. Each room adds roomBudget, because
+	// each page repeats the first step in it.
 	pageBudget, roomBudget = 20_000, 32
 	// lookupCost is the work to find a record by its key.
 	lookupCost = 8
-	// bytesPerUnit applies to all stored bytes, and foldedBytesPerUnit in addition to text that is not ASCII.
+	// bytesPerUnit applies to all stored bytes, and foldedBytesPerUnit in
+	// addition to text that is not ASCII.
 	bytesPerUnit, foldedBytesPerUnit = 128, 16
 	// changesPerUnit applies to the index of the changes in a room.
 	changesPerUnit = 2
-	// filterCostFactor is the work to add a message to a filter, relative to its comparison.
+	// filterCostFactor is the work to add a message to a filter, relative to
+	// its comparison.
 	filterCostFactor = 3
 )
 
 const (
-	// groupSize is the number of memberships whose messages are sorted together. An account can have any number of direct rooms.
+	// groupSize is the number of memberships whose messages are sorted
+	// together. An account can have any number of direct rooms.
 	groupSize = 2000
-	// firstStepSize is the number of messages that the first step in a room reads. Each further step reads twice as many, so
-	// that a page reads few messages beyond its end.
+	// firstStepSize is the number of messages that the first step in a room
+	// reads. Each further step reads twice as many, so that a page reads few
+	// messages beyond its end.
 	firstStepSize = 8
 )
 
 // Query selects messages that meet all its conditions.
 type Query struct {
-	Account        uint64          // the account that searches
-	Room           uint64          // a room with its threads, or one thread; 0 for all rooms of the account
+	Account uint64 // the account that searches
+	// a room with its threads, or one thread; 0 for all rooms of the account
+	Room           uint64
 	AllowedRooms   map[uint64]bool // nil allows all rooms
 	Terms          []Term
 	Sender         uint64 // 0 for all senders
 	StartMS, EndMS int64  // times since 1970; EndMS is exclusive, and math.MaxInt64 for no limit
 }
 
-// Cursor is the start of a page. The zero Cursor starts a search. No value gives access to further messages or removes a limit.
+// Cursor is the start of a page. The zero Cursor starts a search. No value
+// gives access to further messages or removes a limit.
 type Cursor struct {
-	FirstRoom, LastRoom uint64  // IDs of the current group of rooms; LastRoom is 0 at the start of a group
+	// IDs of the current group of rooms; LastRoom is 0 at the start of a group
+	FirstRoom, LastRoom uint64
 	Key                 SortKey // the greatest one of the page
 }
 
@@ -63,8 +72,10 @@ type pageSearch struct {
 	words  []byte // memory for foldMessage
 }
 
-// ReadPage calls yield for each result, until yield returns false or the work for one page is done. next is the start of the
-// following page, and zero at the end. Errors: chaterr.ErrNoSuchRoom, chaterr.ErrNotMember, and those of the view.
+// ReadPage calls yield for each result, until yield returns false or the work
+// for one page is done. next is the start of the following page, and zero at
+// the end. Errors: chaterr.ErrNoSuchRoom, chaterr.ErrNotMember, and those of
+// the view.
 func ReadPage(v *state.View, cache *Cache, q Query, from Cursor, yield func(state.Message) bool) (next Cursor, err error) {
 	rooms, from, err := ReadRooms(v, q, from)
 	if err != nil {
@@ -83,7 +94,8 @@ func ReadPage(v *state.View, cache *Cache, q Query, from Cursor, yield func(stat
 		}
 	}
 	s.budget = pageBudget + roomBudget*len(rooms)
-	// All steps with the first key run regardless of the budget, so that each page makes progress.
+	// All steps with the first key run regardless of the budget, so that each
+	// page makes progress.
 	for len(s.steps) > 0 && v.Err() == nil && (s.budget > 0 || s.steps[0].key.compare(s.from) >= 0) {
 		heap.Pop(&s.steps).(step).run()
 	}
@@ -123,7 +135,8 @@ func (s *pageSearch) addRoom(room state.SearchRoom) {
 	s.addThreads(room, last)
 }
 
-// addThreads adds a step for the threads whose root messages have numbers up to lastRoot.
+// addThreads adds a step for the threads whose root messages have numbers up to
+// lastRoot.
 func (s *pageSearch) addThreads(room state.SearchRoom, lastRoot uint64) {
 	s.budget -= 3 * lookupCost
 	thread, root := s.view.LastThread(room, lastRoot)
@@ -156,7 +169,8 @@ func (r source) sortKey(p state.Position, seq uint64) SortKey {
 	return SortKey{p, r.ID, seq, 0}
 }
 
-// addMessages adds a step that calls readMessages, unless the remaining messages are too old.
+// addMessages adds a step that calls readMessages, unless the remaining
+// messages are too old.
 func (s *pageSearch) addMessages(r source, last, count uint64) {
 	if last < r.First {
 		return
@@ -167,8 +181,9 @@ func (s *pageSearch) addMessages(r source, last, count uint64) {
 	}
 }
 
-// readMessages compares up to count messages from number last down, or skips their block. It adds a step for each match, and
-// one for the remaining messages.
+// readMessages compares up to count messages from number last down, or skips
+// their block. It adds a step for each match, and one for the remaining
+// messages.
 func (s *pageSearch) readMessages(r source, last, count uint64) {
 	first := blockStart(last)
 	if !s.canSkipBlock(r.SearchRoom, last) {
@@ -186,7 +201,8 @@ func (s *pageSearch) readMessages(r source, last, count uint64) {
 	s.addMessages(r, first-1, min(2*count, blockSize))
 }
 
-// yieldMessage reads a match with the function that lists messages, which omits hidden messages and those of blocked accounts.
+// yieldMessage reads a match with the function that lists messages, which omits
+// hidden messages and those of blocked accounts.
 func (s *pageSearch) yieldMessage(room, seq uint64) {
 	s.budget -= 4 * lookupCost
 	// A refusal only omits the message, and the view keeps all other errors.

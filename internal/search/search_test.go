@@ -83,7 +83,8 @@ func (c *randomChat) newRandomQuery(v *state.View) (q Query, words, sender strin
 	return q, words, sender
 }
 
-// scanAll returns the expected results, from the lists of all messages that the account can read.
+// scanAll returns the expected results, from the lists of all messages that the
+// account can read.
 func (c *randomChat) scanAll(v *state.View, q Query, words, sender string) []messageID {
 	order := map[messageID][]uint64{}
 	for id := range c.lastSeq {
@@ -107,8 +108,9 @@ func (c *randomChat) scanAll(v *state.View, q Query, words, sender string) []mes
 	return slices.SortedFunc(maps.Keys(order), func(a, b messageID) int { return slices.Compare(order[b], order[a]) })
 }
 
-// TestSearch: random searches have the results of a full scan, with any content of the cache. Between them, users edit, delete and
-// hide messages, reply in threads, block and ban each other, and hide histories, and messages expire.
+// TestSearch: random searches have the results of a full scan, with any content
+// of the cache. Between them, users edit, delete and hide messages, reply in
+// threads, block and ban each other, and hide histories, and messages expire.
 func TestSearch(t *testing.T) {
 	for seed := range heavy.Choose[uint64](1, 8) {
 		s := newTestState(t)
@@ -136,7 +138,8 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-// TestSearch_WorkLimit: a search through much data of any kind needs several pages, and finds the oldest message once.
+// TestSearch_WorkLimit: a search through much data of any kind needs several
+// pages, and finds the oldest message once.
 func TestSearch_WorkLimit(t *testing.T) {
 	for name, fill := range map[string]func(s *testState){
 		"long messages": func(s *testState) { s.send(s.lobby, 40, strings.Repeat("ä ", 5000)) },
@@ -180,7 +183,8 @@ func TestSearch_GroupsOfRooms(t *testing.T) {
 	}
 }
 
-// TestSearch_HiddenHistory: neither a forged cursor nor the amount of work reveals messages from before an account has joined.
+// TestSearch_HiddenHistory: neither a forged cursor nor the amount of work
+// reveals messages from before an account has joined.
 func TestSearch_HiddenHistory(t *testing.T) {
 	s, cache := newTestState(t), NewCache(1<<20)
 	room := s.apply(s.users[0], &state.CreateRoom{Name: "room", Rules: &state.Rules{HideHistory: true}}).Room

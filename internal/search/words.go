@@ -12,11 +12,12 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// Term is a sequence of folded words, with one space before, between and after them. A message in the same form has the term
-// if it contains these bytes.
+// Term is a sequence of folded words, with one space before, between and after
+// them. A message in the same form has the term if it contains these bytes.
 type Term []byte
 
-// ParseTerms splits the text of a query at white space outside of double quotes. It omits terms without a word.
+// ParseTerms splits the text of a query at white space outside of double
+// quotes. It omits terms without a word.
 func ParseTerms(text string) (terms []Term) {
 	for i, part := range strings.Split(quotes.Replace(text), `"`) {
 		fields := strings.Fields(part)
@@ -35,7 +36,8 @@ func ParseTerms(text string) (terms []Term) {
 // quotes replaces the quotation marks that the keyboards of phones insert.
 var quotes = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`)
 
-// singleWords contains the characters that are words by themselves: emoji, and scripts without spaces between words.
+// singleWords contains the characters that are words by themselves: emoji, and
+// scripts without spaces between words.
 var singleWords = []*unicode.RangeTable{unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.So, unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar}
 
 // appendWords appends a text in the form of a Term.
@@ -79,7 +81,8 @@ func isASCII(text string) bool {
 	return true
 }
 
-// foldMessage returns the words in the text and in the file names of a message. The result is valid until the next call.
+// foldMessage returns the words in the text and in the file names of a message.
+// The result is valid until the next call.
 func (s *pageSearch) foldMessage(m *state.MessageRecord) []byte {
 	s.words = s.words[:0]
 	add := func(text string) {

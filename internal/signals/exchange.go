@@ -1,5 +1,6 @@
-// Package signals exchanges short-lived data between the nodes of a cluster, without the raft log: the presence of accounts, and
-// signals such as "typing". It checks no permissions. DESIGN.md describes the times and the limits.
+// Package signals exchanges short-lived data between the nodes of a cluster,
+// without the raft log: the presence of accounts, and signals such as "typing".
+// It checks no permissions. DESIGN.md describes the times and the limits.
 package signals
 
 import (
@@ -15,13 +16,16 @@ import (
 )
 
 const (
-	// ResumeTime is how long a stream still counts after its client has ended it, for example to load a page again.
+	// ResumeTime is how long a stream still counts after its client has ended
+	// it, for example to load a page again.
 	ResumeTime = 2 * time.Second
-	// FailoverTime is how long a stream still counts after its node has ended it or has failed.
+	// FailoverTime is how long a stream still counts after its node has ended
+	// it or has failed.
 	FailoverTime = 10 * time.Second
 	// maxSignalDelay is how long a signal may wait on each of the two nodes.
 	maxSignalDelay = 2 * time.Second
-	// maxLastOnline is the number of accounts whose last time online a node remembers. Another account replaces any of them.
+	// maxLastOnline is the number of accounts whose last time online a node
+	// remembers. Another account replaces any of them.
 	maxLastOnline = 100_000
 )
 
@@ -34,7 +38,8 @@ type Replica interface {
 
 // Peers calls other nodes.
 type Peers interface {
-	// SendSignals passes frames to Exchange.Receive of another node, until they end or the connection fails.
+	// SendSignals passes frames to Exchange.Receive of another node, until they
+	// end or the connection fails.
 	SendSignals(ctx context.Context, id, addr string, frames func(context.Context) iter.Seq[node.SignalFrame]) error
 }
 
@@ -50,8 +55,9 @@ type Options struct {
 	Logger *zap.Logger
 }
 
-// Exchange knows the presence of the accounts on all nodes, and sends signals to all nodes. It is safe for concurrent use. Its
-// goroutines are publishLoop, and link.run for each other server. Close waits for them.
+// Exchange knows the presence of the accounts on all nodes, and sends signals
+// to all nodes. It is safe for concurrent use. Its goroutines are publishLoop,
+// and link.run for each other server. Close waits for them.
 type Exchange struct {
 	options    Options
 	ctx        context.Context // canceled by Close
@@ -90,7 +96,8 @@ func (e *Exchange) Start() {
 	e.UpdateServers()
 }
 
-// Close ends the streams to other nodes, for which the accounts of this node stay connected for FailoverTime.
+// Close ends the streams to other nodes, for which the accounts of this node
+// stay connected for FailoverTime.
 func (e *Exchange) Close() {
 	e.mu.Lock()
 	e.cancel()
@@ -134,29 +141,33 @@ func (e *Exchange) handleClusterChangeLocked(account uint64, from, _ node.Presen
 	e.options.Hub.PublishPresence(account) // does not block
 }
 
-// Presence returns the presence of an account on all nodes, and when it last stopped being online, in milliseconds since 1970. The
-// time is 0 if this node does not know it.
+// Presence returns the presence of an account on all nodes, and when it last
+// stopped being online, in milliseconds since 1970. The time is 0 if this node
+// does not know it.
 func (e *Exchange) Presence(account uint64) (p node.Presence, lastOnlineMS int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.cluster.get(account), e.lastOnline[account]
 }
 
-// Recovering reports whether this node has restarted so recently that accounts may appear offline only because their clients or
-// their nodes have not connected again yet.
+// Recovering reports whether this node has restarted so recently that accounts
+// may appear offline only because their clients or their nodes have not
+// connected again yet.
 func (e *Exchange) Recovering() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.options.Restarted && (e.startTime.IsZero() || time.Since(e.startTime) < FailoverTime)
 }
 
-// Online reports whether an account is connected to any node and is not away, also if it hides its presence. It reads only memory.
+// Online reports whether an account is connected to any node and is not away,
+// also if it hides its presence. It reads only memory.
 func (e *Exchange) Online(account uint64) bool {
 	p, _ := e.Presence(account)
 	return p == node.Online
 }
 
-// Send publishes a signal on this node, and on the other nodes that are reachable. It does not wait.
+// Send publishes a signal on this node, and on the other nodes that are
+// reachable. It does not wait.
 func (e *Exchange) Send(s node.Signal) {
 	e.publish(s)
 	e.mu.Lock()

@@ -19,7 +19,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// testNode is one of the servers a and b. It is the Replica and the Peers of its Exchange.
+// testNode is one of the servers a and b. It is the Replica and the Peers of
+// its Exchange.
 type testNode struct {
 	*Exchange
 	other                  *testNode
@@ -87,7 +88,8 @@ func expect[T comparable](t *testing.T, what string, got, want T) {
 	}
 }
 
-// A silent account costs one frame, also if it resumes its stream. Without accounts, there is no stream.
+// A silent account costs one frame, also if it resumes its stream. Without
+// accounts, there is no stream.
 func TestExchange_IdleCost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newPair(t)
@@ -106,7 +108,8 @@ func TestExchange_IdleCost(t *testing.T) {
 	})
 }
 
-// The failure of a node does not delay the next change of a user who has moved to another one.
+// The failure of a node does not delay the next change of a user who has moved
+// to another one.
 func TestExchange_LeaveAfterFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newPair(t)
@@ -122,7 +125,8 @@ func TestExchange_LeaveAfterFailover(t *testing.T) {
 	})
 }
 
-// A node of an earlier version causes few calls and no growing queue. After its upgrade it gets all accounts at once.
+// A node of an earlier version causes few calls and no growing queue. After its
+// upgrade it gets all accounts at once.
 func TestExchange_OldNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newPair(t)
@@ -147,7 +151,8 @@ func TestExchange_OldNode(t *testing.T) {
 	})
 }
 
-// A node publishes a signal only with the state that its sender has had. Presence does not wait for that.
+// A node publishes a signal only with the state that its sender has had.
+// Presence does not wait for that.
 func TestExchange_LaggingNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newPair(t)

@@ -12,11 +12,14 @@ import (
 )
 
 const (
-	// The pause after a stream doubles from minPause to maxPause, which is well below FailoverTime.
+	// The pause after a stream doubles from minPause to maxPause, which is well
+	// below FailoverTime.
 	minPause, maxPause = 100 * time.Millisecond, 4 * time.Second
-	// idleTimeout is the time without a frame after which a node without connected accounts ends a stream.
+	// idleTimeout is the time without a frame after which a node without
+	// connected accounts ends a stream.
 	idleTimeout = 10 * time.Second
-	// maxQueuedSignals is the number of signals that wait for one node. Another signal replaces the oldest one.
+	// maxQueuedSignals is the number of signals that wait for one node. Another
+	// signal replaces the oldest one.
 	maxQueuedSignals = 1024
 	// A frame has less than 128 KiB with these numbers.
 	maxFramePresences, maxFrameSignals = 4096, 32
@@ -31,7 +34,8 @@ type link struct {
 	retryNow chan struct{} // one slot; ends the pause after a stream
 
 	// exchange.mu guards the fields below.
-	changed map[uint64]struct{} // accounts whose presence the stream must send; nil without a stream
+	// accounts whose presence the stream must send; nil without a stream
+	changed map[uint64]struct{}
 	signals []queuedSignal
 }
 
@@ -40,7 +44,8 @@ type queuedSignal struct {
 	deadline time.Time
 }
 
-// UpdateServers connects to new servers of the cluster, and disconnects from removed ones. Call it regularly. It does not wait.
+// UpdateServers connects to new servers of the cluster, and disconnects from
+// removed ones. Call it regularly. It does not wait.
 func (e *Exchange) UpdateServers() {
 	servers, _, err := e.options.Replica.Servers()
 	e.mu.Lock()
@@ -64,8 +69,9 @@ func (e *Exchange) UpdateServers() {
 	}
 }
 
-// run keeps a stream open while there is something to send, until ctx ends. It opens the first stream in any case, from which
-// the other server learns that this node has started and needs its accounts.
+// run keeps a stream open while there is something to send, until ctx ends. It
+// opens the first stream in any case, from which the other server learns that
+// this node has started and needs its accounts.
 func (l *link) run(ctx context.Context) {
 	o := &l.exchange.options
 	for pause := minPause; ctx.Err() == nil; pause = min(2*pause, maxPause) {
@@ -75,7 +81,8 @@ func (l *link) run(ctx context.Context) {
 		}
 		start := time.Now()
 		if err := o.Peers.SendSignals(ctx, l.server.ID, addr, l.frames); err != nil {
-			// Package membership reports servers that are unreachable or run an earlier version.
+			// Package membership reports servers that are unreachable or run an
+			// earlier version.
 			o.Logger.Debug("cannot send signals to a server", zap.String("server", l.server.ID), zap.Error(err))
 		}
 		if time.Since(start) > maxPause {
@@ -88,7 +95,8 @@ func (l *link) run(ctx context.Context) {
 	}
 }
 
-// frames returns the frames of one stream. The first ones have all accounts of this node.
+// frames returns the frames of one stream. The first ones have all accounts of
+// this node.
 func (l *link) frames(ctx context.Context) iter.Seq[node.SignalFrame] {
 	return func(yield func(node.SignalFrame) bool) {
 		l.beginStream()
@@ -125,7 +133,8 @@ func (l *link) endStream() {
 	l.changed = nil
 }
 
-// takeFrame removes the next frame from the queues. ok is false if they are empty.
+// takeFrame removes the next frame from the queues. ok is false if they are
+// empty.
 func (l *link) takeFrame() (frame node.SignalFrame, ok bool) {
 	e := l.exchange
 	e.mu.Lock()
@@ -179,7 +188,8 @@ func notify(ch chan<- struct{}) {
 	}
 }
 
-// waitFor returns true when ch has a value, and false after the timeout, which may be nil, or the end of ctx.
+// waitFor returns true when ch has a value, and false after the timeout, which
+// may be nil, or the end of ctx.
 func waitFor(ctx context.Context, ch <-chan struct{}, timeout <-chan time.Time) bool {
 	select {
 	case <-ch:

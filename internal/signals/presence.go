@@ -7,8 +7,8 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// presenceTable counts the connections of accounts. An account has the highest presence of its connections. The caller of each
-// method must hold mu.
+// presenceTable counts the connections of accounts. An account has the highest
+// presence of its connections. The caller of each method must hold mu.
 type presenceTable struct {
 	mu       *sync.Mutex // of the Exchange; guards the fields below
 	onChange func(account uint64, from, to node.Presence)
@@ -17,13 +17,15 @@ type presenceTable struct {
 	closed   bool
 }
 
-// connection stands for all connections of an account with the same presence, which is not Offline.
+// connection stands for all connections of an account with the same presence,
+// which is not Offline.
 type connection struct {
 	account  uint64
 	presence node.Presence
 }
 
-// newPresenceTable returns a table that calls onChange, with mu held, after the presence of an account has changed.
+// newPresenceTable returns a table that calls onChange, with mu held, after the
+// presence of an account has changed.
 func newPresenceTable(mu *sync.Mutex, onChange func(account uint64, from, to node.Presence)) *presenceTable {
 	return &presenceTable{mu: mu, onChange: onChange, counts: map[connection]int{}, removals: map[connection]*time.Timer{}}
 }
@@ -88,7 +90,8 @@ func (t *presenceTable) finishRemoval(c connection) {
 	}
 }
 
-// replace changes the presence of one connection at once. Offline stands for no connection.
+// replace changes the presence of one connection at once. Offline stands for no
+// connection.
 func (t *presenceTable) replace(account uint64, from, to node.Presence) {
 	if to != node.Offline {
 		t.add(account, to)

@@ -10,11 +10,14 @@ import (
 )
 
 const (
-	// maxInboundStreams is the number of streams from one node. It needs one, but broken ones count until they time out.
+	// maxInboundStreams is the number of streams from one node. It needs one,
+	// but broken ones count until they time out.
 	maxInboundStreams = 4
-	// maxStreamAccounts is the number of connected accounts in one stream. Further ones appear offline.
+	// maxStreamAccounts is the number of connected accounts in one stream.
+	// Further ones appear offline.
 	maxStreamAccounts = 1 << 20
-	// maxReceivedFrames is the number of frames whose signals wait for publishLoop. The signals of further frames are lost.
+	// maxReceivedFrames is the number of frames whose signals wait for
+	// publishLoop. The signals of further frames are lost.
 	maxReceivedFrames = 1024
 )
 
@@ -25,8 +28,9 @@ type receivedSignals struct {
 	deadline time.Time
 }
 
-// Receive reads the stream of another server until next fails, and returns that error. The accounts of the stream count as
-// connected until FailoverTime after that.
+// Receive reads the stream of another server until next fails, and returns that
+// error. The accounts of the stream count as connected until FailoverTime after
+// that.
 func (e *Exchange) Receive(from string, next func() (node.SignalFrame, error)) error {
 	e.UpdateServers() // the server may be new
 	if err := e.beginInbound(from); err != nil {
@@ -92,8 +96,9 @@ func (e *Exchange) applyPresence(accounts map[uint64]node.Presence, account uint
 	e.cluster.replace(account, old, p)
 }
 
-// publishLoop publishes the signals of other nodes when the state of this node is as new as theirs. With an older state, a member
-// who was banned before a signal was sent could receive it.
+// publishLoop publishes the signals of other nodes when the state of this node
+// is as new as theirs. With an older state, a member who was banned before a
+// signal was sent could receive it.
 func (e *Exchange) publishLoop() {
 	for {
 		select {

@@ -1,5 +1,6 @@
-// Package sink delivers events to the sinks of the host program while its node leads. DESIGN.md of package fsm/state describes
-// how the events and the positions of the sinks are stored.
+// Package sink delivers events to the sinks of the host program while its node
+// leads. DESIGN.md of package fsm/state describes how the events and the
+// positions of the sinks are stored.
 package sink
 
 import (
@@ -21,9 +22,11 @@ import (
 )
 
 const (
-	// cleanupInterval is the time between two searches for events that are processed or too old.
+	// cleanupInterval is the time between two searches for events that are
+	// processed or too old.
 	cleanupInterval = time.Minute
-	// stopTimeout is the time for which Drain waits for Deliver before it ends the context, and Close after that.
+	// stopTimeout is the time for which Drain waits for Deliver before it ends
+	// the context, and Close after that.
 	stopTimeout = 2 * time.Second
 )
 
@@ -59,12 +62,14 @@ type Options struct {
 	Logger  *zap.Logger
 }
 
-// Runner runs the sinks of a node. A node without sinks needs one, too, because the leader removes the old events of all sinks
-// in the state. Its goroutines are cleanupLoop, and for each sink worker.run and a call of Deliver.
+// Runner runs the sinks of a node. A node without sinks needs one, too, because
+// the leader removes the old events of all sinks in the state. Its goroutines
+// are cleanupLoop, and for each sink worker.run and a call of Deliver.
 type Runner struct {
-	options  Options
-	workers  []*worker
-	backlogs atomic.Pointer[[]state.SinkBacklog] // found by the last cleanup; nil if this node did not lead
+	options Options
+	workers []*worker
+	// found by the last cleanup; nil if this node did not lead
+	backlogs atomic.Pointer[[]state.SinkBacklog]
 
 	ctx        context.Context // of calls in progress
 	cancel     context.CancelFunc
@@ -92,8 +97,10 @@ func (r *Runner) Start() {
 	}
 }
 
-// Register makes the cluster keep all later events for the sinks of this node. The state of the node must be up to date. If the
-// cluster cannot have the sinks yet, Register returns nil, so that the node can serve clients, and the Runner tries again.
+// Register makes the cluster keep all later events for the sinks of this node.
+// The state of the node must be up to date. If the cluster cannot have the
+// sinks yet, Register returns nil, so that the node can serve clients, and the
+// Runner tries again.
 func (r *Runner) Register(ctx context.Context) error {
 	for _, w := range r.workers {
 		if err := w.register(ctx); err != nil && !errors.Is(err, chaterr.ErrUpgradeNeeded) && !errors.Is(err, chaterr.ErrLimit) {
@@ -103,7 +110,8 @@ func (r *Runner) Register(ctx context.Context) error {
 	return nil
 }
 
-// Drain lets the calls of Deliver finish and commits the positions, so that the next leader repeats no event.
+// Drain lets the calls of Deliver finish and commits the positions, so that the
+// next leader repeats no event.
 func (r *Runner) Drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
@@ -112,7 +120,8 @@ func (r *Runner) Drain(ctx context.Context) {
 	r.goroutines.Wait()
 }
 
-// Close stops the goroutines, except for calls of Deliver that ignore their context.
+// Close stops the goroutines, except for calls of Deliver that ignore their
+// context.
 func (r *Runner) Close() {
 	r.cancel()
 	r.goroutines.Wait()
@@ -133,8 +142,9 @@ func (r *Runner) cleanupLoop() {
 	}
 }
 
-// removeOldEvents skips the events that have waited for longer than MaxLag, and removes those that no sink needs. If this node
-// does not have a sink with such events, it suspends the sink.
+// removeOldEvents skips the events that have waited for longer than MaxLag, and
+// removes those that no sink needs. If this node does not have a sink with such
+// events, it suspends the sink.
 func (r *Runner) removeOldEvents() error {
 	now, err := r.options.Replica.ExpiryTime(r.running)
 	if err != nil {

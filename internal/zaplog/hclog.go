@@ -12,12 +12,14 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// NewHC returns a logger for raft. Lines about elections and other servers are at most info, because raft handles such events
-// itself. Faults of this node, such as a log entry that cannot be written, remain errors.
+// NewHC returns a logger for raft. Lines about elections and other servers are
+// at most info, because raft handles such events itself. Faults of this node,
+// such as a log entry that cannot be written, remain errors.
 func NewHC(l *zap.Logger) hclog.Logger { return hclogLogger{logger: l, toLevel: raftLevel} }
 
-// NewHCDebug returns a logger that gives all lines the level debug. It is for raft's transport, which reports each connection
-// that another server closes as an error.
+// NewHCDebug returns a logger that gives all lines the level debug. It is for
+// raft's transport, which reports each connection that another server closes as
+// an error.
 func NewHCDebug(l *zap.Logger) hclog.Logger {
 	return hclogLogger{logger: l, toLevel: func(hclog.Level, []any) zapcore.Level { return zap.DebugLevel }}
 }
@@ -32,8 +34,9 @@ type hclogLogger struct {
 
 var _ hclog.Logger = hclogLogger{}
 
-// raftLevel returns the level for a line of raft. raft reports elections and differences between logs as warnings, and each
-// failed call to another server as an error.
+// raftLevel returns the level for a line of raft. raft reports elections and
+// differences between logs as warnings, and each failed call to another server
+// as an error.
 func raftLevel(level hclog.Level, args []any) zapcore.Level {
 	switch {
 	case level == hclog.Error && !isExpectedError(args):
@@ -45,8 +48,9 @@ func raftLevel(level hclog.Level, args []any) zapcore.Level {
 	}
 }
 
-// isExpectedError reports whether an error of raft is about another server, or occurs in a healthy cluster: the leader has
-// removed a log entry, so it sends a snapshot instead, or raft is shutting down.
+// isExpectedError reports whether an error of raft is about another server, or
+// occurs in a healthy cluster: the leader has removed a log entry, so it sends
+// a snapshot instead, or raft is shutting down.
 func isExpectedError(args []any) bool {
 	for i := 0; i+1 < len(args); i += 2 {
 		if args[i] == "peer" || args[i] == "target" {
@@ -65,7 +69,8 @@ func (h hclogLogger) Log(level hclog.Level, msg string, args ...any) {
 	}
 }
 
-// toFields converts alternating names and values. An hclog.Format is a value with a format string.
+// toFields converts alternating names and values. An hclog.Format is a value
+// with a format string.
 func toFields(args []any) (f []zap.Field) {
 	for i := 0; i+1 < len(args); i += 2 {
 		v := args[i+1]
@@ -100,7 +105,8 @@ func (h hclogLogger) Named(name string) hclog.Logger {
 	return h
 }
 
-// ResetNamed adds a name like Named, because the names of a zap logger cannot be removed.
+// ResetNamed adds a name like Named, because the names of a zap logger cannot
+// be removed.
 func (h hclogLogger) ResetNamed(name string) hclog.Logger { return h.Named(name) }
 
 func (h hclogLogger) ImpliedArgs() []any   { return h.impliedArgs }

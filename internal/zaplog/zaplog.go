@@ -1,4 +1,5 @@
-// Package zaplog adapts a *zap.Logger to the logger types of raft, memberlist and Pebble.
+// Package zaplog adapts a *zap.Logger to the logger types of raft, memberlist
+// and Pebble.
 package zaplog
 
 import (
@@ -9,8 +10,9 @@ import (
 	"go.uber.org/zap"
 )
 
-// NewStd returns a logger for memberlist. All lines have the level debug: memberlist reports nodes that restart, which package
-// membership does as well if they do not return.
+// NewStd returns a logger for memberlist. All lines have the level debug:
+// memberlist reports nodes that restart, which package membership does as well
+// if they do not return.
 func NewStd(l *zap.Logger) *log.Logger {
 	std, err := zap.NewStdLogAt(l, zap.DebugLevel)
 	if err != nil {
@@ -19,8 +21,9 @@ func NewStd(l *zap.Logger) *log.Logger {
 	return std
 }
 
-// Pebble is a pebble.Logger. Pebble calls Fatalf when it cannot continue, and relies on Fatalf not
-// returning. Pebble's default logger exits the process; this one calls Fatal and ends the goroutine.
+// Pebble is a pebble.Logger. Pebble calls Fatalf when it cannot continue, and
+// relies on Fatalf not returning. Pebble's default logger exits the process;
+// this one calls Fatal and ends the goroutine.
 type Pebble struct {
 	L     *zap.Logger
 	Fatal func(error)

@@ -29,7 +29,8 @@ type ManagedAccount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// With login_time and operator, and without privacy.
 	Account *chatpb.Account `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// The account has no sessions, and its logins fail with ACCOUNT_DISABLED. Its data remains.
+	// The account has no sessions, and its logins fail with ACCOUNT_DISABLED. Its
+	// data remains.
 	Disabled      bool `protobuf:"varint,2,opt,name=disabled,proto3" json:"disabled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -84,13 +85,15 @@ type ManagedReport struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Report     *chatpb.Report         `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"`
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	// The room of the message or, for a message in a thread, the room of the thread.
+	// The room of the message or, for a message in a thread, the room of the
+	// thread.
 	Room *chatpb.Room `protobuf:"bytes,3,opt,name=room,proto3" json:"room,omitempty"`
 	// Whether the reported message is deleted or has expired by now.
 	MessageDeleted bool `protobuf:"varint,4,opt,name=message_deleted,json=messageDeleted,proto3" json:"message_deleted,omitempty"`
 	// Not set for an open report.
 	ResolveTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=resolve_time,json=resolveTime,proto3" json:"resolve_time,omitempty"`
-	// The operator who has resolved it. Empty for a caller without an account, and for a deleted one.
+	// The operator who has resolved it. Empty for a caller without an account,
+	// and for a deleted one.
 	Resolver      string `protobuf:"bytes,6,opt,name=resolver,proto3" json:"resolver,omitempty"`
 	Resolution    string `protobuf:"bytes,7,opt,name=resolution,proto3" json:"resolution,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -176,11 +179,13 @@ func (x *ManagedReport) GetResolution() string {
 	return ""
 }
 
-// Sink is the progress of a function of the host program that receives all events.
+// Sink is the progress of a function of the host program that receives all
+// events.
 type Sink struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The age of the oldest event that the sink has not processed. It can be a second too high.
+	// The age of the oldest event that the sink has not processed. It can be a
+	// second too high.
 	Lag *durationpb.Duration `protobuf:"bytes,2,opt,name=lag,proto3" json:"lag,omitempty"`
 	// The age at which events are skipped.
 	MaxLag        *durationpb.Duration `protobuf:"bytes,3,opt,name=max_lag,json=maxLag,proto3" json:"max_lag,omitempty"`
@@ -528,7 +533,8 @@ type CreateAccountRequest struct {
 	Name        string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// PERSON or BOT. UNSPECIFIED means PERSON.
 	Kind chatpb.AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=chat.v1.AccountKind" json:"kind,omitempty"`
-	// 8 to 1,024 bytes. Empty for an account to which nobody can log in with a password, and for a bot.
+	// 8 to 1,024 bytes. Empty for an account to which nobody can log in with a
+	// password, and for a bot.
 	Password      string `protobuf:"bytes,4,opt,name=password,proto3" json:"password,omitempty"`
 	Operator      bool   `protobuf:"varint,5,opt,name=operator,proto3" json:"operator,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -885,7 +891,8 @@ type DeleteAccountRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	User        string                 `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
-	// Also delete all messages and reactions of the account. This takes some minutes.
+	// Also delete all messages and reactions of the account. This takes some
+	// minutes.
 	Erase         bool `protobuf:"varint,3,opt,name=erase,proto3" json:"erase,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1050,7 +1057,8 @@ func (x *ListRoomsRequest) GetUser() string {
 
 type ListRoomsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of the fields that depend on a user, only role and peer are set, and only with a user.
+	// Of the fields that depend on a user, only role and peer are set, and only
+	// with a user.
 	Rooms         []*chatpb.Room `protobuf:"bytes,1,rep,name=rooms,proto3" json:"rooms,omitempty"`
 	NextPageToken string         `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1421,8 +1429,9 @@ type DeleteMessagesRequest struct {
 	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	// 1 to 100 sequence numbers.
 	Seqs []uint64 `protobuf:"varint,3,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
-	// If the account of a sender is deleted, also erase it, as DeleteAccountRequest.erase would have
-	// done: in all rooms, and in reports. The message itself may be deleted already.
+	// If the account of a sender is deleted, also erase it, as
+	// DeleteAccountRequest.erase would have done: in all rooms, and in reports.
+	// The message itself may be deleted already.
 	EraseDeletedSenders bool `protobuf:"varint,4,opt,name=erase_deleted_senders,json=eraseDeletedSenders,proto3" json:"erase_deleted_senders,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
@@ -1812,17 +1821,20 @@ func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
 	return nil
 }
 
-// UpdateSettingsRequest has the fields of chat.v1.Settings. Each duration is 0 or at least a minute.
+// UpdateSettingsRequest has the fields of chat.v1.Settings. Each duration is 0
+// or at least a minute.
 type UpdateSettingsRequest struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	OperationId  string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	EditWindow   *durationpb.Duration   `protobuf:"bytes,2,opt,name=edit_window,json=editWindow,proto3" json:"edit_window,omitempty"`
 	DeleteWindow *durationpb.Duration   `protobuf:"bytes,3,opt,name=delete_window,json=deleteWindow,proto3" json:"delete_window,omitempty"`
-	// It replaces the time in the options of the host program. Older messages are removed permanently.
+	// It replaces the time in the options of the host program. Older messages are
+	// removed permanently.
 	Retention          *durationpb.Duration `protobuf:"bytes,4,opt,name=retention,proto3" json:"retention,omitempty"`
 	GuestsAllowed      *bool                `protobuf:"varint,5,opt,name=guests_allowed,json=guestsAllowed,proto3,oneof" json:"guests_allowed,omitempty"`
 	RegistrationClosed *bool                `protobuf:"varint,6,opt,name=registration_closed,json=registrationClosed,proto3,oneof" json:"registration_closed,omitempty"`
-	// Use the retention time of the host program again. It cannot be combined with retention.
+	// Use the retention time of the host program again. It cannot be combined
+	// with retention.
 	ResetRetention bool `protobuf:"varint,7,opt,name=reset_retention,json=resetRetention,proto3" json:"reset_retention,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -2177,7 +2189,8 @@ type GetClusterResponse struct {
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// Empty if no leader answers.
 	LeaderId string `protobuf:"bytes,2,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
-	// How many more voters may fail before the cluster stops accepting changes. -1 without a leader.
+	// How many more voters may fail before the cluster stops accepting changes.
+	// -1 without a leader.
 	FailuresTolerated int32     `protobuf:"varint,3,opt,name=failures_tolerated,json=failuresTolerated,proto3" json:"failures_tolerated,omitempty"`
 	Servers           []*Server `protobuf:"bytes,4,rep,name=servers,proto3" json:"servers,omitempty"`
 	// The most urgent one is the first.

@@ -42,53 +42,65 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// AdminService manages the accounts, rooms, reports and settings of a cluster. The comment of
-// chat.v1.AccountService describes sessions, retries and errors. Lists have pages as in chat.v1.
+// AdminService manages the accounts, rooms, reports and settings of a cluster.
+// The comment of chat.v1.AccountService describes sessions, retries and errors.
+// Lists have pages as in chat.v1.
 //
-// Callers: users whose accounts are operators. Other users get NOT_ALLOWED (PERMISSION_DENIED). The
-// host program and programs with the credentials of the nodes need no account. They create the
-// first operator.
+// Callers: users whose accounts are operators. Other users get NOT_ALLOWED
+// (PERMISSION_DENIED). The host program and programs with the credentials of
+// the nodes need no account. They create the first operator.
 //
-// Consistency: All methods except GetCluster see everything that was acknowledged before, and
-// therefore need a leader.
+// Consistency: All methods except GetCluster see everything that was
+// acknowledged before, and therefore need a leader.
 //
-// Privacy: No method returns messages, except for the copies in reports. But an operator can read a
-// room after SetRole, and can act as a user after UpdateAccount. Neither is secret: the members see
-// the new member, the sessions of the user end, the sinks of the host program receive an event, and
-// the node writes each change to its audit log. Passwords and tokens that an operator has created
-// stay valid when the operator loses the rights; the audit log names their accounts. ListAttachments
-// returns the URIs of all rooms, so a URI alone should not give access to a file.
+// Privacy: No method returns messages, except for the copies in reports. But an
+// operator can read a room after SetRole, and can act as a user after
+// UpdateAccount. Neither is secret: the members see the new member, the
+// sessions of the user end, the sinks of the host program receive an event, and
+// the node writes each change to its audit log. Passwords and tokens that an
+// operator has created stay valid when the operator loses the rights; the audit
+// log names their accounts. ListAttachments returns the URIs of all rooms, so a
+// URI alone should not give access to a file.
 type AdminServiceClient interface {
-	// ListAccounts lists the accounts whose names match a pattern, sorted by name.
+	// ListAccounts lists the accounts whose names match a pattern, sorted by
+	// name.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
-	// CreateAccount creates the account of a person or a bot, also if the registration is closed.
+	// CreateAccount creates the account of a person or a bot, also if the
+	// registration is closed.
 	//
-	// Reasons: NAME_TAKEN (ALREADY_EXISTS). With a password: HOST_ACCOUNTS and TLS_REQUIRED as for
-	// chat.v1.AccountService.Register. Retry: safe; the password of the first attempt counts.
+	// Reasons: NAME_TAKEN (ALREADY_EXISTS). With a password: HOST_ACCOUNTS and
+	// TLS_REQUIRED as for chat.v1.AccountService.Register. Retry: safe; the
+	// password of the first attempt counts.
 	CreateAccount(ctx context.Context, in *CreateAccountRequest, opts ...grpc.CallOption) (*CreateAccountResponse, error)
-	// UpdateAccount changes the fields of an account that are set in the request. All its sessions end
-	// if it is disabled, or gets a password or another kind. A guest then loses its access for good, and
-	// still expires. A bot has no password: an account that becomes one loses its password.
+	// UpdateAccount changes the fields of an account that are set in the request.
+	// All its sessions end if it is disabled, or gets a password or another kind.
+	// A guest then loses its access for good, and still expires. A bot has no
+	// password: an account that becomes one loses its password.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if a guest would be an operator or
-	// become a person without a password, or if a bot or a guest would have a password; and
-	// those of CreateAccount for a password. Retry: as for CreateAccount.
+	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if a guest
+	// would be an operator or become a person without a password, or if a bot or
+	// a guest would have a password; and those of CreateAccount for a password.
+	// Retry: as for CreateAccount.
 	UpdateAccount(ctx context.Context, in *UpdateAccountRequest, opts ...grpc.CallOption) (*UpdateAccountResponse, error)
-	// CreateToken creates a session for a bot. It does not expire, but it ends like other sessions: for
-	// example by UpdateAccountRequest.end_sessions, or when the bot has 32 newer ones.
+	// CreateToken creates a session for a bot. It does not expire, but it ends
+	// like other sessions: for example by UpdateAccountRequest.end_sessions, or
+	// when the bot has 32 newer ones.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if the account is not a bot,
-	// ACCOUNT_DISABLED (PERMISSION_DENIED), and those of CreateAccount for a password. Retry: possible,
-	// but each success creates a session.
+	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if the
+	// account is not a bot, ACCOUNT_DISABLED (PERMISSION_DENIED), and those of
+	// CreateAccount for a password. Retry: possible, but each success creates a
+	// session.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
-	// DeleteAccount deletes an account, like chat.v1.AccountService.DeleteAccount. A user of the host
-	// program gets a new account with the next call; disable the account to prevent that. A deleted
-	// account has no name. To erase it later, use DeleteMessagesRequest.erase_deleted_senders with one
-	// of its messages.
+	// DeleteAccount deletes an account, like
+	// chat.v1.AccountService.DeleteAccount. A user of the host program gets a new
+	// account with the next call; disable the account to prevent that. A deleted
+	// account has no name. To erase it later, use
+	// DeleteMessagesRequest.erase_deleted_senders with one of its messages.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND). Retry: safe.
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
-	// ListRooms lists all public and private rooms, or the rooms of one user, oldest first.
+	// ListRooms lists all public and private rooms, or the rooms of one user,
+	// oldest first.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND).
 	ListRooms(ctx context.Context, in *ListRoomsRequest, opts ...grpc.CallOption) (*ListRoomsResponse, error)
@@ -96,29 +108,36 @@ type AdminServiceClient interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
-	// SetRole adds, removes, bans, silences or promotes a user in a room, without an invitation. With a
-	// new owner, the former one becomes a moderator. In a room without an owner, the next new member
-	// who is not a guest becomes it, whatever role is requested, unless the room has a hidden history. A
-	// private room is deleted with its last member.
+	// SetRole adds, removes, bans, silences or promotes a user in a room, without
+	// an invitation. With a new owner, the former one becomes a moderator. In a
+	// room without an owner, the next new member who is not a guest becomes it,
+	// whatever role is requested, unless the room has a hidden history. A private
+	// room is deleted with its last member.
 	//
-	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), LIMIT
-	// (RESOURCE_EXHAUSTED) if the user is in 1,000 rooms, INVALID (INVALID_ARGUMENT) if the owner would
-	// stay with a lower role: name another owner first. Retry: safe.
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+	// (FAILED_PRECONDITION), LIMIT (RESOURCE_EXHAUSTED) if the user is in 1,000
+	// rooms, INVALID (INVALID_ARGUMENT) if the owner would stay with a lower
+	// role: name another owner first. Retry: safe.
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
 	// DeleteRoom deletes a room with its messages and threads.
 	//
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION). Retry: safe.
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+	// Retry: safe.
 	DeleteRoom(ctx context.Context, in *DeleteRoomRequest, opts ...grpc.CallOption) (*DeleteRoomResponse, error)
-	// DeleteMessages deletes messages of any room or thread for everybody. Copies in reports remain.
+	// DeleteMessages deletes messages of any room or thread for everybody. Copies
+	// in reports remain.
 	//
-	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND); then no message is deleted. Retry: safe.
-	DeleteMessages(ctx context.Context, in *DeleteMessagesRequest, opts ...grpc.CallOption) (*DeleteMessagesResponse, error)
-	// ListReports lists the reports of the last 30 days, oldest first. A page has at most 20.
-	ListReports(ctx context.Context, in *ListReportsRequest, opts ...grpc.CallOption) (*ListReportsResponse, error)
-	// ResolveReport marks a report as resolved. It has no effect on one that is resolved already.
-	//
-	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the reports again. Retry:
+	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND); then no message is deleted. Retry:
 	// safe.
+	DeleteMessages(ctx context.Context, in *DeleteMessagesRequest, opts ...grpc.CallOption) (*DeleteMessagesResponse, error)
+	// ListReports lists the reports of the last 30 days, oldest first. A page has
+	// at most 20.
+	ListReports(ctx context.Context, in *ListReportsRequest, opts ...grpc.CallOption) (*ListReportsResponse, error)
+	// ResolveReport marks a report as resolved. It has no effect on one that is
+	// resolved already.
+	//
+	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the
+	// reports again. Retry: safe.
 	ResolveReport(ctx context.Context, in *ResolveReportRequest, opts ...grpc.CallOption) (*ResolveReportResponse, error)
 	// GetSettings returns the settings of the cluster.
 	GetSettings(ctx context.Context, in *GetSettingsRequest, opts ...grpc.CallOption) (*GetSettingsResponse, error)
@@ -126,16 +145,18 @@ type AdminServiceClient interface {
 	//
 	// Retry: safe.
 	UpdateSettings(ctx context.Context, in *UpdateSettingsRequest, opts ...grpc.CallOption) (*UpdateSettingsResponse, error)
-	// ListAttachments lists the URIs to which messages refer, so that a file store can remove other
-	// files. A URI can occur several times. Messages that are sent or edited after the first page may
-	// be missing, so the store must keep the files of these. The list has neither avatars nor the
-	// files to which only a report refers.
+	// ListAttachments lists the URIs to which messages refer, so that a file
+	// store can remove other files. A URI can occur several times. Messages that
+	// are sent or edited after the first page may be missing, so the store must
+	// keep the files of these. The list has neither avatars nor the files to
+	// which only a report refers.
 	ListAttachments(ctx context.Context, in *ListAttachmentsRequest, opts ...grpc.CallOption) (*ListAttachmentsResponse, error)
-	// ListSinks returns the progress of the sinks of the host program. Their errors are findings of
-	// GetCluster.
+	// ListSinks returns the progress of the sinks of the host program. Their
+	// errors are findings of GetCluster.
 	ListSinks(ctx context.Context, in *ListSinksRequest, opts ...grpc.CallOption) (*ListSinksResponse, error)
-	// GetCluster returns the servers and the problems of the cluster, also if it has no leader. It asks
-	// all servers, which takes some seconds if one does not answer.
+	// GetCluster returns the servers and the problems of the cluster, also if it
+	// has no leader. It asks all servers, which takes some seconds if one does
+	// not answer.
 	GetCluster(ctx context.Context, in *GetClusterRequest, opts ...grpc.CallOption) (*GetClusterResponse, error)
 }
 
@@ -321,53 +342,65 @@ func (c *adminServiceClient) GetCluster(ctx context.Context, in *GetClusterReque
 // All implementations must embed UnimplementedAdminServiceServer
 // for forward compatibility.
 //
-// AdminService manages the accounts, rooms, reports and settings of a cluster. The comment of
-// chat.v1.AccountService describes sessions, retries and errors. Lists have pages as in chat.v1.
+// AdminService manages the accounts, rooms, reports and settings of a cluster.
+// The comment of chat.v1.AccountService describes sessions, retries and errors.
+// Lists have pages as in chat.v1.
 //
-// Callers: users whose accounts are operators. Other users get NOT_ALLOWED (PERMISSION_DENIED). The
-// host program and programs with the credentials of the nodes need no account. They create the
-// first operator.
+// Callers: users whose accounts are operators. Other users get NOT_ALLOWED
+// (PERMISSION_DENIED). The host program and programs with the credentials of
+// the nodes need no account. They create the first operator.
 //
-// Consistency: All methods except GetCluster see everything that was acknowledged before, and
-// therefore need a leader.
+// Consistency: All methods except GetCluster see everything that was
+// acknowledged before, and therefore need a leader.
 //
-// Privacy: No method returns messages, except for the copies in reports. But an operator can read a
-// room after SetRole, and can act as a user after UpdateAccount. Neither is secret: the members see
-// the new member, the sessions of the user end, the sinks of the host program receive an event, and
-// the node writes each change to its audit log. Passwords and tokens that an operator has created
-// stay valid when the operator loses the rights; the audit log names their accounts. ListAttachments
-// returns the URIs of all rooms, so a URI alone should not give access to a file.
+// Privacy: No method returns messages, except for the copies in reports. But an
+// operator can read a room after SetRole, and can act as a user after
+// UpdateAccount. Neither is secret: the members see the new member, the
+// sessions of the user end, the sinks of the host program receive an event, and
+// the node writes each change to its audit log. Passwords and tokens that an
+// operator has created stay valid when the operator loses the rights; the audit
+// log names their accounts. ListAttachments returns the URIs of all rooms, so a
+// URI alone should not give access to a file.
 type AdminServiceServer interface {
-	// ListAccounts lists the accounts whose names match a pattern, sorted by name.
+	// ListAccounts lists the accounts whose names match a pattern, sorted by
+	// name.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
-	// CreateAccount creates the account of a person or a bot, also if the registration is closed.
+	// CreateAccount creates the account of a person or a bot, also if the
+	// registration is closed.
 	//
-	// Reasons: NAME_TAKEN (ALREADY_EXISTS). With a password: HOST_ACCOUNTS and TLS_REQUIRED as for
-	// chat.v1.AccountService.Register. Retry: safe; the password of the first attempt counts.
+	// Reasons: NAME_TAKEN (ALREADY_EXISTS). With a password: HOST_ACCOUNTS and
+	// TLS_REQUIRED as for chat.v1.AccountService.Register. Retry: safe; the
+	// password of the first attempt counts.
 	CreateAccount(context.Context, *CreateAccountRequest) (*CreateAccountResponse, error)
-	// UpdateAccount changes the fields of an account that are set in the request. All its sessions end
-	// if it is disabled, or gets a password or another kind. A guest then loses its access for good, and
-	// still expires. A bot has no password: an account that becomes one loses its password.
+	// UpdateAccount changes the fields of an account that are set in the request.
+	// All its sessions end if it is disabled, or gets a password or another kind.
+	// A guest then loses its access for good, and still expires. A bot has no
+	// password: an account that becomes one loses its password.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if a guest would be an operator or
-	// become a person without a password, or if a bot or a guest would have a password; and
-	// those of CreateAccount for a password. Retry: as for CreateAccount.
+	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if a guest
+	// would be an operator or become a person without a password, or if a bot or
+	// a guest would have a password; and those of CreateAccount for a password.
+	// Retry: as for CreateAccount.
 	UpdateAccount(context.Context, *UpdateAccountRequest) (*UpdateAccountResponse, error)
-	// CreateToken creates a session for a bot. It does not expire, but it ends like other sessions: for
-	// example by UpdateAccountRequest.end_sessions, or when the bot has 32 newer ones.
+	// CreateToken creates a session for a bot. It does not expire, but it ends
+	// like other sessions: for example by UpdateAccountRequest.end_sessions, or
+	// when the bot has 32 newer ones.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if the account is not a bot,
-	// ACCOUNT_DISABLED (PERMISSION_DENIED), and those of CreateAccount for a password. Retry: possible,
-	// but each success creates a session.
+	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if the
+	// account is not a bot, ACCOUNT_DISABLED (PERMISSION_DENIED), and those of
+	// CreateAccount for a password. Retry: possible, but each success creates a
+	// session.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
-	// DeleteAccount deletes an account, like chat.v1.AccountService.DeleteAccount. A user of the host
-	// program gets a new account with the next call; disable the account to prevent that. A deleted
-	// account has no name. To erase it later, use DeleteMessagesRequest.erase_deleted_senders with one
-	// of its messages.
+	// DeleteAccount deletes an account, like
+	// chat.v1.AccountService.DeleteAccount. A user of the host program gets a new
+	// account with the next call; disable the account to prevent that. A deleted
+	// account has no name. To erase it later, use
+	// DeleteMessagesRequest.erase_deleted_senders with one of its messages.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND). Retry: safe.
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
-	// ListRooms lists all public and private rooms, or the rooms of one user, oldest first.
+	// ListRooms lists all public and private rooms, or the rooms of one user,
+	// oldest first.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND).
 	ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error)
@@ -375,29 +408,36 @@ type AdminServiceServer interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
-	// SetRole adds, removes, bans, silences or promotes a user in a room, without an invitation. With a
-	// new owner, the former one becomes a moderator. In a room without an owner, the next new member
-	// who is not a guest becomes it, whatever role is requested, unless the room has a hidden history. A
-	// private room is deleted with its last member.
+	// SetRole adds, removes, bans, silences or promotes a user in a room, without
+	// an invitation. With a new owner, the former one becomes a moderator. In a
+	// room without an owner, the next new member who is not a guest becomes it,
+	// whatever role is requested, unless the room has a hidden history. A private
+	// room is deleted with its last member.
 	//
-	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), LIMIT
-	// (RESOURCE_EXHAUSTED) if the user is in 1,000 rooms, INVALID (INVALID_ARGUMENT) if the owner would
-	// stay with a lower role: name another owner first. Retry: safe.
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+	// (FAILED_PRECONDITION), LIMIT (RESOURCE_EXHAUSTED) if the user is in 1,000
+	// rooms, INVALID (INVALID_ARGUMENT) if the owner would stay with a lower
+	// role: name another owner first. Retry: safe.
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)
 	// DeleteRoom deletes a room with its messages and threads.
 	//
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION). Retry: safe.
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+	// Retry: safe.
 	DeleteRoom(context.Context, *DeleteRoomRequest) (*DeleteRoomResponse, error)
-	// DeleteMessages deletes messages of any room or thread for everybody. Copies in reports remain.
+	// DeleteMessages deletes messages of any room or thread for everybody. Copies
+	// in reports remain.
 	//
-	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND); then no message is deleted. Retry: safe.
-	DeleteMessages(context.Context, *DeleteMessagesRequest) (*DeleteMessagesResponse, error)
-	// ListReports lists the reports of the last 30 days, oldest first. A page has at most 20.
-	ListReports(context.Context, *ListReportsRequest) (*ListReportsResponse, error)
-	// ResolveReport marks a report as resolved. It has no effect on one that is resolved already.
-	//
-	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the reports again. Retry:
+	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND); then no message is deleted. Retry:
 	// safe.
+	DeleteMessages(context.Context, *DeleteMessagesRequest) (*DeleteMessagesResponse, error)
+	// ListReports lists the reports of the last 30 days, oldest first. A page has
+	// at most 20.
+	ListReports(context.Context, *ListReportsRequest) (*ListReportsResponse, error)
+	// ResolveReport marks a report as resolved. It has no effect on one that is
+	// resolved already.
+	//
+	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the
+	// reports again. Retry: safe.
 	ResolveReport(context.Context, *ResolveReportRequest) (*ResolveReportResponse, error)
 	// GetSettings returns the settings of the cluster.
 	GetSettings(context.Context, *GetSettingsRequest) (*GetSettingsResponse, error)
@@ -405,16 +445,18 @@ type AdminServiceServer interface {
 	//
 	// Retry: safe.
 	UpdateSettings(context.Context, *UpdateSettingsRequest) (*UpdateSettingsResponse, error)
-	// ListAttachments lists the URIs to which messages refer, so that a file store can remove other
-	// files. A URI can occur several times. Messages that are sent or edited after the first page may
-	// be missing, so the store must keep the files of these. The list has neither avatars nor the
-	// files to which only a report refers.
+	// ListAttachments lists the URIs to which messages refer, so that a file
+	// store can remove other files. A URI can occur several times. Messages that
+	// are sent or edited after the first page may be missing, so the store must
+	// keep the files of these. The list has neither avatars nor the files to
+	// which only a report refers.
 	ListAttachments(context.Context, *ListAttachmentsRequest) (*ListAttachmentsResponse, error)
-	// ListSinks returns the progress of the sinks of the host program. Their errors are findings of
-	// GetCluster.
+	// ListSinks returns the progress of the sinks of the host program. Their
+	// errors are findings of GetCluster.
 	ListSinks(context.Context, *ListSinksRequest) (*ListSinksResponse, error)
-	// GetCluster returns the servers and the problems of the cluster, also if it has no leader. It asks
-	// all servers, which takes some seconds if one does not answer.
+	// GetCluster returns the servers and the problems of the cluster, also if it
+	// has no leader. It asks all servers, which takes some seconds if one does
+	// not answer.
 	GetCluster(context.Context, *GetClusterRequest) (*GetClusterResponse, error)
 	mustEmbedUnimplementedAdminServiceServer()
 }

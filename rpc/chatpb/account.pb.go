@@ -25,7 +25,8 @@ const (
 type AccountKind int32
 
 const (
-	// Treat it as PERSON. It is set for users of the host program who have no account yet.
+	// Treat it as PERSON. It is set for users of the host program who have no
+	// account yet.
 	AccountKind_ACCOUNT_KIND_UNSPECIFIED AccountKind = 0
 	AccountKind_ACCOUNT_KIND_PERSON      AccountKind = 1
 	// A person who has not registered, see CreateGuest.
@@ -80,8 +81,9 @@ func (AccountKind) EnumDescriptor() ([]byte, []int) {
 type PresenceState int32
 
 const (
-	// The user does not exist, or the caller may not see the presence: one of the two has set
-	// Privacy.hide_presence, the user blocks the caller, or the host program refuses it.
+	// The user does not exist, or the caller may not see the presence: one of the
+	// two has set Privacy.hide_presence, the user blocks the caller, or the host
+	// program refuses it.
 	PresenceState_PRESENCE_STATE_UNSPECIFIED PresenceState = 0
 	// The user has no stream.
 	PresenceState_PRESENCE_STATE_OFFLINE PresenceState = 1
@@ -140,10 +142,11 @@ type Account struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Not set for a user of the host program who has not used the chat yet.
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	// The time of the last login. Not set before the first one, and if the caller may not see when the
-	// user is online.
+	// The time of the last login. Not set before the first one, and if the caller
+	// may not see when the user is online.
 	LoginTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=login_time,json=loginTime,proto3" json:"login_time,omitempty"`
-	// The name for display, such as "Alice Smith". Several users can have the same one.
+	// The name for display, such as "Alice Smith". Several users can have the
+	// same one.
 	DisplayName string `protobuf:"bytes,4,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	AvatarUri   string `protobuf:"bytes,5,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
 	// Custom data, which the cluster stores and does not interpret.
@@ -151,7 +154,8 @@ type Account struct {
 	// Only set for the caller's own account.
 	Privacy *Privacy    `protobuf:"bytes,7,opt,name=privacy,proto3" json:"privacy,omitempty"`
 	Kind    AccountKind `protobuf:"varint,8,opt,name=kind,proto3,enum=chat.v1.AccountKind" json:"kind,omitempty"`
-	// Whether the user may call chat.admin.v1. Only set for the caller's own account.
+	// Whether the user may call chat.admin.v1. Only set for the caller's own
+	// account.
 	Operator      bool `protobuf:"varint,9,opt,name=operator,proto3" json:"operator,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -253,12 +257,14 @@ func (x *Account) GetOperator() bool {
 // Privacy contains the privacy settings of an account.
 type Privacy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Other users do not see when this user is online, and this user does not see it of others.
+	// Other users do not see when this user is online, and this user does not see
+	// it of others.
 	HidePresence bool `protobuf:"varint,1,opt,name=hide_presence,json=hidePresence,proto3" json:"hide_presence,omitempty"`
-	// Other users do not see how far this user has read, and this user does not see it of others.
+	// Other users do not see how far this user has read, and this user does not
+	// see it of others.
 	HideReadMarkers bool `protobuf:"varint,2,opt,name=hide_read_markers,json=hideReadMarkers,proto3" json:"hide_read_markers,omitempty"`
-	// Only users who already have a direct room with this user can write to this user or send
-	// invitations.
+	// Only users who already have a direct room with this user can write to this
+	// user or send invitations.
 	RefuseNewContacts bool `protobuf:"varint,3,opt,name=refuse_new_contacts,json=refuseNewContacts,proto3" json:"refuse_new_contacts,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -389,12 +395,13 @@ func (x *Session) GetCurrent() bool {
 
 type RegisterRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A ULID (26 characters), which the client creates once and uses for all retries. A UUID is INVALID.
-	// Case is ignored, and each account has its own IDs. Its timestamp may be up to 24 hours behind the
-	// clock of the cluster and up to five minutes ahead of it, see LoginResponse.server_time. A call
-	// that was refused can be corrected and sent with the same ID, unless the host program has refused
-	// it. If the ID is empty, the cluster does not detect retries. This applies to operation_id in all
-	// requests.
+	// A ULID (26 characters), which the client creates once and uses for all
+	// retries. A UUID is INVALID. Case is ignored, and each account has its own
+	// IDs. Its timestamp may be up to 24 hours behind the clock of the cluster
+	// and up to five minutes ahead of it, see LoginResponse.server_time. A call
+	// that was refused can be corrected and sent with the same ID, unless the
+	// host program has refused it. If the ID is empty, the cluster does not
+	// detect retries. This applies to operation_id in all requests.
 	OperationId   string `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Password      string `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"`
@@ -551,11 +558,12 @@ func (x *LoginRequest) GetPassword() string {
 
 type LoginResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The session token, for the metadata "authorization: Bearer TOKEN" of later calls. It must be
-	// kept secret.
+	// The session token, for the metadata "authorization: Bearer TOKEN" of later
+	// calls. It must be kept secret.
 	Token   string   `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	Account *Account `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
-	// The clock of the cluster, with which nodes compare the timestamps of operation IDs.
+	// The clock of the cluster, with which nodes compare the timestamps of
+	// operation IDs.
 	ServerTime    *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=server_time,json=serverTime,proto3" json:"server_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -723,8 +731,8 @@ type LogoutRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	// End all sessions of the account, not only this one.
 	All bool `protobuf:"varint,2,opt,name=all,proto3" json:"all,omitempty"`
-	// End this session of the account instead of the caller's. There is no effect if it has ended
-	// already. It cannot be combined with all.
+	// End this session of the account instead of the caller's. There is no effect
+	// if it has ended already. It cannot be combined with all.
 	SessionId     string `protobuf:"bytes,3,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -917,9 +925,9 @@ type DeleteAccountRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	Password    string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
-	// Also delete all messages and reactions of the account, in all rooms. This takes some minutes.
-	// After a deletion without erase, only an operator can erase the account, and needs the ID of one of
-	// its messages.
+	// Also delete all messages and reactions of the account, in all rooms. This
+	// takes some minutes. After a deletion without erase, only an operator can
+	// erase the account, and needs the ID of one of its messages.
 	Erase         bool `protobuf:"varint,3,opt,name=erase,proto3" json:"erase,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1014,7 +1022,8 @@ func (*DeleteAccountResponse) Descriptor() ([]byte, []int) {
 
 type ExportAccountRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The next_page_token of the previous page. Empty for the first page. It is valid on all nodes.
+	// The next_page_token of the previous page. Empty for the first page. It is
+	// valid on all nodes.
 	PageToken     string `protobuf:"bytes,1,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1061,7 +1070,8 @@ type ExportAccountResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A page ends after 1 MiB at the latest.
 	Records []*ExportRecord `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
-	// Only the last page has none. A page may be short or empty although more pages follow.
+	// Only the last page has none. A page may be short or empty although more
+	// pages follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1263,15 +1273,16 @@ type ExportRecord_Session struct {
 }
 
 type ExportRecord_Room struct {
-	// A room in which the user has or had a role, or a thread in which the user has taken part. Its
-	// messages and reactions follow it. It has only id, kind, peer, thread_root, role, read_seq and
-	// notification_settings, and its names if the user can still see the room.
+	// A room in which the user has or had a role, or a thread in which the user
+	// has taken part. Its messages and reactions follow it. It has only id,
+	// kind, peer, thread_root, role, read_seq and notification_settings, and
+	// its names if the user can still see the room.
 	Room *Room `protobuf:"bytes,3,opt,name=room,proto3,oneof"`
 }
 
 type ExportRecord_Message struct {
-	// A message of the user, also if the user can no longer read its room. It has no reactions, pin
-	// or thread.
+	// A message of the user, also if the user can no longer read its room. It
+	// has no reactions, pin or thread.
 	Message *Message `protobuf:"bytes,4,opt,name=message,proto3,oneof"`
 }
 
@@ -1367,7 +1378,8 @@ func (x *ExportedReactions) GetKeys() []string {
 	return nil
 }
 
-// ExportedReport is a complaint that the user has made with MessageService.ReportMessage.
+// ExportedReport is a complaint that the user has made with
+// MessageService.ReportMessage.
 type ExportedReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	MessageId     *MessageId             `protobuf:"bytes,1,opt,name=message_id,json=messageId,proto3" json:"message_id,omitempty"`
@@ -1430,11 +1442,11 @@ func (x *ExportedReport) GetCreateTime() *timestamppb.Timestamp {
 
 type ListAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A part of the name, in which * matches any characters. Empty for all names. Without a public
-	// directory, the whole name. At most 256 bytes.
+	// A part of the name, in which * matches any characters. Empty for all names.
+	// Without a public directory, the whole name. At most 256 bytes.
 	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
-	// The maximum number of results. 0 means 50, and values above 500 mean 500. A negative size is
-	// INVALID, and so is a malformed page_token.
+	// The maximum number of results. 0 means 50, and values above 500 mean 500. A
+	// negative size is INVALID, and so is a malformed page_token.
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The next_page_token of the previous page. Empty for the first page.
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -1496,8 +1508,9 @@ func (x *ListAccountsRequest) GetPageToken() string {
 type ListAccountsResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Accounts []*Account             `protobuf:"bytes,1,rep,name=accounts,proto3" json:"accounts,omitempty"`
-	// The page_token of the next page. Only the last page has none. A page without results can have a
-	// next page, because a call examines at most 500 records.
+	// The page_token of the next page. Only the last page has none. A page
+	// without results can have a next page, because a call examines at most 500
+	// records.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1716,7 +1729,8 @@ func (x *BatchGetAccountsResponse) GetAccounts() []*Account {
 	return nil
 }
 
-// UpdateAccountRequest has the fields of Account and Privacy. An empty string deletes a field.
+// UpdateAccountRequest has the fields of Account and Privacy. An empty string
+// deletes a field.
 type UpdateAccountRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -2118,8 +2132,8 @@ type UpdateSessionRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	// A description of the device, such as "Firefox on Linux". At most 256 bytes.
 	Label *string `protobuf:"bytes,2,opt,name=label,proto3,oneof" json:"label,omitempty"`
-	// The address of the device for push notifications, in the form that the host program expects. It
-	// is deleted when the session ends. At most 2,048 bytes.
+	// The address of the device for push notifications, in the form that the host
+	// program expects. It is deleted when the session ends. At most 2,048 bytes.
 	PushToken     *string `protobuf:"bytes,3,opt,name=push_token,json=pushToken,proto3,oneof" json:"push_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2259,7 +2273,8 @@ func (x *BatchGetPresencesRequest) GetUsers() []string {
 
 type BatchGetPresencesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One for each user, sorted by name. Names that no account can have are omitted.
+	// One for each user, sorted by name. Names that no account can have are
+	// omitted.
 	Presences     []*Presence `protobuf:"bytes,1,rep,name=presences,proto3" json:"presences,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2302,17 +2317,20 @@ func (x *BatchGetPresencesResponse) GetPresences() []*Presence {
 	return nil
 }
 
-// Presence says whether a user has an EventService.Subscribe stream on any node. A new stream counts
-// within a second. A stream that its client has ended counts for 2 more seconds. If its node stops,
-// fails or becomes unreachable, it counts for 10 to 25 more seconds, so that the client can resume on
-// another node. The stream of a device that loses its network counts until the connection times out.
+// Presence says whether a user has an EventService.Subscribe stream on any
+// node. A new stream counts within a second. A stream that its client has ended
+// counts for 2 more seconds. If its node stops, fails or becomes unreachable,
+// it counts for 10 to 25 more seconds, so that the client can resume on another
+// node. The stream of a device that loses its network counts until the
+// connection times out.
 type Presence struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Account.name.
 	User  string        `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
 	State PresenceState `protobuf:"varint,2,opt,name=state,proto3,enum=chat.v1.PresenceState" json:"state,omitempty"`
-	// When the user was last online. If the node has started since then, it is the time of the last
-	// login. Only set for OFFLINE and AWAY, and not before the first login.
+	// When the user was last online. If the node has started since then, it is
+	// the time of the last login. Only set for OFFLINE and AWAY, and not before
+	// the first login.
 	LastActivityTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=last_activity_time,json=lastActivityTime,proto3" json:"last_activity_time,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache

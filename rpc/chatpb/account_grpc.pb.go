@@ -43,180 +43,213 @@ const (
 //
 // AccountService manages accounts and sessions.
 //
-// The rest of this comment applies to all services of chat.v1. Clients can send each call to any
-// node.
+// The rest of this comment applies to all services of chat.v1. Clients can send
+// each call to any node.
 //
-// First steps: A new client knows only the addresses in its configuration, so it should have those
-// of several nodes. After Login, GetStatus returns all servers. The client then calls
-// EventService.Subscribe, waits for the first frame, and only then lists its rooms and messages, on
-// the same node or with "chat-consistency: linearizable". In this order, it misses no change. It can
-// get a message twice, in a list and as an event, with the same room_id and seq.
+// First steps: A new client knows only the addresses in its configuration, so
+// it should have those of several nodes. After Login, GetStatus returns all
+// servers. The client then calls EventService.Subscribe, waits for the first
+// frame, and only then lists its rooms and messages, on the same node or with
+// "chat-consistency: linearizable". In this order, it misses no change. It can
+// get a message twice, in a list and as an event, with the same room_id and
+// seq.
 //
-// Callers: Most methods are for users. A user is a caller with a session, whose token from Login is
-// in the metadata "authorization: Bearer TOKEN", or a caller whom the host program authenticates by
-// its own means. A session ends 90 days after its login, except that of a guest or a bot. It also
-// ends through Logout, DeleteAccount, a ChangePassword in another session, an operator, or when 32
-// newer sessions exist.
+// Callers: Most methods are for users. A user is a caller with a session, whose
+// token from Login is in the metadata "authorization: Bearer TOKEN", or a
+// caller whom the host program authenticates by its own means. A session ends
+// 90 days after its login, except that of a guest or a bot. It also ends
+// through Logout, DeleteAccount, a ChangePassword in another session, an
+// operator, or when 32 newer sessions exist.
 //
-// If the host program authenticates with cookies, another tab can change the caller. The optional
-// metadata "chat-user" has the percent-encoded name that the client expects. A call of another user
-// then fails with UNAUTHENTICATED.
+// If the host program authenticates with cookies, another tab can change the
+// caller. The optional metadata "chat-user" has the percent-encoded name that
+// the client expects. A call of another user then fails with UNAUTHENTICATED.
 //
-// Changes: A method that changes data returns after a majority of the voting nodes has the change on
-// disk and the answering node has applied it. Give each call a deadline, because a node that hangs
-// never answers.
+// Changes: A method that changes data returns after a majority of the voting
+// nodes has the change on disk and the answering node has applied it. Give each
+// call a deadline, because a node that hangs never answers.
 //
-// Retries: "Retry: safe" means that the request has an operation_id. After any error, the client
-// can repeat the call with the same ID on any node for 24 hours. The change takes effect only once,
-// and a repetition after a success returns the same result, with rooms and messages in their current
-// state. If the call has ended the session of the caller, a repetition fails with UNAUTHENTICATED.
-// Calls that only read can always be repeated.
+// Retries: "Retry: safe" means that the request has an operation_id. After any
+// error, the client can repeat the call with the same ID on any node for 24
+// hours. The change takes effect only once, and a repetition after a success
+// returns the same result, with rooms and messages in their current state. If
+// the call has ended the session of the caller, a repetition fails with
+// UNAUTHENTICATED. Calls that only read can always be repeated.
 //
-// Visibility: If the caller cannot see the result of a change, for example because of a ban or a
-// block, the room in the response has only its ID, and the message is not set. The host program can
-// hide rooms and accounts from lists and streams (Options.Authorizer in Go), so a page can be short or
-// empty although more pages follow.
+// Visibility: If the caller cannot see the result of a change, for example
+// because of a ban or a block, the room in the response has only its ID, and
+// the message is not set. The host program can hide rooms and accounts from
+// lists and streams (Options.Authorizer in Go), so a page can be short or empty
+// although more pages follow.
 //
-// Strings: Only names, reactions and the text of messages are checked for control characters. Escape
-// all strings for display.
+// Strings: Only names, reactions and the text of messages are checked for
+// control characters. Escape all strings for display.
 //
-// Rates: By default, an account can send 250 messages at once and then 50 per second, with 256 KiB per
-// second. Other changes that users see count as messages. It can create 100 rooms per day, including
-// direct rooms. The host program can set other rates.
+// Rates: By default, an account can send 250 messages at once and then 50 per
+// second, with 256 KiB per second. Other changes that users see count as
+// messages. It can create 100 rooms per day, including direct rooms. The host
+// program can set other rates.
 //
-// Consistency: By default, a call reads the state of the answering node, which may be old. The
-// metadata "chat-index" makes the node wait until it has applied this log index. To see its own
-// changes on all nodes, a client sends the largest "chat-index" that it has received in response
-// headers. With "chat-consistency: linearizable", a call sees everything that any node has
-// acknowledged before. With "chat-consistency: local", the node ignores "chat-index". If the node
-// has to wait for more than ten seconds, the call fails with NO_LEADER.
+// Consistency: By default, a call reads the state of the answering node, which
+// may be old. The metadata "chat-index" makes the node wait until it has
+// applied this log index. To see its own changes on all nodes, a client sends
+// the largest "chat-index" that it has received in response headers. With
+// "chat-consistency: linearizable", a call sees everything that any node has
+// acknowledged before. With "chat-consistency: local", the node ignores
+// "chat-index". If the node has to wait for more than ten seconds, the call
+// fails with NO_LEADER.
 //
-// Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a reason. Over gRPC, it is
-// in the details of the google.rpc.Status in the trailer "grpc-status-details-bin". In JSON, it is in
-// "details", whose field "debug" has the decoded form. Decide by the reason, because several reasons
-// share a code. Each method lists its own reasons. The following ones are possible for all methods:
+// Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a
+// reason. Over gRPC, it is in the details of the google.rpc.Status in the
+// trailer "grpc-status-details-bin". In JSON, it is in "details", whose field
+// "debug" has the decoded form. Decide by the reason, because several reasons
+// share a code. Each method lists its own reasons. The following ones are
+// possible for all methods:
 //
-//   - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its documented range, or a
-//     string is not UTF-8.
-//   - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended. Log in again.
-//   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the caller does not allow
-//     the call, or the host program refuses it. The message has the reason of the host program.
-//   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the account of the caller. This
-//     ends its sessions, so a caller with a token gets UNAUTHENTICATED instead.
-//   - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another node.
-//   - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was removed from the cluster.
-//     Retry on another node.
-//   - FAULT (INTERNAL): not done, because the node has failed. Retry on another node.
-//   - OVERLOADED (RESOURCE_EXHAUSTED): not done, because the node is busy. Retry on another node, or
-//     after the time in google.rpc.RetryInfo.
-//   - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does something too often.
-//     google.rpc.RetryInfo has the time until the next attempt. The metadata of ErrorInfo says what is
-//     limited ("limit", such as messages, message_bytes, changes, rooms, signals, registrations or
-//     failed_logins) and for whom ("scope": account or address). After an earlier attempt with an
-//     unknown outcome, the outcome remains unknown.
-//   - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry with the same
-//     operation ID.
-//   - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for another operation.
-//   - OPERATION_TOO_OLD (FAILED_PRECONDITION): the operation ID is more than 24 hours old. An
-//     earlier call with it may have been done.
-//   - OPERATION_FROM_FUTURE (FAILED_PRECONDITION): the operation ID is more than five minutes ahead
-//     of the clock of the cluster.
-//   - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version, which does not support
-//     the call.
-//   - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost full. After an earlier
-//     attempt with an unknown outcome, the outcome remains unknown.
-//   - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have skipped it. Do not
-//     retry.
-//   - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A change may have been
-//     made.
-//   - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path, HTTP method or
-//     Content-Type. The message says how to call it.
-//   - HOST_REFUSED (the code of the host program): an interceptor or another function of the host
-//     program has refused the call with a status of its own. After an earlier attempt with an unknown
-//     outcome, the outcome remains unknown. The refusal of a stream interceptor of gRPC lacks this
-//     reason; a unary call then shows whether the host program refuses the caller.
+//   - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its
+//     documented range, or a string is not UTF-8.
+//   - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended.
+//     Log in again.
+//   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the
+//     caller does not allow the call, or the host program refuses it. The
+//     message has the reason of the host program.
+//   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the
+//     account of the caller. This ends its sessions, so a caller with a token
+//     gets UNAUTHENTICATED instead.
+//   - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another
+//     node.
+//   - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was
+//     removed from the cluster. Retry on another node.
+//   - FAULT (INTERNAL): not done, because the node has failed. Retry on another
+//     node.
+//   - OVERLOADED (RESOURCE_EXHAUSTED): not done, because the node is busy.
+//     Retry on another node, or after the time in google.rpc.RetryInfo.
+//   - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does
+//     something too often. google.rpc.RetryInfo has the time until the next
+//     attempt. The metadata of ErrorInfo says what is limited ("limit", such as
+//     messages, message_bytes, changes, rooms, signals, registrations or
+//     failed_logins) and for whom ("scope": account or address). After an
+//     earlier attempt with an unknown outcome, the outcome remains unknown.
+//   - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry
+//     with the same operation ID.
+//   - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for
+//     another operation.
+//   - OPERATION_TOO_OLD (FAILED_PRECONDITION): the operation ID is more than 24
+//     hours old. An earlier call with it may have been done.
+//   - OPERATION_FROM_FUTURE (FAILED_PRECONDITION): the operation ID is more
+//     than five minutes ahead of the clock of the cluster.
+//   - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version,
+//     which does not support the call.
+//   - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
+//     full. After an earlier attempt with an unknown outcome, the outcome
+//     remains unknown.
+//   - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have
+//     skipped it. Do not retry.
+//   - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A
+//     change may have been made.
+//   - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path,
+//     HTTP method or Content-Type. The message says how to call it.
+//   - HOST_REFUSED (the code of the host program): an interceptor or another
+//     function of the host program has refused the call with a status of its
+//     own. After an earlier attempt with an unknown outcome, the outcome
+//     remains unknown. The refusal of a stream interceptor of gRPC lacks this
+//     reason; a unary call then shows whether the host program refuses the
+//     caller.
 //
-// An error without such an ErrorInfo comes from gRPC or a proxy, or is a temporary error of the host
-// program. Its code says nothing about what the cluster did: the change may have been made. Retry
-// with the same operation ID, and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists,
-// the caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request is larger than the
-// node accepts, which is 1 MiB with the recommended server options.
+// An error without such an ErrorInfo comes from gRPC or a proxy, or is a
+// temporary error of the host program. Its code says nothing about what the
+// cluster did: the change may have been made. Retry with the same operation ID,
+// and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists, the
+// caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request
+// is larger than the node accepts, which is 1 MiB with the recommended server
+// options.
 //
-// Connections: Behind a TCP load balancer, all nodes have one address. "Another node" then means a
-// new connection. Open one if a call gets no answer, or if calls have failed for a second.
+// Connections: Behind a TCP load balancer, all nodes have one address. "Another
+// node" then means a new connection. Open one if a call gets no answer, or if
+// calls have failed for a second.
 type AccountServiceClient interface {
 	// Register creates an account. It does not log in.
 	//
-	// The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC 8265), so Alice and
-	// alice are the same name. The canonical form has 1 to 64 bytes: letters, digits and ASCII
-	// punctuation. For spaces and emoji, use display_name. Some names, such as admin, are reserved. The
-	// name of an account cannot begin with "guest-", or mix Latin, Cyrillic and Greek letters. The
-	// password has 8 to 1,024 bytes.
+	// The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC
+	// 8265), so Alice and alice are the same name. The canonical form has 1 to 64
+	// bytes: letters, digits and ASCII punctuation. For spaces and emoji, use
+	// display_name. Some names, such as admin, are reserved. The name of an
+	// account cannot begin with "guest-", or mix Latin, Cyrillic and Greek
+	// letters. The password has 8 to 1,024 bytes.
 	//
-	// Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS (UNIMPLEMENTED) if the
-	// host program authenticates the users itself, TLS_REQUIRED (FAILED_PRECONDITION) if the connection
-	// has no TLS and comes from another machine, RATE_LIMITED if too many accounts were created from
-	// the address of the caller, REGISTRATION_CLOSED (PERMISSION_DENIED). Retry: safe. It fails with
-	// OPERATION_MISMATCH if the account has another password than the one in the request.
+	// Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS
+	// (UNIMPLEMENTED) if the host program authenticates the users itself,
+	// TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and comes
+	// from another machine, RATE_LIMITED if too many accounts were created from
+	// the address of the caller, REGISTRATION_CLOSED (PERMISSION_DENIED). Retry:
+	// safe. It fails with OPERATION_MISMATCH if the account has another password
+	// than the one in the request.
 	Register(ctx context.Context, in *RegisterRequest, opts ...grpc.CallOption) (*RegisterResponse, error)
-	// Login checks a password and creates a session. An account has at most 32 sessions; one more
-	// ends the oldest.
+	// Login checks a password and creates a session. An account has at most 32
+	// sessions; one more ends the oldest.
 	//
-	// Callers: everyone. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for an unknown name or a wrong
-	// password, RATE_LIMITED after too many wrong passwords from the address of the caller, HOST_ACCOUNTS
-	// and TLS_REQUIRED as for Register. Retry: possible, but each success creates a session.
+	// Callers: everyone. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for an
+	// unknown name or a wrong password, RATE_LIMITED after too many wrong
+	// passwords from the address of the caller, HOST_ACCOUNTS and TLS_REQUIRED as
+	// for Register. Retry: possible, but each success creates a session.
 	Login(ctx context.Context, in *LoginRequest, opts ...grpc.CallOption) (*LoginResponse, error)
-	// CreateGuest creates an account with a random name and without a password, and its only session.
-	// A guest joins rooms by invitation, or if they have Rules.guests_allowed, and answers in direct
-	// rooms that others have opened. It cannot create rooms or invite users, and finds users and rooms
-	// only by their exact names. The account is deleted after 30 days without a call; its messages
-	// remain.
+	// CreateGuest creates an account with a random name and without a password,
+	// and its only session. A guest joins rooms by invitation, or if they have
+	// Rules.guests_allowed, and answers in direct rooms that others have opened.
+	// It cannot create rooms or invite users, and finds users and rooms only by
+	// their exact names. The account is deleted after 30 days without a call; its
+	// messages remain.
 	//
 	// Callers: everyone. Reasons: REGISTRATION_CLOSED (PERMISSION_DENIED) without
-	// Settings.guests_allowed; HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as for Register. Retry:
-	// possible, but each success creates a guest.
+	// Settings.guests_allowed; HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as
+	// for Register. Retry: possible, but each success creates a guest.
 	CreateGuest(ctx context.Context, in *CreateGuestRequest, opts ...grpc.CallOption) (*CreateGuestResponse, error)
-	// Logout ends the session of the caller, another session of the account, or all. After it has
-	// returned, these sessions can change nothing and see no later change. A node that is behind or cut
-	// off from the others still accepts their reads and signals, with its old state. It stops after an
-	// hour without a leader.
+	// Logout ends the session of the caller, another session of the account, or
+	// all. After it has returned, these sessions can change nothing and see no
+	// later change. A node that is behind or cut off from the others still
+	// accepts their reads and signals, with its old state. It stops after an hour
+	// without a leader.
 	//
-	// Callers: users. Retry: safe. If the call has ended the session of the caller, a retry with the
-	// same token fails with UNAUTHENTICATED.
+	// Callers: users. Retry: safe. If the call has ended the session of the
+	// caller, a retry with the same token fails with UNAUTHENTICATED.
 	Logout(ctx context.Context, in *LogoutRequest, opts ...grpc.CallOption) (*LogoutResponse, error)
-	// ChangePassword replaces the password and ends all other sessions of the account. It requires
-	// the old password. The new one has 8 to 1,024 bytes.
+	// ChangePassword replaces the password and ends all other sessions of the
+	// account. It requires the old password. The new one has 8 to 1,024 bytes.
 	//
-	// Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an account
-	// without a password, NOT_ALLOWED for a guest, RATE_LIMITED and TLS_REQUIRED as for Login,
-	// PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the password. Retry: safe, as for
-	// Register.
+	// Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old
+	// password or an account without a password, NOT_ALLOWED for a guest,
+	// RATE_LIMITED and TLS_REQUIRED as for Login, PASSWORD_CHANGED (ABORTED) if a
+	// concurrent call has changed the password. Retry: safe, as for Register.
 	ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*ChangePasswordResponse, error)
-	// DeleteAccount deletes the account of the caller. It requires the password. It ends all sessions
-	// and leaves all public and private rooms as RoomService.LeaveRoom does: another member inherits a
-	// room of the account, and a private room without members is deleted. The messages of the account
+	// DeleteAccount deletes the account of the caller. It requires the password.
+	// It ends all sessions and leaves all public and private rooms as
+	// RoomService.LeaveRoom does: another member inherits a room of the account,
+	// and a private room without members is deleted. The messages of the account
 	// remain, without the name of the sender. Guests need no password.
 	//
-	// Anybody can register the name again at once. The new account has none of the rooms or bans of the
-	// old one, and nobody blocks it. So address an existing direct room by its ID, and not by the name
-	// of the peer.
+	// Anybody can register the name again at once. The new account has none of
+	// the rooms or bans of the old one, and nobody blocks it. So address an
+	// existing direct room by its ID, and not by the name of the peer.
 	//
-	// Callers: users. Reasons: as for ChangePassword, except that guests are allowed. Retry: safe. After
-	// a success, a retry with the same token fails with UNAUTHENTICATED, because the session has ended.
+	// Callers: users. Reasons: as for ChangePassword, except that guests are
+	// allowed. Retry: safe. After a success, a retry with the same token fails
+	// with UNAUTHENTICATED, because the session has ended.
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
-	// ExportAccount returns one page of the data that the cluster stores about the caller; see
-	// ExportRecord. It omits secrets (password hash, session tokens and push tokens), the messages of
-	// other users, and deleted rooms. The clients of this library write each record as a line of JSON.
+	// ExportAccount returns one page of the data that the cluster stores about
+	// the caller; see ExportRecord. It omits secrets (password hash, session
+	// tokens and push tokens), the messages of other users, and deleted rooms.
+	// The clients of this library write each record as a line of JSON.
 	//
-	// The export has the messages that were sent before its first page. Each record appears once, in
-	// its state at the time of its page. A node runs one search or export of an account at a time, and
-	// further calls wait.
+	// The export has the messages that were sent before its first page. Each
+	// record appears once, in its state at the time of its page. A node runs one
+	// search or export of an account at a time, and further calls wait.
 	//
 	// Callers: users.
 	ExportAccount(ctx context.Context, in *ExportAccountRequest, opts ...grpc.CallOption) (*ExportAccountResponse, error)
-	// ListAccounts lists the accounts whose names match a pattern, sorted by name. This needs a
-	// public directory, which only the host program can enable. Without it, users find an account only
-	// by its exact name: the list has the account whose name is the pattern, and is otherwise empty.
+	// ListAccounts lists the accounts whose names match a pattern, sorted by
+	// name. This needs a public directory, which only the host program can
+	// enable. Without it, users find an account only by its exact name: the list
+	// has the account whose name is the pattern, and is otherwise empty.
 	//
 	// Callers: users.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
@@ -224,41 +257,50 @@ type AccountServiceClient interface {
 	//
 	// Callers: users.
 	GetOwnAccount(ctx context.Context, in *GetOwnAccountRequest, opts ...grpc.CallOption) (*GetOwnAccountResponse, error)
-	// BatchGetAccounts returns accounts by their exact names, and omits those that do not exist. Other
-	// users receive no event when a profile changes, so clients should read it again after some minutes.
+	// BatchGetAccounts returns accounts by their exact names, and omits those
+	// that do not exist. Other users receive no event when a profile changes, so
+	// clients should read it again after some minutes.
 	//
 	// Callers: users.
 	BatchGetAccounts(ctx context.Context, in *BatchGetAccountsRequest, opts ...grpc.CallOption) (*BatchGetAccountsResponse, error)
-	// BatchGetPresences returns whether users are connected, as this node knows it. To receive changes,
-	// use SubscribeRequest.presence_users.
+	// BatchGetPresences returns whether users are connected, as this node knows
+	// it. To receive changes, use SubscribeRequest.presence_users.
 	//
 	// Callers: users.
 	BatchGetPresences(ctx context.Context, in *BatchGetPresencesRequest, opts ...grpc.CallOption) (*BatchGetPresencesResponse, error)
-	// UpdateAccount changes the fields of the caller's account that are set in the request.
+	// UpdateAccount changes the fields of the caller's account that are set in
+	// the request.
 	//
 	// Callers: users. Retry: safe.
 	UpdateAccount(ctx context.Context, in *UpdateAccountRequest, opts ...grpc.CallOption) (*UpdateAccountResponse, error)
-	// BlockAccount blocks a user for the caller, or ends the block. A blocked user cannot write or
-	// react in the direct room with the caller, react to the messages of the caller, invite or mention
-	// the caller, or see when the caller is online. The caller neither receives nor lists the messages
-	// of this user in any room, but they still count as unread, and so do their mentions of everyone:
-	// call MarkRead with Room.last_seq. Earlier reactions of the user, and reactions to the messages of
-	// others, remain visible. A moderator whom the caller blocks can still change the role of the caller
-	// in a room where the caller has or had one. The blocked user receives no event.
+	// BlockAccount blocks a user for the caller, or ends the block. A blocked
+	// user cannot write or react in the direct room with the caller, react to the
+	// messages of the caller, invite or mention the caller, or see when the
+	// caller is online. The caller neither receives nor lists the messages of
+	// this user in any room, but they still count as unread, and so do their
+	// mentions of everyone: call MarkRead with Room.last_seq. Earlier reactions
+	// of the user, and reactions to the messages of others, remain visible. A
+	// moderator whom the caller blocks can still change the role of the caller in
+	// a room where the caller has or had one. The blocked user receives no event.
 	//
-	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) for the caller's own
-	// name, LIMIT (RESOURCE_EXHAUSTED) if the caller blocks 1,000 users. Retry: safe.
+	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID
+	// (INVALID_ARGUMENT) for the caller's own name, LIMIT (RESOURCE_EXHAUSTED) if
+	// the caller blocks 1,000 users. Retry: safe.
 	BlockAccount(ctx context.Context, in *BlockAccountRequest, opts ...grpc.CallOption) (*BlockAccountResponse, error)
-	// ListBlockedAccounts returns the names of all users whom the caller blocks, sorted.
+	// ListBlockedAccounts returns the names of all users whom the caller blocks,
+	// sorted.
 	//
 	// Callers: users.
 	ListBlockedAccounts(ctx context.Context, in *ListBlockedAccountsRequest, opts ...grpc.CallOption) (*ListBlockedAccountsResponse, error)
-	// ListSessions returns all sessions of the caller's account, oldest first. Logout can end each one.
+	// ListSessions returns all sessions of the caller's account, oldest first.
+	// Logout can end each one.
 	//
-	// Callers: users. Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
-	// caller. It then manages the devices and their push tokens itself.
+	// Callers: users. Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program
+	// authenticates the caller. It then manages the devices and their push tokens
+	// itself.
 	ListSessions(ctx context.Context, in *ListSessionsRequest, opts ...grpc.CallOption) (*ListSessionsResponse, error)
-	// UpdateSession changes the fields of the caller's session that are set in the request.
+	// UpdateSession changes the fields of the caller's session that are set in
+	// the request.
 	//
 	// Callers: users. Reasons: HOST_ACCOUNTS as for ListSessions. Retry: safe.
 	UpdateSession(ctx context.Context, in *UpdateSessionRequest, opts ...grpc.CallOption) (*UpdateSessionResponse, error)
@@ -438,180 +480,213 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //
 // AccountService manages accounts and sessions.
 //
-// The rest of this comment applies to all services of chat.v1. Clients can send each call to any
-// node.
+// The rest of this comment applies to all services of chat.v1. Clients can send
+// each call to any node.
 //
-// First steps: A new client knows only the addresses in its configuration, so it should have those
-// of several nodes. After Login, GetStatus returns all servers. The client then calls
-// EventService.Subscribe, waits for the first frame, and only then lists its rooms and messages, on
-// the same node or with "chat-consistency: linearizable". In this order, it misses no change. It can
-// get a message twice, in a list and as an event, with the same room_id and seq.
+// First steps: A new client knows only the addresses in its configuration, so
+// it should have those of several nodes. After Login, GetStatus returns all
+// servers. The client then calls EventService.Subscribe, waits for the first
+// frame, and only then lists its rooms and messages, on the same node or with
+// "chat-consistency: linearizable". In this order, it misses no change. It can
+// get a message twice, in a list and as an event, with the same room_id and
+// seq.
 //
-// Callers: Most methods are for users. A user is a caller with a session, whose token from Login is
-// in the metadata "authorization: Bearer TOKEN", or a caller whom the host program authenticates by
-// its own means. A session ends 90 days after its login, except that of a guest or a bot. It also
-// ends through Logout, DeleteAccount, a ChangePassword in another session, an operator, or when 32
-// newer sessions exist.
+// Callers: Most methods are for users. A user is a caller with a session, whose
+// token from Login is in the metadata "authorization: Bearer TOKEN", or a
+// caller whom the host program authenticates by its own means. A session ends
+// 90 days after its login, except that of a guest or a bot. It also ends
+// through Logout, DeleteAccount, a ChangePassword in another session, an
+// operator, or when 32 newer sessions exist.
 //
-// If the host program authenticates with cookies, another tab can change the caller. The optional
-// metadata "chat-user" has the percent-encoded name that the client expects. A call of another user
-// then fails with UNAUTHENTICATED.
+// If the host program authenticates with cookies, another tab can change the
+// caller. The optional metadata "chat-user" has the percent-encoded name that
+// the client expects. A call of another user then fails with UNAUTHENTICATED.
 //
-// Changes: A method that changes data returns after a majority of the voting nodes has the change on
-// disk and the answering node has applied it. Give each call a deadline, because a node that hangs
-// never answers.
+// Changes: A method that changes data returns after a majority of the voting
+// nodes has the change on disk and the answering node has applied it. Give each
+// call a deadline, because a node that hangs never answers.
 //
-// Retries: "Retry: safe" means that the request has an operation_id. After any error, the client
-// can repeat the call with the same ID on any node for 24 hours. The change takes effect only once,
-// and a repetition after a success returns the same result, with rooms and messages in their current
-// state. If the call has ended the session of the caller, a repetition fails with UNAUTHENTICATED.
-// Calls that only read can always be repeated.
+// Retries: "Retry: safe" means that the request has an operation_id. After any
+// error, the client can repeat the call with the same ID on any node for 24
+// hours. The change takes effect only once, and a repetition after a success
+// returns the same result, with rooms and messages in their current state. If
+// the call has ended the session of the caller, a repetition fails with
+// UNAUTHENTICATED. Calls that only read can always be repeated.
 //
-// Visibility: If the caller cannot see the result of a change, for example because of a ban or a
-// block, the room in the response has only its ID, and the message is not set. The host program can
-// hide rooms and accounts from lists and streams (Options.Authorizer in Go), so a page can be short or
-// empty although more pages follow.
+// Visibility: If the caller cannot see the result of a change, for example
+// because of a ban or a block, the room in the response has only its ID, and
+// the message is not set. The host program can hide rooms and accounts from
+// lists and streams (Options.Authorizer in Go), so a page can be short or empty
+// although more pages follow.
 //
-// Strings: Only names, reactions and the text of messages are checked for control characters. Escape
-// all strings for display.
+// Strings: Only names, reactions and the text of messages are checked for
+// control characters. Escape all strings for display.
 //
-// Rates: By default, an account can send 250 messages at once and then 50 per second, with 256 KiB per
-// second. Other changes that users see count as messages. It can create 100 rooms per day, including
-// direct rooms. The host program can set other rates.
+// Rates: By default, an account can send 250 messages at once and then 50 per
+// second, with 256 KiB per second. Other changes that users see count as
+// messages. It can create 100 rooms per day, including direct rooms. The host
+// program can set other rates.
 //
-// Consistency: By default, a call reads the state of the answering node, which may be old. The
-// metadata "chat-index" makes the node wait until it has applied this log index. To see its own
-// changes on all nodes, a client sends the largest "chat-index" that it has received in response
-// headers. With "chat-consistency: linearizable", a call sees everything that any node has
-// acknowledged before. With "chat-consistency: local", the node ignores "chat-index". If the node
-// has to wait for more than ten seconds, the call fails with NO_LEADER.
+// Consistency: By default, a call reads the state of the answering node, which
+// may be old. The metadata "chat-index" makes the node wait until it has
+// applied this log index. To see its own changes on all nodes, a client sends
+// the largest "chat-index" that it has received in response headers. With
+// "chat-consistency: linearizable", a call sees everything that any node has
+// acknowledged before. With "chat-consistency: local", the node ignores
+// "chat-index". If the node has to wait for more than ten seconds, the call
+// fails with NO_LEADER.
 //
-// Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a reason. Over gRPC, it is
-// in the details of the google.rpc.Status in the trailer "grpc-status-details-bin". In JSON, it is in
-// "details", whose field "debug" has the decoded form. Decide by the reason, because several reasons
-// share a code. Each method lists its own reasons. The following ones are possible for all methods:
+// Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a
+// reason. Over gRPC, it is in the details of the google.rpc.Status in the
+// trailer "grpc-status-details-bin". In JSON, it is in "details", whose field
+// "debug" has the decoded form. Decide by the reason, because several reasons
+// share a code. Each method lists its own reasons. The following ones are
+// possible for all methods:
 //
-//   - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its documented range, or a
-//     string is not UTF-8.
-//   - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended. Log in again.
-//   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the caller does not allow
-//     the call, or the host program refuses it. The message has the reason of the host program.
-//   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the account of the caller. This
-//     ends its sessions, so a caller with a token gets UNAUTHENTICATED instead.
-//   - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another node.
-//   - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was removed from the cluster.
-//     Retry on another node.
-//   - FAULT (INTERNAL): not done, because the node has failed. Retry on another node.
-//   - OVERLOADED (RESOURCE_EXHAUSTED): not done, because the node is busy. Retry on another node, or
-//     after the time in google.rpc.RetryInfo.
-//   - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does something too often.
-//     google.rpc.RetryInfo has the time until the next attempt. The metadata of ErrorInfo says what is
-//     limited ("limit", such as messages, message_bytes, changes, rooms, signals, registrations or
-//     failed_logins) and for whom ("scope": account or address). After an earlier attempt with an
-//     unknown outcome, the outcome remains unknown.
-//   - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry with the same
-//     operation ID.
-//   - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for another operation.
-//   - OPERATION_TOO_OLD (FAILED_PRECONDITION): the operation ID is more than 24 hours old. An
-//     earlier call with it may have been done.
-//   - OPERATION_FROM_FUTURE (FAILED_PRECONDITION): the operation ID is more than five minutes ahead
-//     of the clock of the cluster.
-//   - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version, which does not support
-//     the call.
-//   - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost full. After an earlier
-//     attempt with an unknown outcome, the outcome remains unknown.
-//   - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have skipped it. Do not
-//     retry.
-//   - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A change may have been
-//     made.
-//   - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path, HTTP method or
-//     Content-Type. The message says how to call it.
-//   - HOST_REFUSED (the code of the host program): an interceptor or another function of the host
-//     program has refused the call with a status of its own. After an earlier attempt with an unknown
-//     outcome, the outcome remains unknown. The refusal of a stream interceptor of gRPC lacks this
-//     reason; a unary call then shows whether the host program refuses the caller.
+//   - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its
+//     documented range, or a string is not UTF-8.
+//   - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended.
+//     Log in again.
+//   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the
+//     caller does not allow the call, or the host program refuses it. The
+//     message has the reason of the host program.
+//   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the
+//     account of the caller. This ends its sessions, so a caller with a token
+//     gets UNAUTHENTICATED instead.
+//   - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another
+//     node.
+//   - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was
+//     removed from the cluster. Retry on another node.
+//   - FAULT (INTERNAL): not done, because the node has failed. Retry on another
+//     node.
+//   - OVERLOADED (RESOURCE_EXHAUSTED): not done, because the node is busy.
+//     Retry on another node, or after the time in google.rpc.RetryInfo.
+//   - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does
+//     something too often. google.rpc.RetryInfo has the time until the next
+//     attempt. The metadata of ErrorInfo says what is limited ("limit", such as
+//     messages, message_bytes, changes, rooms, signals, registrations or
+//     failed_logins) and for whom ("scope": account or address). After an
+//     earlier attempt with an unknown outcome, the outcome remains unknown.
+//   - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry
+//     with the same operation ID.
+//   - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for
+//     another operation.
+//   - OPERATION_TOO_OLD (FAILED_PRECONDITION): the operation ID is more than 24
+//     hours old. An earlier call with it may have been done.
+//   - OPERATION_FROM_FUTURE (FAILED_PRECONDITION): the operation ID is more
+//     than five minutes ahead of the clock of the cluster.
+//   - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version,
+//     which does not support the call.
+//   - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
+//     full. After an earlier attempt with an unknown outcome, the outcome
+//     remains unknown.
+//   - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have
+//     skipped it. Do not retry.
+//   - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A
+//     change may have been made.
+//   - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path,
+//     HTTP method or Content-Type. The message says how to call it.
+//   - HOST_REFUSED (the code of the host program): an interceptor or another
+//     function of the host program has refused the call with a status of its
+//     own. After an earlier attempt with an unknown outcome, the outcome
+//     remains unknown. The refusal of a stream interceptor of gRPC lacks this
+//     reason; a unary call then shows whether the host program refuses the
+//     caller.
 //
-// An error without such an ErrorInfo comes from gRPC or a proxy, or is a temporary error of the host
-// program. Its code says nothing about what the cluster did: the change may have been made. Retry
-// with the same operation ID, and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists,
-// the caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request is larger than the
-// node accepts, which is 1 MiB with the recommended server options.
+// An error without such an ErrorInfo comes from gRPC or a proxy, or is a
+// temporary error of the host program. Its code says nothing about what the
+// cluster did: the change may have been made. Retry with the same operation ID,
+// and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists, the
+// caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request
+// is larger than the node accepts, which is 1 MiB with the recommended server
+// options.
 //
-// Connections: Behind a TCP load balancer, all nodes have one address. "Another node" then means a
-// new connection. Open one if a call gets no answer, or if calls have failed for a second.
+// Connections: Behind a TCP load balancer, all nodes have one address. "Another
+// node" then means a new connection. Open one if a call gets no answer, or if
+// calls have failed for a second.
 type AccountServiceServer interface {
 	// Register creates an account. It does not log in.
 	//
-	// The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC 8265), so Alice and
-	// alice are the same name. The canonical form has 1 to 64 bytes: letters, digits and ASCII
-	// punctuation. For spaces and emoji, use display_name. Some names, such as admin, are reserved. The
-	// name of an account cannot begin with "guest-", or mix Latin, Cyrillic and Greek letters. The
-	// password has 8 to 1,024 bytes.
+	// The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC
+	// 8265), so Alice and alice are the same name. The canonical form has 1 to 64
+	// bytes: letters, digits and ASCII punctuation. For spaces and emoji, use
+	// display_name. Some names, such as admin, are reserved. The name of an
+	// account cannot begin with "guest-", or mix Latin, Cyrillic and Greek
+	// letters. The password has 8 to 1,024 bytes.
 	//
-	// Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS (UNIMPLEMENTED) if the
-	// host program authenticates the users itself, TLS_REQUIRED (FAILED_PRECONDITION) if the connection
-	// has no TLS and comes from another machine, RATE_LIMITED if too many accounts were created from
-	// the address of the caller, REGISTRATION_CLOSED (PERMISSION_DENIED). Retry: safe. It fails with
-	// OPERATION_MISMATCH if the account has another password than the one in the request.
+	// Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS
+	// (UNIMPLEMENTED) if the host program authenticates the users itself,
+	// TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and comes
+	// from another machine, RATE_LIMITED if too many accounts were created from
+	// the address of the caller, REGISTRATION_CLOSED (PERMISSION_DENIED). Retry:
+	// safe. It fails with OPERATION_MISMATCH if the account has another password
+	// than the one in the request.
 	Register(context.Context, *RegisterRequest) (*RegisterResponse, error)
-	// Login checks a password and creates a session. An account has at most 32 sessions; one more
-	// ends the oldest.
+	// Login checks a password and creates a session. An account has at most 32
+	// sessions; one more ends the oldest.
 	//
-	// Callers: everyone. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for an unknown name or a wrong
-	// password, RATE_LIMITED after too many wrong passwords from the address of the caller, HOST_ACCOUNTS
-	// and TLS_REQUIRED as for Register. Retry: possible, but each success creates a session.
+	// Callers: everyone. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for an
+	// unknown name or a wrong password, RATE_LIMITED after too many wrong
+	// passwords from the address of the caller, HOST_ACCOUNTS and TLS_REQUIRED as
+	// for Register. Retry: possible, but each success creates a session.
 	Login(context.Context, *LoginRequest) (*LoginResponse, error)
-	// CreateGuest creates an account with a random name and without a password, and its only session.
-	// A guest joins rooms by invitation, or if they have Rules.guests_allowed, and answers in direct
-	// rooms that others have opened. It cannot create rooms or invite users, and finds users and rooms
-	// only by their exact names. The account is deleted after 30 days without a call; its messages
-	// remain.
+	// CreateGuest creates an account with a random name and without a password,
+	// and its only session. A guest joins rooms by invitation, or if they have
+	// Rules.guests_allowed, and answers in direct rooms that others have opened.
+	// It cannot create rooms or invite users, and finds users and rooms only by
+	// their exact names. The account is deleted after 30 days without a call; its
+	// messages remain.
 	//
 	// Callers: everyone. Reasons: REGISTRATION_CLOSED (PERMISSION_DENIED) without
-	// Settings.guests_allowed; HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as for Register. Retry:
-	// possible, but each success creates a guest.
+	// Settings.guests_allowed; HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as
+	// for Register. Retry: possible, but each success creates a guest.
 	CreateGuest(context.Context, *CreateGuestRequest) (*CreateGuestResponse, error)
-	// Logout ends the session of the caller, another session of the account, or all. After it has
-	// returned, these sessions can change nothing and see no later change. A node that is behind or cut
-	// off from the others still accepts their reads and signals, with its old state. It stops after an
-	// hour without a leader.
+	// Logout ends the session of the caller, another session of the account, or
+	// all. After it has returned, these sessions can change nothing and see no
+	// later change. A node that is behind or cut off from the others still
+	// accepts their reads and signals, with its old state. It stops after an hour
+	// without a leader.
 	//
-	// Callers: users. Retry: safe. If the call has ended the session of the caller, a retry with the
-	// same token fails with UNAUTHENTICATED.
+	// Callers: users. Retry: safe. If the call has ended the session of the
+	// caller, a retry with the same token fails with UNAUTHENTICATED.
 	Logout(context.Context, *LogoutRequest) (*LogoutResponse, error)
-	// ChangePassword replaces the password and ends all other sessions of the account. It requires
-	// the old password. The new one has 8 to 1,024 bytes.
+	// ChangePassword replaces the password and ends all other sessions of the
+	// account. It requires the old password. The new one has 8 to 1,024 bytes.
 	//
-	// Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an account
-	// without a password, NOT_ALLOWED for a guest, RATE_LIMITED and TLS_REQUIRED as for Login,
-	// PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the password. Retry: safe, as for
-	// Register.
+	// Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old
+	// password or an account without a password, NOT_ALLOWED for a guest,
+	// RATE_LIMITED and TLS_REQUIRED as for Login, PASSWORD_CHANGED (ABORTED) if a
+	// concurrent call has changed the password. Retry: safe, as for Register.
 	ChangePassword(context.Context, *ChangePasswordRequest) (*ChangePasswordResponse, error)
-	// DeleteAccount deletes the account of the caller. It requires the password. It ends all sessions
-	// and leaves all public and private rooms as RoomService.LeaveRoom does: another member inherits a
-	// room of the account, and a private room without members is deleted. The messages of the account
+	// DeleteAccount deletes the account of the caller. It requires the password.
+	// It ends all sessions and leaves all public and private rooms as
+	// RoomService.LeaveRoom does: another member inherits a room of the account,
+	// and a private room without members is deleted. The messages of the account
 	// remain, without the name of the sender. Guests need no password.
 	//
-	// Anybody can register the name again at once. The new account has none of the rooms or bans of the
-	// old one, and nobody blocks it. So address an existing direct room by its ID, and not by the name
-	// of the peer.
+	// Anybody can register the name again at once. The new account has none of
+	// the rooms or bans of the old one, and nobody blocks it. So address an
+	// existing direct room by its ID, and not by the name of the peer.
 	//
-	// Callers: users. Reasons: as for ChangePassword, except that guests are allowed. Retry: safe. After
-	// a success, a retry with the same token fails with UNAUTHENTICATED, because the session has ended.
+	// Callers: users. Reasons: as for ChangePassword, except that guests are
+	// allowed. Retry: safe. After a success, a retry with the same token fails
+	// with UNAUTHENTICATED, because the session has ended.
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
-	// ExportAccount returns one page of the data that the cluster stores about the caller; see
-	// ExportRecord. It omits secrets (password hash, session tokens and push tokens), the messages of
-	// other users, and deleted rooms. The clients of this library write each record as a line of JSON.
+	// ExportAccount returns one page of the data that the cluster stores about
+	// the caller; see ExportRecord. It omits secrets (password hash, session
+	// tokens and push tokens), the messages of other users, and deleted rooms.
+	// The clients of this library write each record as a line of JSON.
 	//
-	// The export has the messages that were sent before its first page. Each record appears once, in
-	// its state at the time of its page. A node runs one search or export of an account at a time, and
-	// further calls wait.
+	// The export has the messages that were sent before its first page. Each
+	// record appears once, in its state at the time of its page. A node runs one
+	// search or export of an account at a time, and further calls wait.
 	//
 	// Callers: users.
 	ExportAccount(context.Context, *ExportAccountRequest) (*ExportAccountResponse, error)
-	// ListAccounts lists the accounts whose names match a pattern, sorted by name. This needs a
-	// public directory, which only the host program can enable. Without it, users find an account only
-	// by its exact name: the list has the account whose name is the pattern, and is otherwise empty.
+	// ListAccounts lists the accounts whose names match a pattern, sorted by
+	// name. This needs a public directory, which only the host program can
+	// enable. Without it, users find an account only by its exact name: the list
+	// has the account whose name is the pattern, and is otherwise empty.
 	//
 	// Callers: users.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
@@ -619,41 +694,50 @@ type AccountServiceServer interface {
 	//
 	// Callers: users.
 	GetOwnAccount(context.Context, *GetOwnAccountRequest) (*GetOwnAccountResponse, error)
-	// BatchGetAccounts returns accounts by their exact names, and omits those that do not exist. Other
-	// users receive no event when a profile changes, so clients should read it again after some minutes.
+	// BatchGetAccounts returns accounts by their exact names, and omits those
+	// that do not exist. Other users receive no event when a profile changes, so
+	// clients should read it again after some minutes.
 	//
 	// Callers: users.
 	BatchGetAccounts(context.Context, *BatchGetAccountsRequest) (*BatchGetAccountsResponse, error)
-	// BatchGetPresences returns whether users are connected, as this node knows it. To receive changes,
-	// use SubscribeRequest.presence_users.
+	// BatchGetPresences returns whether users are connected, as this node knows
+	// it. To receive changes, use SubscribeRequest.presence_users.
 	//
 	// Callers: users.
 	BatchGetPresences(context.Context, *BatchGetPresencesRequest) (*BatchGetPresencesResponse, error)
-	// UpdateAccount changes the fields of the caller's account that are set in the request.
+	// UpdateAccount changes the fields of the caller's account that are set in
+	// the request.
 	//
 	// Callers: users. Retry: safe.
 	UpdateAccount(context.Context, *UpdateAccountRequest) (*UpdateAccountResponse, error)
-	// BlockAccount blocks a user for the caller, or ends the block. A blocked user cannot write or
-	// react in the direct room with the caller, react to the messages of the caller, invite or mention
-	// the caller, or see when the caller is online. The caller neither receives nor lists the messages
-	// of this user in any room, but they still count as unread, and so do their mentions of everyone:
-	// call MarkRead with Room.last_seq. Earlier reactions of the user, and reactions to the messages of
-	// others, remain visible. A moderator whom the caller blocks can still change the role of the caller
-	// in a room where the caller has or had one. The blocked user receives no event.
+	// BlockAccount blocks a user for the caller, or ends the block. A blocked
+	// user cannot write or react in the direct room with the caller, react to the
+	// messages of the caller, invite or mention the caller, or see when the
+	// caller is online. The caller neither receives nor lists the messages of
+	// this user in any room, but they still count as unread, and so do their
+	// mentions of everyone: call MarkRead with Room.last_seq. Earlier reactions
+	// of the user, and reactions to the messages of others, remain visible. A
+	// moderator whom the caller blocks can still change the role of the caller in
+	// a room where the caller has or had one. The blocked user receives no event.
 	//
-	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) for the caller's own
-	// name, LIMIT (RESOURCE_EXHAUSTED) if the caller blocks 1,000 users. Retry: safe.
+	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID
+	// (INVALID_ARGUMENT) for the caller's own name, LIMIT (RESOURCE_EXHAUSTED) if
+	// the caller blocks 1,000 users. Retry: safe.
 	BlockAccount(context.Context, *BlockAccountRequest) (*BlockAccountResponse, error)
-	// ListBlockedAccounts returns the names of all users whom the caller blocks, sorted.
+	// ListBlockedAccounts returns the names of all users whom the caller blocks,
+	// sorted.
 	//
 	// Callers: users.
 	ListBlockedAccounts(context.Context, *ListBlockedAccountsRequest) (*ListBlockedAccountsResponse, error)
-	// ListSessions returns all sessions of the caller's account, oldest first. Logout can end each one.
+	// ListSessions returns all sessions of the caller's account, oldest first.
+	// Logout can end each one.
 	//
-	// Callers: users. Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
-	// caller. It then manages the devices and their push tokens itself.
+	// Callers: users. Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program
+	// authenticates the caller. It then manages the devices and their push tokens
+	// itself.
 	ListSessions(context.Context, *ListSessionsRequest) (*ListSessionsResponse, error)
-	// UpdateSession changes the fields of the caller's session that are set in the request.
+	// UpdateSession changes the fields of the caller's session that are set in
+	// the request.
 	//
 	// Callers: users. Reasons: HOST_ACCOUNTS as for ListSessions. Retry: safe.
 	UpdateSession(context.Context, *UpdateSessionRequest) (*UpdateSessionResponse, error)

@@ -130,12 +130,13 @@ type GetStatusResponse struct {
 	LeaderId string `protobuf:"bytes,4,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	// The index of the last log entry that the node has applied.
 	AppliedIndex uint64 `protobuf:"varint,5,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// Whether the node is in the cluster, knows a leader, and has all data that was acknowledged
-	// before its start.
+	// Whether the node is in the cluster, knows a leader, and has all data that
+	// was acknowledged before its start.
 	Ready bool `protobuf:"varint,6,opt,name=ready,proto3" json:"ready,omitempty"`
 	// A human-readable reason if ready is false.
 	Detail string `protobuf:"bytes,7,opt,name=detail,proto3" json:"detail,omitempty"`
-	// The servers of the latest raft configuration that the node knows. Only users get them.
+	// The servers of the latest raft configuration that the node knows. Only
+	// users get them.
 	Servers []*Server `protobuf:"bytes,8,rep,name=servers,proto3" json:"servers,omitempty"`
 	// Empty before the node belongs to a cluster.
 	ClusterId     string `protobuf:"bytes,9,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -316,19 +317,24 @@ func (x *GetSettingsResponse) GetSettings() *Settings {
 	return nil
 }
 
-// Settings apply to the whole cluster. A duration of 0 means that there is no limit.
+// Settings apply to the whole cluster. A duration of 0 means that there is no
+// limit.
 type Settings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The time for which authors can edit their messages. The default is 24 hours.
+	// The time for which authors can edit their messages. The default is 24
+	// hours.
 	EditWindow *durationpb.Duration `protobuf:"bytes,1,opt,name=edit_window,json=editWindow,proto3" json:"edit_window,omitempty"`
-	// The time for which authors below MODERATOR can delete their messages. The default is 0.
+	// The time for which authors below MODERATOR can delete their messages. The
+	// default is 0.
 	DeleteWindow *durationpb.Duration `protobuf:"bytes,2,opt,name=delete_window,json=deleteWindow,proto3" json:"delete_window,omitempty"`
-	// The lifetime of messages in rooms without Rules.retention. It is no upper limit: the owner of a
-	// room can choose a longer one. The host program sets the default.
+	// The lifetime of messages in rooms without Rules.retention. It is no upper
+	// limit: the owner of a room can choose a longer one. The host program sets
+	// the default.
 	Retention *durationpb.Duration `protobuf:"bytes,3,opt,name=retention,proto3" json:"retention,omitempty"`
 	// Whether CreateGuest creates accounts. Existing guests do not depend on it.
 	GuestsAllowed bool `protobuf:"varint,4,opt,name=guests_allowed,json=guestsAllowed,proto3" json:"guests_allowed,omitempty"`
-	// Whether Register is refused, so that only operators create accounts with passwords.
+	// Whether Register is refused, so that only operators create accounts with
+	// passwords.
 	RegistrationClosed bool `protobuf:"varint,5,opt,name=registration_closed,json=registrationClosed,proto3" json:"registration_closed,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -405,7 +411,8 @@ type Server struct {
 	Id      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Address string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	Voter   bool                   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
-	// Whether the server is up, according to gossip, which may be outdated by some seconds.
+	// Whether the server is up, according to gossip, which may be outdated by
+	// some seconds.
 	Alive         bool `protobuf:"varint,4,opt,name=alive,proto3" json:"alive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -29,13 +29,14 @@ const (
 //
 // ClusterService reports the state of the cluster.
 type ClusterServiceClient interface {
-	// GetStatus returns the state of the answering node and, to users, the servers of the cluster.
-	// Nodes that have no leader, are draining or have failed answer too. The call never waits for a
-	// newer state.
+	// GetStatus returns the state of the answering node and, to users, the
+	// servers of the cluster. Nodes that have no leader, are draining or have
+	// failed answer too. The call never waits for a newer state.
 	//
 	// Callers: everyone. See AccountService for the definition of users.
 	GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error)
-	// GetSettings returns the settings that operators have chosen, as the answering node knows them.
+	// GetSettings returns the settings that operators have chosen, as the
+	// answering node knows them.
 	//
 	// Callers: everyone.
 	GetSettings(ctx context.Context, in *GetSettingsRequest, opts ...grpc.CallOption) (*GetSettingsResponse, error)
@@ -75,13 +76,14 @@ func (c *clusterServiceClient) GetSettings(ctx context.Context, in *GetSettingsR
 //
 // ClusterService reports the state of the cluster.
 type ClusterServiceServer interface {
-	// GetStatus returns the state of the answering node and, to users, the servers of the cluster.
-	// Nodes that have no leader, are draining or have failed answer too. The call never waits for a
-	// newer state.
+	// GetStatus returns the state of the answering node and, to users, the
+	// servers of the cluster. Nodes that have no leader, are draining or have
+	// failed answer too. The call never waits for a newer state.
 	//
 	// Callers: everyone. See AccountService for the definition of users.
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
-	// GetSettings returns the settings that operators have chosen, as the answering node knows them.
+	// GetSettings returns the settings that operators have chosen, as the
+	// answering node knows them.
 	//
 	// Callers: everyone.
 	GetSettings(context.Context, *GetSettingsRequest) (*GetSettingsResponse, error)

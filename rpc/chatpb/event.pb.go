@@ -26,8 +26,8 @@ const (
 // ConnectRequest is a frame of the client.
 type ConnectRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Messages to send. The sends of a stream are numbered from 1, in order. A frame has at most 1,024
-	// sends, and should have at most 1 MiB.
+	// Messages to send. The sends of a stream are numbered from 1, in order. A
+	// frame has at most 1,024 sends, and should have at most 1 MiB.
 	Sends         []*SendRequest `protobuf:"bytes,1,rep,name=sends,proto3" json:"sends,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -74,10 +74,11 @@ func (x *ConnectRequest) GetSends() []*SendRequest {
 type ConnectResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Outcomes []*SendOutcome         `protobuf:"bytes,1,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
-	// The index of the last log entry that the node has applied, for the metadata "chat-index" of
-	// later calls.
+	// The index of the last log entry that the node has applied, for the metadata
+	// "chat-index" of later calls.
 	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
-	// The number of sends that may be without an outcome. Only set in the first frame.
+	// The number of sends that may be without an outcome. Only set in the first
+	// frame.
 	MaxInFlight   uint32 `protobuf:"varint,3,opt,name=max_in_flight,json=maxInFlight,proto3" json:"max_in_flight,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -301,18 +302,22 @@ func (x *Failure) GetRetryDelay() *durationpb.Duration {
 
 type SubscribeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The position after which the stream starts. Empty to receive only new events.
+	// The position after which the stream starts. Empty to receive only new
+	// events.
 	Cursor string `protobuf:"bytes,1,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// The users whose presence the stream reports, at most 500. The first frame has the presence of each
-	// of them, as AccountService.BatchGetPresences returns it. Later frames have the changes, at most
-	// twice per second. A user without an account is found about a minute after its creation.
+	// The users whose presence the stream reports, at most 500. The first frame
+	// has the presence of each of them, as AccountService.BatchGetPresences
+	// returns it. Later frames have the changes, at most twice per second. A user
+	// without an account is found about a minute after its creation.
 	//
-	// For up to 15 seconds after the restart of a node, a stream with a cursor omits the users who appear
-	// offline, because they may be reconnecting, too. Keep the last presence until another one arrives.
+	// For up to 15 seconds after the restart of a node, a stream with a cursor
+	// omits the users who appear offline, because they may be reconnecting, too.
+	// Keep the last presence until another one arrives.
 	PresenceUsers []string `protobuf:"bytes,3,rep,name=presence_users,json=presenceUsers,proto3" json:"presence_users,omitempty"`
-	// The user does not look at this client at the moment, for example because its window is hidden. A
-	// user with any stream without away gets no push notifications on any device, so an app in the
-	// background must set it or end its stream.
+	// The user does not look at this client at the moment, for example because
+	// its window is hidden. A user with any stream without away gets no push
+	// notifications on any device, so an app in the background must set it or end
+	// its stream.
 	Away bool `protobuf:"varint,4,opt,name=away,proto3" json:"away,omitempty"`
 	// The stream has the signals user_signal and read_marker.
 	RoomSignals   bool `protobuf:"varint,5,opt,name=room_signals,json=roomSignals,proto3" json:"room_signals,omitempty"`
@@ -385,9 +390,9 @@ type SubscribeResponse struct {
 	Events []*Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	// The position after the last event of this frame.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Set if the cursor of the request was too old. The events between it and the cursor of this
-	// frame are then missing. ListMessages and ListRooms return the current state. This version never
-	// sets it, because it keeps all events.
+	// Set if the cursor of the request was too old. The events between it and the
+	// cursor of this frame are then missing. ListMessages and ListRooms return
+	// the current state. This version never sets it, because it keeps all events.
 	Reset_ *Reset `protobuf:"bytes,3,opt,name=reset,proto3" json:"reset,omitempty"`
 	// The clock of the node. Only set in frames without events.
 	ServerTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=server_time,json=serverTime,proto3" json:"server_time,omitempty"`
@@ -462,9 +467,10 @@ func (x *SubscribeResponse) GetSignals() []*Signal {
 	return nil
 }
 
-// Signal is a short-lived notice. Unlike an event, it is lost if the client is not connected or reads
-// too slowly. Only the newest presence of each user always arrives. A signal of a kind that the
-// client does not know has no kind set. Clients must skip it.
+// Signal is a short-lived notice. Unlike an event, it is lost if the client is
+// not connected or reads too slowly. Only the newest presence of each user
+// always arrives. A signal of a kind that the client does not know has no kind
+// set. Clients must skip it.
 type Signal struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Kind:
@@ -556,10 +562,11 @@ type Signal_UserSignal struct {
 }
 
 type Signal_ReadMarker struct {
-	// Another member has called MarkRead, in a room of up to 100 members or in one of its threads
-	// that the caller follows. It is omitted if one of the two users hides read markers, or blocks
-	// the other one. A new message moves the marker of its sender without a signal.
-	// RoomService.ListMembers returns the current markers, for example after a resumption.
+	// Another member has called MarkRead, in a room of up to 100 members or in
+	// one of its threads that the caller follows. It is omitted if one of the
+	// two users hides read markers, or blocks the other one. A new message
+	// moves the marker of its sender without a signal. RoomService.ListMembers
+	// returns the current markers, for example after a resumption.
 	ReadMarker *ReadMarker `protobuf:"bytes,3,opt,name=read_marker,json=readMarker,proto3,oneof"`
 }
 
@@ -645,7 +652,8 @@ type ReadMarker struct {
 	// The room or the thread.
 	RoomId string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	User   string `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
-	// The user has read the messages up to this sequence number. Keep the highest one.
+	// The user has read the messages up to this sequence number. Keep the highest
+	// one.
 	Seq           uint64 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -705,9 +713,10 @@ func (x *ReadMarker) GetSeq() uint64 {
 type SendSignalRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Target *Target                `protobuf:"bytes,1,opt,name=target,proto3" json:"target,omitempty"`
-	// "typing", or a name that the clients agree on: 1 to 32 of the characters a-z, 0-9, ".", "_" and
-	// "-". Clients send "typing" every 3 seconds while the user writes. They show it for 6 seconds, or
-	// until a message of the user arrives.
+	// "typing", or a name that the clients agree on: 1 to 32 of the characters
+	// a-z, 0-9, ".", "_" and "-". Clients send "typing" every 3 seconds while the
+	// user writes. They show it for 6 seconds, or until a message of the user
+	// arrives.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// At most 1,024 bytes, which the cluster does not interpret.
 	Data          []byte `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
@@ -802,8 +811,8 @@ func (*SendSignalResponse) Descriptor() ([]byte, []int) {
 	return file_chat_v1_event_proto_rawDescGZIP(), []int{10}
 }
 
-// Event is a change that concerns the caller. An event of a kind that the client does not know has
-// no kind set. Clients must skip it.
+// Event is a change that concerns the caller. An event of a kind that the
+// client does not know has no kind set. Clients must skip it.
 type Event struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The position after this event.
@@ -1001,8 +1010,9 @@ type isEvent_Kind interface {
 }
 
 type Event_Message struct {
-	// A message in a room of the caller or in a thread that the caller follows, including the caller's
-	// own messages. Messages of blocked users are omitted, which leaves gaps in the sequence numbers.
+	// A message in a room of the caller or in a thread that the caller follows,
+	// including the caller's own messages. Messages of blocked users are
+	// omitted, which leaves gaps in the sequence numbers.
 	Message *Message `protobuf:"bytes,3,opt,name=message,proto3,oneof"`
 }
 
@@ -1017,29 +1027,32 @@ type Event_MessagesHidden struct {
 }
 
 type Event_MessageChanged struct {
-	// A message in a room of the caller was edited or deleted, or its reactions, its pin or the
-	// number of replies in its thread have changed. It is omitted for the messages of blocked users,
-	// and for messages that the caller has hidden.
+	// A message in a room of the caller was edited or deleted, or its
+	// reactions, its pin or the number of replies in its thread have changed.
+	// It is omitted for the messages of blocked users, and for messages that
+	// the caller has hidden.
 	MessageChanged *MessageChanged `protobuf:"bytes,8,opt,name=message_changed,json=messageChanged,proto3,oneof"`
 }
 
 type Event_RoomChanged struct {
-	// The name, the rules or other fields of a room of the caller have changed. Invited users do not
-	// receive it. If the room is deleted, they receive member_changed with NONE about a minute later;
-	// until then, GetRoom and JoinRoom fail with NO_SUCH_ROOM.
+	// The name, the rules or other fields of a room of the caller have changed.
+	// Invited users do not receive it. If the room is deleted, they receive
+	// member_changed with NONE about a minute later; until then, GetRoom and
+	// JoinRoom fail with NO_SUCH_ROOM.
 	RoomChanged *RoomChanged `protobuf:"bytes,10,opt,name=room_changed,json=roomChanged,proto3,oneof"`
 }
 
 type Event_MemberChanged struct {
-	// A user, possibly the caller, joined or left a room of the caller, was invited or banned, or
-	// has another role. The caller also receives this event for a room to which the caller is
-	// invited or from which the caller was removed.
+	// A user, possibly the caller, joined or left a room of the caller, was
+	// invited or banned, or has another role. The caller also receives this
+	// event for a room to which the caller is invited or from which the caller
+	// was removed.
 	MemberChanged *MemberChanged `protobuf:"bytes,11,opt,name=member_changed,json=memberChanged,proto3,oneof"`
 }
 
 type Event_SettingsChanged struct {
-	// The notification settings of the caller for a room have changed. For a thread, this includes
-	// that the caller has begun or stopped to follow it.
+	// The notification settings of the caller for a room have changed. For a
+	// thread, this includes that the caller has begun or stopped to follow it.
 	SettingsChanged *SettingsChanged `protobuf:"bytes,12,opt,name=settings_changed,json=settingsChanged,proto3,oneof"`
 }
 
@@ -1049,7 +1062,8 @@ type Event_AccountChanged struct {
 }
 
 type Event_BlocksChanged struct {
-	// The caller has blocked a user or has ended a block. Clients list their messages again.
+	// The caller has blocked a user or has ended a block. Clients list their
+	// messages again.
 	BlocksChanged *BlocksChanged `protobuf:"bytes,14,opt,name=blocks_changed,json=blocksChanged,proto3,oneof"`
 }
 
@@ -1064,7 +1078,8 @@ type Event_AccountDeleted struct {
 }
 
 type Event_EventsSkipped struct {
-	// Only for sinks: the sink has missed changes between the time of this event and the next event.
+	// Only for sinks: the sink has missed changes between the time of this
+	// event and the next event.
 	EventsSkipped *EventsSkipped `protobuf:"bytes,32,opt,name=events_skipped,json=eventsSkipped,proto3,oneof"`
 }
 
@@ -1094,12 +1109,14 @@ func (*Event_EventsSkipped) isEvent_Kind() {}
 
 type MessageChanged struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The current state of the message, without own_reactions. Keep the stored own_reactions, unless
-	// user_reactions names the caller or the message is deleted.
+	// The current state of the message, without own_reactions. Keep the stored
+	// own_reactions, unless user_reactions names the caller or the message is
+	// deleted.
 	Message *Message `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
-	// The current reactions of one user. A new event has the reactions of the user who has just added or
-	// removed one. A missed event, which arrives after a resumption, has the reactions of the caller, if
-	// the message has ever had a reaction and is not deleted.
+	// The current reactions of one user. A new event has the reactions of the
+	// user who has just added or removed one. A missed event, which arrives after
+	// a resumption, has the reactions of the caller, if the message has ever had
+	// a reaction and is not deleted.
 	UserReactions *UserReactions `protobuf:"bytes,2,opt,name=user_reactions,json=userReactions,proto3" json:"user_reactions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1151,8 +1168,9 @@ func (x *MessageChanged) GetUserReactions() *UserReactions {
 
 type RoomChanged struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Without the fields that belong to the caller: peer, read_seq, unread, unread_mentions, role,
-	// inviter, last_message and notification_settings. Keep their stored values.
+	// Without the fields that belong to the caller: peer, read_seq, unread,
+	// unread_mentions, role, inviter, last_message and notification_settings.
+	// Keep their stored values.
 	Room          *Room `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1198,7 +1216,8 @@ func (x *RoomChanged) GetRoom() *Room {
 type MemberChanged struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
-	// The current state, without read_seq. The role is NONE after the user has left.
+	// The current state, without read_seq. The role is NONE after the user has
+	// left.
 	Member        *Member `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

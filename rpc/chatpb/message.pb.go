@@ -133,19 +133,21 @@ func (Order) EnumDescriptor() ([]byte, []int) {
 type Message struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
-	// The sequence number of the message in its room. The numbers start at 1, have no gaps, and are
-	// the same on all nodes.
+	// The sequence number of the message in its room. The numbers start at 1,
+	// have no gaps, and are the same on all nodes.
 	Seq uint64 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	// The name of the sender. Empty if the account is deleted.
 	Sender string `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`
 	Text   string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
-	// The time by the clock of the cluster, which never goes back. Use seq to sort messages.
+	// The time by the clock of the cluster, which never goes back. Use seq to
+	// sort messages.
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	// The number of edits.
 	Revision uint32 `protobuf:"varint,6,opt,name=revision,proto3" json:"revision,omitempty"`
 	// The time of the last edit.
 	UpdateTime *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=update_time,json=updateTime,proto3" json:"update_time,omitempty"`
-	// Set for a deleted message, which has only room, number, sender, times and its thread.
+	// Set for a deleted message, which has only room, number, sender, times and
+	// its thread.
 	DeleteTime *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=delete_time,json=deleteTime,proto3" json:"delete_time,omitempty"`
 	// The sequence number of the quoted message in the same room.
 	ReplyTo uint64 `protobuf:"varint,9,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
@@ -162,7 +164,8 @@ type Message struct {
 	PinTime *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=pin_time,json=pinTime,proto3" json:"pin_time,omitempty"`
 	// The reactions of the caller. Only set in responses, not in events.
 	OwnReactions []string `protobuf:"bytes,17,rep,name=own_reactions,json=ownReactions,proto3" json:"own_reactions,omitempty"`
-	// The room ID of the thread of this message. Empty if nobody has replied in a thread.
+	// The room ID of the thread of this message. Empty if nobody has replied in a
+	// thread.
 	ThreadId string `protobuf:"bytes,18,opt,name=thread_id,json=threadId,proto3" json:"thread_id,omitempty"`
 	// The number of messages in the thread, without deleted ones.
 	ThreadReplies uint64 `protobuf:"varint,19,opt,name=thread_replies,json=threadReplies,proto3" json:"thread_replies,omitempty"`
@@ -592,7 +595,8 @@ func (x *UserReactions) GetKeys() []string {
 	return nil
 }
 
-// Target is the destination of a message: a room, the direct room with a user, or a thread.
+// Target is the destination of a message: a room, the direct room with a user,
+// or a thread.
 type Target struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to To:
@@ -682,9 +686,10 @@ type Target_User struct {
 }
 
 type Target_ThreadRoot struct {
-	// The thread of this message, which the first reply creates; see ROOM_KIND_THREAD. The reason is
-	// NO_SUCH_MESSAGE if the message has expired, or is deleted and has no thread. It is INVALID for a
-	// message in a thread.
+	// The thread of this message, which the first reply creates; see
+	// ROOM_KIND_THREAD. The reason is NO_SUCH_MESSAGE if the message has
+	// expired, or is deleted and has no thread. It is INVALID for a message in
+	// a thread.
 	ThreadRoot *MessageId `protobuf:"bytes,3,opt,name=thread_root,json=threadRoot,proto3,oneof"`
 }
 
@@ -698,14 +703,15 @@ type SendRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	Target      *Target                `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
-	// 1 to 16,384 bytes of UTF-8, without control characters except line feed and tab. It may be empty
-	// if there are attachments or data.
+	// 1 to 16,384 bytes of UTF-8, without control characters except line feed and
+	// tab. It may be empty if there are attachments or data.
 	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
-	// The sequence number of a message in the same room that this message replies to.
+	// The sequence number of a message in the same room that this message replies
+	// to.
 	ReplyTo uint64 `protobuf:"varint,4,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
-	// The names of the users whom the message mentions, at most 50. The cluster does not extract them
-	// from the text. Users who do not exist, cannot read the room or block the caller are omitted. A
-	// malformed name is INVALID.
+	// The names of the users whom the message mentions, at most 50. The cluster
+	// does not extract them from the text. Users who do not exist, cannot read
+	// the room or block the caller are omitted. A malformed name is INVALID.
 	Mentions []string `protobuf:"bytes,5,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	// Mention all members. Rules.mention_everyone says who may do this.
 	MentionsEveryone bool `protobuf:"varint,6,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
@@ -862,8 +868,8 @@ type Receipt struct {
 	RoomId     string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	Seq        uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	// Whether an earlier call with the same operation ID sent the message. This is the receipt of
-	// that call.
+	// Whether an earlier call with the same operation ID sent the message. This
+	// is the receipt of that call.
 	Duplicate     bool `protobuf:"varint,4,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -934,7 +940,8 @@ type ListMessagesRequest struct {
 	PageSize  int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	Order     Order  `protobuf:"varint,4,opt,name=order,proto3,enum=chat.v1.Order" json:"order,omitempty"`
-	// Only messages with sequence numbers above after_seq and below before_seq. 0 means no limit.
+	// Only messages with sequence numbers above after_seq and below before_seq. 0
+	// means no limit.
 	AfterSeq      uint64        `protobuf:"varint,5,opt,name=after_seq,json=afterSeq,proto3" json:"after_seq,omitempty"`
 	BeforeSeq     uint64        `protobuf:"varint,6,opt,name=before_seq,json=beforeSeq,proto3" json:"before_seq,omitempty"`
 	Filter        MessageFilter `protobuf:"varint,7,opt,name=filter,proto3,enum=chat.v1.MessageFilter" json:"filter,omitempty"`
@@ -1024,10 +1031,11 @@ func (x *ListMessagesRequest) GetFilter() MessageFilter {
 type ListMessagesResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Messages []*Message             `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
-	// See ListAccountsResponse: a page may be short or empty although more pages follow.
+	// See ListAccountsResponse: a page may be short or empty although more pages
+	// follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// The messages to which messages of this page reply, if they are not on the page themselves. At
-	// most 1 MiB of text, so that some may be missing.
+	// The messages to which messages of this page reply, if they are not on the
+	// page themselves. At most 1 MiB of text, so that some may be missing.
 	QuotedMessages []*Message `protobuf:"bytes,3,rep,name=quoted_messages,json=quotedMessages,proto3" json:"quoted_messages,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1183,18 +1191,22 @@ func (x *BatchGetMessagesResponse) GetMessages() []*Message {
 
 type SearchMessagesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A room with its threads, or one thread. Not set for all rooms of the caller.
+	// A room with its threads, or one thread. Not set for all rooms of the
+	// caller.
 	Target *Target `protobuf:"bytes,1,opt,name=target,proto3" json:"target,omitempty"`
-	// Up to 16 terms, separated by spaces, and at most 256 bytes. Each term must occur in the text or in
-	// the name of an attachment. Empty for all messages. Punctuation alone is INVALID.
+	// Up to 16 terms, separated by spaces, and at most 256 bytes. Each term must
+	// occur in the text or in the name of an attachment. Empty for all messages.
+	// Punctuation alone is INVALID.
 	//
-	// The search compares whole words and ignores case, but not accents: `cafe` finds "Cafe!", but
-	// neither "cafes" nor "café". A word consists of letters and digits. Each emoji is a word, and so is
-	// each character of scripts without spaces, such as Chinese, Japanese and Thai. The words of one
-	// term must follow each other, as in `example.com` and `東京`. A term in double quotes can contain
-	// spaces.
+	// The search compares whole words and ignores case, but not accents: `cafe`
+	// finds "Cafe!", but neither "cafes" nor "café". A word consists of letters
+	// and digits. Each emoji is a word, and so is each character of scripts
+	// without spaces, such as Chinese, Japanese and Thai. The words of one term
+	// must follow each other, as in `example.com` and `東京`. A term in double
+	// quotes can contain spaces.
 	Words string `protobuf:"bytes,2,opt,name=words,proto3" json:"words,omitempty"`
-	// The name of the sender. Empty for all senders. A name without an account has no results.
+	// The name of the sender. Empty for all senders. A name without an account
+	// has no results.
 	Sender string `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`
 	// Only messages with this create_time or a later one.
 	StartTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
@@ -1202,7 +1214,8 @@ type SearchMessagesRequest struct {
 	EndTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	// See ListAccountsRequest. A page also ends after 1 MiB of text.
 	PageSize int32 `protobuf:"varint,6,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// The next_page_token of the previous page of the same search. It is valid on all nodes.
+	// The next_page_token of the previous page of the same search. It is valid on
+	// all nodes.
 	PageToken     string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1289,9 +1302,11 @@ func (x *SearchMessagesRequest) GetPageToken() string {
 
 type SearchMessagesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A reply in a thread has the room_id of the thread. RoomService.GetRoom returns its root message.
+	// A reply in a thread has the room_id of the thread. RoomService.GetRoom
+	// returns its root message.
 	Messages []*Message `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
-	// Only the last page has none. A page may be short or empty although more pages follow.
+	// Only the last page has none. A page may be short or empty although more
+	// pages follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1352,7 +1367,8 @@ type UpdateMessageRequest struct {
 	MentionsEveryone bool                   `protobuf:"varint,6,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
 	Attachments      []*Attachment          `protobuf:"bytes,7,rep,name=attachments,proto3" json:"attachments,omitempty"`
 	Data             string                 `protobuf:"bytes,8,opt,name=data,proto3" json:"data,omitempty"`
-	// The revision that the caller has seen. If it is set, an edit of another revision fails.
+	// The revision that the caller has seen. If it is set, an edit of another
+	// revision fails.
 	Revision      *uint32 `protobuf:"varint,9,opt,name=revision,proto3,oneof" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1597,9 +1613,10 @@ type ReactRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	Seq         uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
-	// An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster normalizes it (NFC,
-	// without variation selectors, spaces and control characters), so that each emoji has one key. A key
-	// that is then empty is INVALID.
+	// An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster
+	// normalizes it (NFC, without variation selectors, spaces and control
+	// characters), so that each emoji has one key. A key that is then empty is
+	// INVALID.
 	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
 	Remove        bool   `protobuf:"varint,5,opt,name=remove,proto3" json:"remove,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2148,19 +2165,21 @@ func (*ReportMessageResponse) Descriptor() ([]byte, []int) {
 	return file_chat_v1_message_proto_rawDescGZIP(), []int{28}
 }
 
-// Report is a complaint about a message. The cluster keeps it for 30 days. Its copies of messages
-// remain when the messages are edited, deleted or expire. The erasure of an account removes the
-// text of this account.
+// Report is a complaint about a message. The cluster keeps it for 30 days. Its
+// copies of messages remain when the messages are edited, deleted or expire.
+// The erasure of an account removes the text of this account.
 type Report struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Empty if the account was deleted.
 	Reporter string `protobuf:"bytes,2,opt,name=reporter,proto3" json:"reporter,omitempty"`
 	Reason   string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The message as it was at the time of the report, without mentions and reactions.
+	// The message as it was at the time of the report, without mentions and
+	// reactions.
 	Message *Message `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
-	// Up to five messages before it and five after it, oldest first, as far as the rules of the room let
-	// the reporter read them. Their content is only the first 1,024 bytes of the text.
+	// Up to five messages before it and five after it, oldest first, as far as
+	// the rules of the room let the reporter read them. Their content is only the
+	// first 1,024 bytes of the text.
 	Context       []*Message `protobuf:"bytes,5,rep,name=context,proto3" json:"context,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2286,7 +2305,8 @@ func (x *ListSavedMessagesRequest) GetPageToken() string {
 type ListSavedMessagesResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Messages []*Message             `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
-	// See ListAccountsResponse: a page may be short or empty although more pages follow.
+	// See ListAccountsResponse: a page may be short or empty although more pages
+	// follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2437,8 +2457,8 @@ type MarkReadRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
-	// The sequence number of the last message that the caller has read: 1 to Room.last_seq, or 0 in an
-	// empty room.
+	// The sequence number of the last message that the caller has read: 1 to
+	// Room.last_seq, or 0 in an empty room.
 	Seq           uint64 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

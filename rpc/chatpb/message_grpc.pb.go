@@ -39,109 +39,132 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// MessageService sends and reads messages. AccountService documents the rules for all methods.
+// MessageService sends and reads messages. AccountService documents the rules
+// for all methods.
 type MessageServiceClient interface {
-	// Send adds a message to a room. If the target is a user, it adds the message to the direct room
-	// with that user, and creates the room if necessary. It returns after a majority of the voting nodes
-	// has the message on disk.
+	// Send adds a message to a room. If the target is a user, it adds the message
+	// to the direct room with that user, and creates the room if necessary. It
+	// returns after a majority of the voting nodes has the message on disk.
 	//
-	// Callers: members of the room whose role the rules allow to send, or all users if the target is
-	// a user. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
-	// deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN (RESOURCE_EXHAUSTED) with
-	// a google.rpc.RetryInfo if the room has a slow mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other
-	// user blocks the caller or accepts no new contacts. Retry: safe.
+	// Callers: members of the room whose role the rules allow to send, or all
+	// users if the target is a user. Reasons: NO_SUCH_ROOM (NOT_FOUND),
+	// NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
+	// NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
+	// deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN
+	// (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room has a slow
+	// mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller
+	// or accepts no new contacts. Retry: safe.
 	Send(ctx context.Context, in *SendRequest, opts ...grpc.CallOption) (*SendResponse, error)
-	// ListMessages lists the messages of a room, except those that the caller has hidden and those of
-	// blocked users. It returns no messages for a user with whom the caller has no direct room, and for
-	// a message without a thread.
+	// ListMessages lists the messages of a room, except those that the caller has
+	// hidden and those of blocked users. It returns no messages for a user with
+	// whom the caller has no direct room, and for a message without a thread.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
+	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND)
+	// for Target.thread_root.
 	ListMessages(ctx context.Context, in *ListMessagesRequest, opts ...grpc.CallOption) (*ListMessagesResponse, error)
-	// BatchGetMessages returns messages of a room in their current state. It omits those that do not
-	// exist, are hidden or cannot be read by the caller.
+	// BatchGetMessages returns messages of a room in their current state. It
+	// omits those that do not exist, are hidden or cannot be read by the caller.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
 	// (PERMISSION_DENIED).
 	BatchGetMessages(ctx context.Context, in *BatchGetMessagesRequest, opts ...grpc.CallOption) (*BatchGetMessagesResponse, error)
-	// SearchMessages finds the messages that meet all conditions of the request, in one room or in all
-	// rooms of the caller, with their threads. It reads the current messages, so it reflects edits at
-	// once. It omits the same messages as ListMessages, and deleted ones.
+	// SearchMessages finds the messages that meet all conditions of the request,
+	// in one room or in all rooms of the caller, with their threads. It reads the
+	// current messages, so it reflects edits at once. It omits the same messages
+	// as ListMessages, and deleted ones.
 	//
-	// The newest message is first. The replies in a thread are sorted at the place of their root
-	// message, or last if the root has expired. They can appear twice if it expires between two pages.
-	// If the caller has ever had more than 2,000 rooms, each 2,000 of them are sorted separately.
+	// The newest message is first. The replies in a thread are sorted at the
+	// place of their root message, or last if the root has expired. They can
+	// appear twice if it expires between two pages. If the caller has ever had
+	// more than 2,000 rooms, each 2,000 of them are sorted separately.
 	//
-	// A call does a limited amount of work, so many pages in a row can be empty. A node runs one
-	// search or export of an account at a time, and further calls wait.
+	// A call does a limited amount of work, so many pages in a row can be empty.
+	// A node runs one search or export of an account at a time, and further calls
+	// wait.
 	//
-	// Callers: users; with a target, members of the room. Reasons: as for ListMessages.
+	// Callers: users; with a target, members of the room. Reasons: as for
+	// ListMessages.
 	SearchMessages(ctx context.Context, in *SearchMessagesRequest, opts ...grpc.CallOption) (*SearchMessagesResponse, error)
-	// UpdateMessage replaces the content of a message of the caller: text, mentions, attachments and
-	// data.
+	// UpdateMessage replaces the content of a message of the caller: text,
+	// mentions, attachments and data.
 	//
-	// Callers: the sender, while the rules allow the caller to send. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-	// NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also
-	// for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a new
-	// message), REVISION_CHANGED (ABORTED) if the request has another revision than the message,
-	// NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
+	// Callers: the sender, while the rules allow the caller to send. Reasons:
+	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+	// message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a
+	// new message), REVISION_CHANGED (ABORTED) if the request has another
+	// revision than the message, NOT_ACCEPTED (PERMISSION_DENIED) in a direct
+	// room whose other user blocks the caller. Retry: safe.
 	UpdateMessage(ctx context.Context, in *UpdateMessageRequest, opts ...grpc.CallOption) (*UpdateMessageResponse, error)
-	// DeleteMessages deletes messages for all members. Only their number, sender and times remain. It
-	// has no effect on messages that are deleted already. If it fails for one message, it deletes none.
+	// DeleteMessages deletes messages for all members. Only their number, sender
+	// and times remain. It has no effect on messages that are deleted already. If
+	// it fails for one message, it deletes none.
 	//
-	// Callers: the sender of the messages, and moderators of the room. Reasons: NO_SUCH_ROOM
-	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-	// (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
+	// Callers: the sender of the messages, and moderators of the room. Reasons:
+	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND), TOO_LATE
+	// (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
 	// operator). Retry: safe.
 	DeleteMessages(ctx context.Context, in *DeleteMessagesRequest, opts ...grpc.CallOption) (*DeleteMessagesResponse, error)
-	// React adds a reaction of the caller to a message, or removes it. Adding it again has no effect.
+	// React adds a reaction of the caller to a message, or removes it. Adding it
+	// again has no effect.
 	//
-	// Callers: members of the room, unless Rules.react names another role. Reasons: NO_SUCH_ROOM
-	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-	// (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32
-	// different reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a new reaction if
-	// the sender blocks the caller. Retry: safe.
+	// Callers: members of the room, unless Rules.react names another role.
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a
+	// deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32 different
+	// reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a
+	// new reaction if the sender blocks the caller. Retry: safe.
 	React(ctx context.Context, in *ReactRequest, opts ...grpc.CallOption) (*ReactResponse, error)
-	// ListReactions lists the users who reacted to a message, oldest account first.
+	// ListReactions lists the users who reacted to a message, oldest account
+	// first.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
 	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
 	ListReactions(ctx context.Context, in *ListReactionsRequest, opts ...grpc.CallOption) (*ListReactionsResponse, error)
-	// PinMessage pins a message for all members, or removes the pin. ListMessages lists the pinned
-	// messages.
+	// PinMessage pins a message for all members, or removes the pin. ListMessages
+	// lists the pinned messages.
 	//
-	// Callers: moderators, or the role that Rules.pin names; both users of a direct room. Reasons:
-	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
-	// NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the room has
-	// 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
+	// Callers: moderators, or the role that Rules.pin names; both users of a
+	// direct room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
+	// (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the
+	// room has 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
 	PinMessage(ctx context.Context, in *PinMessageRequest, opts ...grpc.CallOption) (*PinMessageResponse, error)
-	// SaveMessage saves a message for the caller, on all devices, or removes it from the saved ones.
-	// There is no event, so other devices must list the saved messages again.
+	// SaveMessage saves a message for the caller, on all devices, or removes it
+	// from the saved ones. There is no event, so other devices must list the
+	// saved messages again.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the caller
-	// has 1,000 saved messages. Retry: safe.
+	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+	// message, LIMIT (RESOURCE_EXHAUSTED) if the caller has 1,000 saved messages.
+	// Retry: safe.
 	SaveMessage(ctx context.Context, in *SaveMessageRequest, opts ...grpc.CallOption) (*SaveMessageResponse, error)
-	// ListSavedMessages lists the messages that the caller has saved and can read, sorted by room.
+	// ListSavedMessages lists the messages that the caller has saved and can
+	// read, sorted by room.
 	//
 	// Callers: users.
 	ListSavedMessages(ctx context.Context, in *ListSavedMessagesRequest, opts ...grpc.CallOption) (*ListSavedMessagesResponse, error)
-	// ReportMessage sends a complaint about a message to the operators and the host program, with a copy
-	// of the message and of those around it; see Report. The sender is not informed. The caller can also
-	// report a message after hiding it, or after blocking its sender.
+	// ReportMessage sends a complaint about a message to the operators and the
+	// host program, with a copy of the message and of those around it; see
+	// Report. The sender is not informed. The caller can also report a message
+	// after hiding it, or after blocking its sender.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) after 20
-	// reports on one day (UTC). Retry: safe.
+	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+	// message, LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+	// Retry: safe.
 	ReportMessage(ctx context.Context, in *ReportMessageRequest, opts ...grpc.CallOption) (*ReportMessageResponse, error)
-	// HideMessages hides messages from the caller, on all devices. Other members still see them.
+	// HideMessages hides messages from the caller, on all devices. Other members
+	// still see them.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
 	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
 	HideMessages(ctx context.Context, in *HideMessagesRequest, opts ...grpc.CallOption) (*HideMessagesResponse, error)
-	// MarkRead moves the read marker of the caller forward. It never moves the marker back. It also
-	// clears NotificationSettings.marked_unread. In a thread, only followers have a marker.
+	// MarkRead moves the read marker of the caller forward. It never moves the
+	// marker back. It also clears NotificationSettings.marked_unread. In a
+	// thread, only followers have a marker.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
 	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
@@ -300,109 +323,132 @@ func (c *messageServiceClient) MarkRead(ctx context.Context, in *MarkReadRequest
 // All implementations must embed UnimplementedMessageServiceServer
 // for forward compatibility.
 //
-// MessageService sends and reads messages. AccountService documents the rules for all methods.
+// MessageService sends and reads messages. AccountService documents the rules
+// for all methods.
 type MessageServiceServer interface {
-	// Send adds a message to a room. If the target is a user, it adds the message to the direct room
-	// with that user, and creates the room if necessary. It returns after a majority of the voting nodes
-	// has the message on disk.
+	// Send adds a message to a room. If the target is a user, it adds the message
+	// to the direct room with that user, and creates the room if necessary. It
+	// returns after a majority of the voting nodes has the message on disk.
 	//
-	// Callers: members of the room whose role the rules allow to send, or all users if the target is
-	// a user. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
-	// deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN (RESOURCE_EXHAUSTED) with
-	// a google.rpc.RetryInfo if the room has a slow mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other
-	// user blocks the caller or accepts no new contacts. Retry: safe.
+	// Callers: members of the room whose role the rules allow to send, or all
+	// users if the target is a user. Reasons: NO_SUCH_ROOM (NOT_FOUND),
+	// NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
+	// NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
+	// deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN
+	// (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room has a slow
+	// mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller
+	// or accepts no new contacts. Retry: safe.
 	Send(context.Context, *SendRequest) (*SendResponse, error)
-	// ListMessages lists the messages of a room, except those that the caller has hidden and those of
-	// blocked users. It returns no messages for a user with whom the caller has no direct room, and for
-	// a message without a thread.
+	// ListMessages lists the messages of a room, except those that the caller has
+	// hidden and those of blocked users. It returns no messages for a user with
+	// whom the caller has no direct room, and for a message without a thread.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
+	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND)
+	// for Target.thread_root.
 	ListMessages(context.Context, *ListMessagesRequest) (*ListMessagesResponse, error)
-	// BatchGetMessages returns messages of a room in their current state. It omits those that do not
-	// exist, are hidden or cannot be read by the caller.
+	// BatchGetMessages returns messages of a room in their current state. It
+	// omits those that do not exist, are hidden or cannot be read by the caller.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
 	// (PERMISSION_DENIED).
 	BatchGetMessages(context.Context, *BatchGetMessagesRequest) (*BatchGetMessagesResponse, error)
-	// SearchMessages finds the messages that meet all conditions of the request, in one room or in all
-	// rooms of the caller, with their threads. It reads the current messages, so it reflects edits at
-	// once. It omits the same messages as ListMessages, and deleted ones.
+	// SearchMessages finds the messages that meet all conditions of the request,
+	// in one room or in all rooms of the caller, with their threads. It reads the
+	// current messages, so it reflects edits at once. It omits the same messages
+	// as ListMessages, and deleted ones.
 	//
-	// The newest message is first. The replies in a thread are sorted at the place of their root
-	// message, or last if the root has expired. They can appear twice if it expires between two pages.
-	// If the caller has ever had more than 2,000 rooms, each 2,000 of them are sorted separately.
+	// The newest message is first. The replies in a thread are sorted at the
+	// place of their root message, or last if the root has expired. They can
+	// appear twice if it expires between two pages. If the caller has ever had
+	// more than 2,000 rooms, each 2,000 of them are sorted separately.
 	//
-	// A call does a limited amount of work, so many pages in a row can be empty. A node runs one
-	// search or export of an account at a time, and further calls wait.
+	// A call does a limited amount of work, so many pages in a row can be empty.
+	// A node runs one search or export of an account at a time, and further calls
+	// wait.
 	//
-	// Callers: users; with a target, members of the room. Reasons: as for ListMessages.
+	// Callers: users; with a target, members of the room. Reasons: as for
+	// ListMessages.
 	SearchMessages(context.Context, *SearchMessagesRequest) (*SearchMessagesResponse, error)
-	// UpdateMessage replaces the content of a message of the caller: text, mentions, attachments and
-	// data.
+	// UpdateMessage replaces the content of a message of the caller: text,
+	// mentions, attachments and data.
 	//
-	// Callers: the sender, while the rules allow the caller to send. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-	// NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also
-	// for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a new
-	// message), REVISION_CHANGED (ABORTED) if the request has another revision than the message,
-	// NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
+	// Callers: the sender, while the rules allow the caller to send. Reasons:
+	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+	// message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a
+	// new message), REVISION_CHANGED (ABORTED) if the request has another
+	// revision than the message, NOT_ACCEPTED (PERMISSION_DENIED) in a direct
+	// room whose other user blocks the caller. Retry: safe.
 	UpdateMessage(context.Context, *UpdateMessageRequest) (*UpdateMessageResponse, error)
-	// DeleteMessages deletes messages for all members. Only their number, sender and times remain. It
-	// has no effect on messages that are deleted already. If it fails for one message, it deletes none.
+	// DeleteMessages deletes messages for all members. Only their number, sender
+	// and times remain. It has no effect on messages that are deleted already. If
+	// it fails for one message, it deletes none.
 	//
-	// Callers: the sender of the messages, and moderators of the room. Reasons: NO_SUCH_ROOM
-	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-	// (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
+	// Callers: the sender of the messages, and moderators of the room. Reasons:
+	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND), TOO_LATE
+	// (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
 	// operator). Retry: safe.
 	DeleteMessages(context.Context, *DeleteMessagesRequest) (*DeleteMessagesResponse, error)
-	// React adds a reaction of the caller to a message, or removes it. Adding it again has no effect.
+	// React adds a reaction of the caller to a message, or removes it. Adding it
+	// again has no effect.
 	//
-	// Callers: members of the room, unless Rules.react names another role. Reasons: NO_SUCH_ROOM
-	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-	// (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32
-	// different reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a new reaction if
-	// the sender blocks the caller. Retry: safe.
+	// Callers: members of the room, unless Rules.react names another role.
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a
+	// deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32 different
+	// reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a
+	// new reaction if the sender blocks the caller. Retry: safe.
 	React(context.Context, *ReactRequest) (*ReactResponse, error)
-	// ListReactions lists the users who reacted to a message, oldest account first.
+	// ListReactions lists the users who reacted to a message, oldest account
+	// first.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
 	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
 	ListReactions(context.Context, *ListReactionsRequest) (*ListReactionsResponse, error)
-	// PinMessage pins a message for all members, or removes the pin. ListMessages lists the pinned
-	// messages.
+	// PinMessage pins a message for all members, or removes the pin. ListMessages
+	// lists the pinned messages.
 	//
-	// Callers: moderators, or the role that Rules.pin names; both users of a direct room. Reasons:
-	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
-	// NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the room has
-	// 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
+	// Callers: moderators, or the role that Rules.pin names; both users of a
+	// direct room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
+	// (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the
+	// room has 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
 	PinMessage(context.Context, *PinMessageRequest) (*PinMessageResponse, error)
-	// SaveMessage saves a message for the caller, on all devices, or removes it from the saved ones.
-	// There is no event, so other devices must list the saved messages again.
+	// SaveMessage saves a message for the caller, on all devices, or removes it
+	// from the saved ones. There is no event, so other devices must list the
+	// saved messages again.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the caller
-	// has 1,000 saved messages. Retry: safe.
+	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+	// message, LIMIT (RESOURCE_EXHAUSTED) if the caller has 1,000 saved messages.
+	// Retry: safe.
 	SaveMessage(context.Context, *SaveMessageRequest) (*SaveMessageResponse, error)
-	// ListSavedMessages lists the messages that the caller has saved and can read, sorted by room.
+	// ListSavedMessages lists the messages that the caller has saved and can
+	// read, sorted by room.
 	//
 	// Callers: users.
 	ListSavedMessages(context.Context, *ListSavedMessagesRequest) (*ListSavedMessagesResponse, error)
-	// ReportMessage sends a complaint about a message to the operators and the host program, with a copy
-	// of the message and of those around it; see Report. The sender is not informed. The caller can also
-	// report a message after hiding it, or after blocking its sender.
+	// ReportMessage sends a complaint about a message to the operators and the
+	// host program, with a copy of the message and of those around it; see
+	// Report. The sender is not informed. The caller can also report a message
+	// after hiding it, or after blocking its sender.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) after 20
-	// reports on one day (UTC). Retry: safe.
+	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+	// message, LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+	// Retry: safe.
 	ReportMessage(context.Context, *ReportMessageRequest) (*ReportMessageResponse, error)
-	// HideMessages hides messages from the caller, on all devices. Other members still see them.
+	// HideMessages hides messages from the caller, on all devices. Other members
+	// still see them.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
 	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
 	HideMessages(context.Context, *HideMessagesRequest) (*HideMessagesResponse, error)
-	// MarkRead moves the read marker of the caller forward. It never moves the marker back. It also
-	// clears NotificationSettings.marked_unread. In a thread, only followers have a marker.
+	// MarkRead moves the read marker of the caller forward. It never moves the
+	// marker back. It also clears NotificationSettings.marked_unread. In a
+	// thread, only followers have a marker.
 	//
 	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
 	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.

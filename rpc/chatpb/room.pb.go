@@ -27,9 +27,11 @@ const (
 type NotificationLevel int32
 
 const (
-	// ALL in threads and in rooms of up to 100 members, and MENTIONS in larger rooms.
+	// ALL in threads and in rooms of up to 100 members, and MENTIONS in larger
+	// rooms.
 	NotificationLevel_NOTIFICATION_LEVEL_UNSPECIFIED NotificationLevel = 0
-	// All messages except silent ones. In rooms of more than 1,000 members, it means MENTIONS.
+	// All messages except silent ones. In rooms of more than 1,000 members, it
+	// means MENTIONS.
 	NotificationLevel_NOTIFICATION_LEVEL_ALL NotificationLevel = 1
 	// Messages that mention the user or everyone.
 	NotificationLevel_NOTIFICATION_LEVEL_MENTIONS NotificationLevel = 2
@@ -89,19 +91,24 @@ const (
 	RoomKind_ROOM_KIND_DIRECT RoomKind = 1
 	// All users who join the room.
 	RoomKind_ROOM_KIND_PUBLIC RoomKind = 2
-	// The users who accept an invitation. For all others, the room does not exist.
+	// The users who accept an invitation. For all others, the room does not
+	// exist.
 	RoomKind_ROOM_KIND_PRIVATE RoomKind = 3
-	// The replies to one message of another room, the parent. A thread has its own sequence numbers,
-	// read markers and counts. The members, roles and rules of the parent apply, and methods for them
-	// fail with NO_SUCH_ROOM for the thread itself.
+	// The replies to one message of another room, the parent. A thread has its
+	// own sequence numbers, read markers and counts. The members, roles and rules
+	// of the parent apply, and methods for them fail with NO_SUCH_ROOM for the
+	// thread itself.
 	//
-	// All members can read a thread, but only its followers receive its events and have unread messages.
-	// The author of the root message, the authors of replies and mentioned members follow automatically,
-	// and a mention makes a former follower follow again. The caller follows a thread unless its
-	// notification level is NONE. A user stops following a thread after beginning to follow 1,000
-	// others. Threads that a user follows only because of other users count separately, until the user
-	// replies, calls MarkRead or changes their settings. The threads of a room end for a user together
-	// with the membership, without events of their own, and continue if the user joins again.
+	// All members can read a thread, but only its followers receive its events
+	// and have unread messages. The author of the root message, the authors of
+	// replies and mentioned members follow automatically, and a mention makes a
+	// former follower follow again. The caller follows a thread unless its
+	// notification level is NONE. A user stops following a thread after beginning
+	// to follow 1,000 others. Threads that a user follows only because of other
+	// users count separately, until the user replies, calls MarkRead or changes
+	// their settings. The threads of a room end for a user together with the
+	// membership, without events of their own, and continue if the user joins
+	// again.
 	RoomKind_ROOM_KIND_THREAD RoomKind = 4
 )
 
@@ -150,8 +157,8 @@ func (RoomKind) EnumDescriptor() ([]byte, []int) {
 	return file_chat_v1_room_proto_rawDescGZIP(), []int{1}
 }
 
-// MemberRole is the role of a user in a room. Each role includes the permissions of the roles with
-// lower numbers.
+// MemberRole is the role of a user in a room. Each role includes the
+// permissions of the roles with lower numbers.
 type MemberRole int32
 
 const (
@@ -168,10 +175,12 @@ const (
 	MemberRole_MEMBER_ROLE_MEMBER MemberRole = 5
 	// Can change the room, and the roles of users below MODERATOR.
 	MemberRole_MEMBER_ROLE_MODERATOR MemberRole = 6
-	// Can change the rules and all roles. A room has one owner, except direct rooms and those whose
-	// owner has left no members but guests. JoinRoom describes how these rooms get an owner.
+	// Can change the rules and all roles. A room has one owner, except direct
+	// rooms and those whose owner has left no members but guests. JoinRoom
+	// describes how these rooms get an owner.
 	MemberRole_MEMBER_ROLE_OWNER MemberRole = 7
-	// Only for Rules: nobody can do this, except that the owner can always update the room.
+	// Only for Rules: nobody can do this, except that the owner can always update
+	// the room.
 	MemberRole_MEMBER_ROLE_NOBODY MemberRole = 8
 )
 
@@ -234,24 +243,29 @@ type Room struct {
 	// Unique in the cluster and never reused. Clients must not interpret it.
 	Id   string   `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Kind RoomKind `protobuf:"varint,2,opt,name=kind,proto3,enum=chat.v1.RoomKind" json:"kind,omitempty"`
-	// The name of a public or private room. Two private rooms can have the same name.
+	// The name of a public or private room. Two private rooms can have the same
+	// name.
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	// The name of the other user in a direct room. Empty if that account is deleted.
+	// The name of the other user in a direct room. Empty if that account is
+	// deleted.
 	Peer       string                 `protobuf:"bytes,4,opt,name=peer,proto3" json:"peer,omitempty"`
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	// The number of members. It is 0 for a thread.
 	Members uint64 `protobuf:"varint,6,opt,name=members,proto3" json:"members,omitempty"`
-	// The sequence number of the last message, or 0 if there is none. The numbers have no gaps.
+	// The sequence number of the last message, or 0 if there is none. The numbers
+	// have no gaps.
 	LastSeq uint64 `protobuf:"varint,7,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
-	// The read marker of the caller. Messages up to this sequence number count as read. Joining the
-	// room or sending a message moves the marker to the last message.
+	// The read marker of the caller. Messages up to this sequence number count as
+	// read. Joining the room or sending a message moves the marker to the last
+	// message.
 	ReadSeq uint64 `protobuf:"varint,8,opt,name=read_seq,json=readSeq,proto3" json:"read_seq,omitempty"`
-	// The number of unread messages, without messages that are silent, deleted or hidden by the
-	// caller. At most 1,000 silent or deleted messages, and 1,000 hidden ones, are subtracted.
+	// The number of unread messages, without messages that are silent, deleted or
+	// hidden by the caller. At most 1,000 silent or deleted messages, and 1,000
+	// hidden ones, are subtracted.
 	//
-	// No event has the counts. A client counts the messages above read_seq in the same way, or calls
-	// GetRoom if it lacks some of them, such as those of blocked users. A message of the caller moves
-	// read_seq without marker_moved.
+	// No event has the counts. A client counts the messages above read_seq in the
+	// same way, or calls GetRoom if it lacks some of them, such as those of
+	// blocked users. A message of the caller moves read_seq without marker_moved.
 	Unread uint64 `protobuf:"varint,9,opt,name=unread,proto3" json:"unread,omitempty"`
 	// What the room is about.
 	Topic     string `protobuf:"bytes,10,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -259,27 +273,32 @@ type Room struct {
 	// Custom data, which the cluster stores and does not interpret.
 	Data  string `protobuf:"bytes,12,opt,name=data,proto3" json:"data,omitempty"`
 	Rules *Rules `protobuf:"bytes,14,opt,name=rules,proto3" json:"rules,omitempty"`
-	// The sequence number of the oldest message, if older ones have expired. It is last_seq + 1 if no
-	// message is left. The event room_changed reports each expiry. Clients should discard older
-	// messages.
+	// The sequence number of the oldest message, if older ones have expired. It
+	// is last_seq + 1 if no message is left. The event room_changed reports each
+	// expiry. Clients should discard older messages.
 	FirstSeq uint64 `protobuf:"varint,15,opt,name=first_seq,json=firstSeq,proto3" json:"first_seq,omitempty"`
-	// Only set in an event, for a room that was deleted or a thread whose last message has expired.
+	// Only set in an event, for a room that was deleted or a thread whose last
+	// message has expired.
 	DeleteTime *timestamppb.Timestamp `protobuf:"bytes,17,opt,name=delete_time,json=deleteTime,proto3" json:"delete_time,omitempty"`
 	// The role of the caller.
 	Role MemberRole `protobuf:"varint,18,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
 	// The number of unread messages that mention the caller or everyone.
 	UnreadMentions uint64 `protobuf:"varint,19,opt,name=unread_mentions,json=unreadMentions,proto3" json:"unread_mentions,omitempty"`
-	// The name for display, such as "Support Team". Empty if name is also the name for display.
+	// The name for display, such as "Support Team". Empty if name is also the
+	// name for display.
 	DisplayName string `protobuf:"bytes,21,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	// The newest message that the caller can read. It may be deleted. Not set if there is none, if
-	// the last 100 messages or 128 KiB are hidden or from blocked users, and in events.
+	// The newest message that the caller can read. It may be deleted. Not set if
+	// there is none, if the last 100 messages or 128 KiB are hidden or from
+	// blocked users, and in events.
 	LastMessage *Message `protobuf:"bytes,22,opt,name=last_message,json=lastMessage,proto3" json:"last_message,omitempty"`
-	// The user who sent the open invitation. Only set if role is INVITED. If this user has left a
-	// private room, the room has only its ID, kind, name and creation time, and lists no members.
+	// The user who sent the open invitation. Only set if role is INVITED. If this
+	// user has left a private room, the room has only its ID, kind, name and
+	// creation time, and lists no members.
 	Inviter string `protobuf:"bytes,23,opt,name=inviter,proto3" json:"inviter,omitempty"`
 	// The message to which a thread belongs.
 	ThreadRoot *MessageId `protobuf:"bytes,16,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
-	// The settings of the caller. Not set or empty for the default settings. Not set in events.
+	// The settings of the caller. Not set or empty for the default settings. Not
+	// set in events.
 	NotificationSettings *NotificationSettings `protobuf:"bytes,20,opt,name=notification_settings,json=notificationSettings,proto3" json:"notification_settings,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
@@ -469,14 +488,16 @@ func (x *Room) GetNotificationSettings() *NotificationSettings {
 	return nil
 }
 
-// NotificationSettings determine which messages of a room notify one user. They change no count.
-// A thread has settings of its own: those of its room do not apply to it.
+// NotificationSettings determine which messages of a room notify one user. They
+// change no count. A thread has settings of its own: those of its room do not
+// apply to it.
 type NotificationSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Level NotificationLevel      `protobuf:"varint,1,opt,name=level,proto3,enum=chat.v1.NotificationLevel" json:"level,omitempty"`
 	// Until this time, no message notifies the user.
 	MuteEndTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=mute_end_time,json=muteEndTime,proto3" json:"mute_end_time,omitempty"`
-	// The user has marked the room as unread. MarkRead and a message of the user clear the mark.
+	// The user has marked the room as unread. MarkRead and a message of the user
+	// clear the mark.
 	MarkedUnread bool `protobuf:"varint,3,opt,name=marked_unread,json=markedUnread,proto3" json:"marked_unread,omitempty"`
 	// Clients show the room before others.
 	Favorite      bool `protobuf:"varint,4,opt,name=favorite,proto3" json:"favorite,omitempty"`
@@ -542,15 +563,17 @@ func (x *NotificationSettings) GetFavorite() bool {
 	return false
 }
 
-// Rules contains the lowest role that each action in a room needs. READER, MEMBER, MODERATOR, OWNER
-// and NOBODY are allowed, and UNSPECIFIED stands for the default.
+// Rules contains the lowest role that each action in a room needs. READER,
+// MEMBER, MODERATOR, OWNER and NOBODY are allowed, and UNSPECIFIED stands for
+// the default.
 type Rules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Send messages. The default is MEMBER.
 	Send MemberRole `protobuf:"varint,1,opt,name=send,proto3,enum=chat.v1.MemberRole" json:"send,omitempty"`
 	// Invite users. The default is MEMBER.
 	Invite MemberRole `protobuf:"varint,2,opt,name=invite,proto3,enum=chat.v1.MemberRole" json:"invite,omitempty"`
-	// Change the name, display name, topic, avatar and data of the room. The default is MODERATOR.
+	// Change the name, display name, topic, avatar and data of the room. The
+	// default is MODERATOR.
 	Update MemberRole `protobuf:"varint,3,opt,name=update,proto3,enum=chat.v1.MemberRole" json:"update,omitempty"`
 	// React to messages. The default is READER.
 	React MemberRole `protobuf:"varint,4,opt,name=react,proto3,enum=chat.v1.MemberRole" json:"react,omitempty"`
@@ -558,19 +581,22 @@ type Rules struct {
 	MentionEveryone MemberRole `protobuf:"varint,5,opt,name=mention_everyone,json=mentionEveryone,proto3,enum=chat.v1.MemberRole" json:"mention_everyone,omitempty"`
 	// Pin messages. The default is MODERATOR.
 	Pin MemberRole `protobuf:"varint,6,opt,name=pin,proto3,enum=chat.v1.MemberRole" json:"pin,omitempty"`
-	// The minimum time between two messages of a member below MODERATOR, in the room and its threads
-	// together. At most 6 hours.
+	// The minimum time between two messages of a member below MODERATOR, in the
+	// room and its threads together. At most 6 hours.
 	SlowMode *durationpb.Duration `protobuf:"bytes,7,opt,name=slow_mode,json=slowMode,proto3" json:"slow_mode,omitempty"`
-	// Members cannot read the messages from before they last joined, or the threads of these messages. A
-	// change applies to the existing members, too, in both directions; clients then list the messages
-	// again. So a member who inherits the room can reveal its history.
+	// Members cannot read the messages from before they last joined, or the
+	// threads of these messages. A change applies to the existing members, too,
+	// in both directions; clients then list the messages again. So a member who
+	// inherits the room can reveal its history.
 	HideHistory bool `protobuf:"varint,8,opt,name=hide_history,json=hideHistory,proto3" json:"hide_history,omitempty"`
-	// The lifetime of messages, at least one minute. 0 to keep them forever, and unset for
-	// Settings.retention. It can be longer than Settings.retention, unless the host program refuses
-	// that. Messages are removed at most a minute later, or a sixtieth of the lifetime if that is
-	// longer. Millions of messages or threads that expire at once delay this by some minutes.
+	// The lifetime of messages, at least one minute. 0 to keep them forever, and
+	// unset for Settings.retention. It can be longer than Settings.retention,
+	// unless the host program refuses that. Messages are removed at most a minute
+	// later, or a sixtieth of the lifetime if that is longer. Millions of
+	// messages or threads that expire at once delay this by some minutes.
 	Retention *durationpb.Duration `protobuf:"bytes,9,opt,name=retention,proto3" json:"retention,omitempty"`
-	// Send messages to the threads of the room. The default is the same role as for send.
+	// Send messages to the threads of the room. The default is the same role as
+	// for send.
 	ThreadReply MemberRole `protobuf:"varint,10,opt,name=thread_reply,json=threadReply,proto3,enum=chat.v1.MemberRole" json:"thread_reply,omitempty"`
 	// Guests can join this public room without an invitation.
 	GuestsAllowed bool `protobuf:"varint,11,opt,name=guests_allowed,json=guestsAllowed,proto3" json:"guests_allowed,omitempty"`
@@ -1019,7 +1045,8 @@ func (x *GetRoomResponse) GetRoom() *Room {
 	return nil
 }
 
-// UpdateRoomRequest has the limits of CreateRoomRequest. An empty string deletes a field, except name.
+// UpdateRoomRequest has the limits of CreateRoomRequest. An empty string
+// deletes a field, except name.
 type UpdateRoomRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -1635,7 +1662,8 @@ func (x *ListRoomsRequest) GetPageToken() string {
 type ListRoomsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Rooms []*Room                `protobuf:"bytes,1,rep,name=rooms,proto3" json:"rooms,omitempty"`
-	// See ListAccountsResponse: a page may be short or empty although more pages follow.
+	// See ListAccountsResponse: a page may be short or empty although more pages
+	// follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1750,7 +1778,8 @@ type SearchRoomsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// If the caller is not a member of a room, read_seq and unread are 0.
 	Rooms []*Room `protobuf:"bytes,1,rep,name=rooms,proto3" json:"rooms,omitempty"`
-	// See ListAccountsResponse: a page may be short or empty although more pages follow.
+	// See ListAccountsResponse: a page may be short or empty although more pages
+	// follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1805,7 +1834,8 @@ type ListMembersRequest struct {
 	RoomId    string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	PageSize  int32                  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string                 `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Only users with this role, which may also be INVITED or BANNED. UNSPECIFIED for all members.
+	// Only users with this role, which may also be INVITED or BANNED. UNSPECIFIED
+	// for all members.
 	Role          MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1872,7 +1902,8 @@ func (x *ListMembersRequest) GetRole() MemberRole {
 type ListMembersResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Members []*Member              `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
-	// See ListAccountsResponse: a page may be short or empty although more pages follow.
+	// See ListAccountsResponse: a page may be short or empty although more pages
+	// follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1994,7 +2025,8 @@ func (x *ListThreadsRequest) GetOnlyFollowed() bool {
 type ListThreadsResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Threads []*Room                `protobuf:"bytes,1,rep,name=threads,proto3" json:"threads,omitempty"`
-	// See ListAccountsResponse: a page may be short or empty although more pages follow.
+	// See ListAccountsResponse: a page may be short or empty although more pages
+	// follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2153,9 +2185,9 @@ type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty if the account is deleted.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The read marker of the member, see Room. It is 0 if it is hidden, see Privacy, or if the member
-	// blocks the caller or is deleted. A hidden marker is also 0 in the entry of the caller; use
-	// Room.read_seq.
+	// The read marker of the member, see Room. It is 0 if it is hidden, see
+	// Privacy, or if the member blocks the caller or is deleted. A hidden marker
+	// is also 0 in the entry of the caller; use Room.read_seq.
 	ReadSeq       uint64     `protobuf:"varint,2,opt,name=read_seq,json=readSeq,proto3" json:"read_seq,omitempty"`
 	Role          MemberRole `protobuf:"varint,3,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
 	unknownFields protoimpl.UnknownFields

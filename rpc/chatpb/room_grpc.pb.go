@@ -38,114 +38,136 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// RoomService manages rooms and their members. AccountService documents the rules for all methods.
+// RoomService manages rooms and their members. AccountService documents the
+// rules for all methods.
 //
-// A room that the caller may not see, such as the direct room of other users, does not exist for
-// the caller: the reason is NO_SUCH_ROOM.
+// A room that the caller may not see, such as the direct room of other users,
+// does not exist for the caller: the reason is NO_SUCH_ROOM.
 type RoomServiceClient interface {
-	// OpenDirectRoom returns the direct room of the caller and another user, and creates it if
-	// necessary. Each pair of users has one direct room, which they cannot leave. Both have the role
-	// MEMBER, so neither can mention everyone. A user can also open a direct room with the own name.
+	// OpenDirectRoom returns the direct room of the caller and another user, and
+	// creates it if necessary. Each pair of users has one direct room, which they
+	// cannot leave. Both have the role MEMBER, so neither can mention everyone. A
+	// user can also open a direct room with the own name.
 	//
-	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the room
-	// does not exist yet, and the user blocks the caller or accepts no new contacts. Retry: safe.
+	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED
+	// (PERMISSION_DENIED) if the room does not exist yet, and the user blocks the
+	// caller or accepts no new contacts. Retry: safe.
 	OpenDirectRoom(ctx context.Context, in *OpenDirectRoomRequest, opts ...grpc.CallOption) (*OpenDirectRoomResponse, error)
-	// CreateRoom creates a public or private room, and makes the caller its owner. The rules for the
-	// name are those of AccountService.Register.
+	// CreateRoom creates a public or private room, and makes the caller its
+	// owner. The rules for the name are those of AccountService.Register.
 	//
-	// Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room, LIMIT
-	// (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms,
-	// RATE_LIMITED by default after 100 rooms per day. Retry: safe.
+	// Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room,
+	// LIMIT (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000
+	// rooms, without direct rooms, RATE_LIMITED by default after 100 rooms per
+	// day. Retry: safe.
 	CreateRoom(ctx context.Context, in *CreateRoomRequest, opts ...grpc.CallOption) (*CreateRoomResponse, error)
-	// GetRoom returns a room of the caller, one of its threads, or a room to which the caller is invited.
+	// GetRoom returns a room of the caller, one of its threads, or a room to
+	// which the caller is invited.
 	//
-	// Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED).
+	// Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM
+	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	GetRoom(ctx context.Context, in *GetRoomRequest, opts ...grpc.CallOption) (*GetRoomResponse, error)
 	// UpdateRoom changes the fields that are set in the request.
 	//
-	// Callers: moderators, or the role that Rules.update names. Only the owner can change the rules.
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-	// (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
+	// Callers: moderators, or the role that Rules.update names. Only the owner
+	// can change the rules. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
+	// (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
 	UpdateRoom(ctx context.Context, in *UpdateRoomRequest, opts ...grpc.CallOption) (*UpdateRoomResponse, error)
-	// DeleteRoom deletes a room for all members. No user can read it afterwards, and its name becomes
-	// available again.
+	// DeleteRoom deletes a room for all members. No user can read it afterwards,
+	// and its name becomes available again.
 	//
-	// Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION). Retry: safe.
+	// Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
+	// (FAILED_PRECONDITION). Retry: safe.
 	DeleteRoom(ctx context.Context, in *DeleteRoomRequest, opts ...grpc.CallOption) (*DeleteRoomResponse, error)
-	// JoinRoom makes the caller a member of a public room, or accepts the invitation to a room. It
-	// has no effect if the caller is already a member. If the room has no owner, the caller becomes it,
-	// unless it is a guest or the room has messages and Rules.hide_history. Only an operator can give
+	// JoinRoom makes the caller a member of a public room, or accepts the
+	// invitation to a room. It has no effect if the caller is already a member.
+	// If the room has no owner, the caller becomes it, unless it is a guest or
+	// the room has messages and Rules.hide_history. Only an operator can give
 	// such a room an owner.
 	//
-	// Without a public directory (see AccountService.ListAccounts), a room ID is accepted only if the
-	// caller was invited to the room or has been a member. Other public rooms can be joined by name.
+	// Without a public directory (see AccountService.ListAccounts), a room ID is
+	// accepted only if the caller was invited to the room or has been a member.
+	// Other public rooms can be joined by name.
 	//
-	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED (PERMISSION_DENIED) for a banned
-	// user, and if the caller needs an invitation and has none from a current member, LIMIT as for
-	// CreateRoom. Retry: safe.
+	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED
+	// (PERMISSION_DENIED) for a banned user, and if the caller needs an
+	// invitation and has none from a current member, LIMIT as for CreateRoom.
+	// Retry: safe.
 	JoinRoom(ctx context.Context, in *JoinRoomRequest, opts ...grpc.CallOption) (*JoinRoomResponse, error)
-	// LeaveRoom ends the membership of the caller in a room, or declines an invitation. Afterwards,
-	// the caller receives no events of the room.
+	// LeaveRoom ends the membership of the caller in a room, or declines an
+	// invitation. Afterwards, the caller receives no events of the room.
 	//
-	// If the owner leaves, the moderator with the oldest account becomes the owner or, without
-	// moderators, the member with the oldest account. Readers, disabled accounts, and bots that are not
-	// moderators come last. A guest never inherits a room. A private room without members is deleted.
+	// If the owner leaves, the moderator with the oldest account becomes the
+	// owner or, without moderators, the member with the oldest account. Readers,
+	// disabled accounts, and bots that are not moderators come last. A guest
+	// never inherits a room. A private room without members is deleted.
 	//
-	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), DIRECT_ROOM
-	// (FAILED_PRECONDITION) because users cannot leave direct rooms. Retry: safe.
+	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION) because users cannot
+	// leave direct rooms. Retry: safe.
 	LeaveRoom(ctx context.Context, in *LeaveRoomRequest, opts ...grpc.CallOption) (*LeaveRoomResponse, error)
 	// SetRole sets the role of a user in a room:
 	//
-	//   - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-	//     LeaveRoom. Inviting a member has no effect. The role MEMBER may invite, unless Rules.invite
-	//     names another role. An invitation gives access only while the inviter is a member; after that,
-	//     another member can repeat it. A user has at most 100 open invitations. At this limit, the
-	//     inviter with the most open invitations loses the oldest.
-	//   - NONE removes a member, withdraws an invitation or ends a ban. An inviter below MODERATOR
-	//     cannot withdraw an invitation.
+	//   - INVITED invites a user who is not a member. The user accepts with
+	//     JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
+	//     The role MEMBER may invite, unless Rules.invite names another role. An
+	//     invitation gives access only while the inviter is a member; after that,
+	//     another member can repeat it. A user has at most 100 open invitations.
+	//     At this limit, the inviter with the most open invitations loses the
+	//     oldest.
+	//   - NONE removes a member, withdraws an invitation or ends a ban. An
+	//     inviter below MODERATOR cannot withdraw an invitation.
 	//   - BANNED removes a user, who then cannot join or be invited.
-	//   - READER, MEMBER and MODERATOR change the permissions of a member. A READER who leaves and joins
-	//     again is still a READER. Only moderators can invite such a user, who then joins as a MEMBER.
+	//   - READER, MEMBER and MODERATOR change the permissions of a member. A
+	//     READER who leaves and joins again is still a READER. Only moderators
+	//     can invite such a user, who then joins as a MEMBER.
 	//   - OWNER makes a member the owner. The former owner becomes a moderator.
 	//
-	// Moderators can set the roles up to MEMBER for users whose role is below MODERATOR. The owner can
-	// set all roles. Members can lower their own role, even to BANNED. The owner can only leave with
-	// NONE, and must otherwise name another owner first.
+	// Moderators can set the roles up to MEMBER for users whose role is below
+	// MODERATOR. The owner can set all roles. Members can lower their own role,
+	// even to BANNED. The owner can only leave with NONE, and must otherwise name
+	// another owner first.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
-	// if the new role is for members and the user is not a member, NOT_ACCEPTED as for OpenDirectRoom,
-	// for an invitation and for the ban of a user who never had a role in the room. Retry: safe.
+	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+	// (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also if the new role
+	// is for members and the user is not a member, NOT_ACCEPTED as for
+	// OpenDirectRoom, for an invitation and for the ban of a user who never had a
+	// role in the room. Retry: safe.
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
-	// ListRooms lists the rooms of the caller with their unread counts and last messages, oldest room
-	// first. Rooms to which the caller is invited are in the list, too, and threads are not.
+	// ListRooms lists the rooms of the caller with their unread counts and last
+	// messages, oldest room first. Rooms to which the caller is invited are in
+	// the list, too, and threads are not.
 	//
 	// Callers: users.
 	ListRooms(ctx context.Context, in *ListRoomsRequest, opts ...grpc.CallOption) (*ListRoomsResponse, error)
-	// SearchRooms lists the public rooms whose names match a pattern, sorted by name. Without a
-	// public directory (see AccountService.ListAccounts), the pattern must be the exact name of a
-	// room.
+	// SearchRooms lists the public rooms whose names match a pattern, sorted by
+	// name. Without a public directory (see AccountService.ListAccounts), the
+	// pattern must be the exact name of a room.
 	//
 	// Callers: users.
 	SearchRooms(ctx context.Context, in *SearchRoomsRequest, opts ...grpc.CallOption) (*SearchRoomsResponse, error)
 	// ListMembers lists the members of a room, oldest account first.
 	//
-	// Callers: members of the room, who can also list the invited and the banned users. Invited users
-	// can list only the owner and the moderators, and must set role to OWNER or MODERATOR. Reasons:
-	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	// Callers: members of the room, who can also list the invited and the banned
+	// users. Invited users can list only the owner and the moderators, and must
+	// set role to OWNER or MODERATOR. Reasons: NO_SUCH_ROOM (NOT_FOUND),
+	// NOT_MEMBER (PERMISSION_DENIED).
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
-	// ListThreads lists the threads of a room, or those that the caller follows, oldest first.
+	// ListThreads lists the threads of a room, or those that the caller follows,
+	// oldest first.
 	//
-	// Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED).
+	// Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM
+	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	ListThreads(ctx context.Context, in *ListThreadsRequest, opts ...grpc.CallOption) (*ListThreadsResponse, error)
-	// UpdateNotificationSettings replaces the settings of the caller for a room, on all devices. For a
-	// thread, the caller stops following it with the level NONE, and follows it with any other level.
+	// UpdateNotificationSettings replaces the settings of the caller for a room,
+	// on all devices. For a thread, the caller stops following it with the level
+	// NONE, and follows it with any other level.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-	// Retry: safe.
+	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED). Retry: safe.
 	UpdateNotificationSettings(ctx context.Context, in *UpdateNotificationSettingsRequest, opts ...grpc.CallOption) (*UpdateNotificationSettingsResponse, error)
 }
 
@@ -291,114 +313,136 @@ func (c *roomServiceClient) UpdateNotificationSettings(ctx context.Context, in *
 // All implementations must embed UnimplementedRoomServiceServer
 // for forward compatibility.
 //
-// RoomService manages rooms and their members. AccountService documents the rules for all methods.
+// RoomService manages rooms and their members. AccountService documents the
+// rules for all methods.
 //
-// A room that the caller may not see, such as the direct room of other users, does not exist for
-// the caller: the reason is NO_SUCH_ROOM.
+// A room that the caller may not see, such as the direct room of other users,
+// does not exist for the caller: the reason is NO_SUCH_ROOM.
 type RoomServiceServer interface {
-	// OpenDirectRoom returns the direct room of the caller and another user, and creates it if
-	// necessary. Each pair of users has one direct room, which they cannot leave. Both have the role
-	// MEMBER, so neither can mention everyone. A user can also open a direct room with the own name.
+	// OpenDirectRoom returns the direct room of the caller and another user, and
+	// creates it if necessary. Each pair of users has one direct room, which they
+	// cannot leave. Both have the role MEMBER, so neither can mention everyone. A
+	// user can also open a direct room with the own name.
 	//
-	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the room
-	// does not exist yet, and the user blocks the caller or accepts no new contacts. Retry: safe.
+	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED
+	// (PERMISSION_DENIED) if the room does not exist yet, and the user blocks the
+	// caller or accepts no new contacts. Retry: safe.
 	OpenDirectRoom(context.Context, *OpenDirectRoomRequest) (*OpenDirectRoomResponse, error)
-	// CreateRoom creates a public or private room, and makes the caller its owner. The rules for the
-	// name are those of AccountService.Register.
+	// CreateRoom creates a public or private room, and makes the caller its
+	// owner. The rules for the name are those of AccountService.Register.
 	//
-	// Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room, LIMIT
-	// (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms,
-	// RATE_LIMITED by default after 100 rooms per day. Retry: safe.
+	// Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room,
+	// LIMIT (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000
+	// rooms, without direct rooms, RATE_LIMITED by default after 100 rooms per
+	// day. Retry: safe.
 	CreateRoom(context.Context, *CreateRoomRequest) (*CreateRoomResponse, error)
-	// GetRoom returns a room of the caller, one of its threads, or a room to which the caller is invited.
+	// GetRoom returns a room of the caller, one of its threads, or a room to
+	// which the caller is invited.
 	//
-	// Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED).
+	// Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM
+	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	GetRoom(context.Context, *GetRoomRequest) (*GetRoomResponse, error)
 	// UpdateRoom changes the fields that are set in the request.
 	//
-	// Callers: moderators, or the role that Rules.update names. Only the owner can change the rules.
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-	// (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
+	// Callers: moderators, or the role that Rules.update names. Only the owner
+	// can change the rules. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
+	// (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
 	UpdateRoom(context.Context, *UpdateRoomRequest) (*UpdateRoomResponse, error)
-	// DeleteRoom deletes a room for all members. No user can read it afterwards, and its name becomes
-	// available again.
+	// DeleteRoom deletes a room for all members. No user can read it afterwards,
+	// and its name becomes available again.
 	//
-	// Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION). Retry: safe.
+	// Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
+	// (FAILED_PRECONDITION). Retry: safe.
 	DeleteRoom(context.Context, *DeleteRoomRequest) (*DeleteRoomResponse, error)
-	// JoinRoom makes the caller a member of a public room, or accepts the invitation to a room. It
-	// has no effect if the caller is already a member. If the room has no owner, the caller becomes it,
-	// unless it is a guest or the room has messages and Rules.hide_history. Only an operator can give
+	// JoinRoom makes the caller a member of a public room, or accepts the
+	// invitation to a room. It has no effect if the caller is already a member.
+	// If the room has no owner, the caller becomes it, unless it is a guest or
+	// the room has messages and Rules.hide_history. Only an operator can give
 	// such a room an owner.
 	//
-	// Without a public directory (see AccountService.ListAccounts), a room ID is accepted only if the
-	// caller was invited to the room or has been a member. Other public rooms can be joined by name.
+	// Without a public directory (see AccountService.ListAccounts), a room ID is
+	// accepted only if the caller was invited to the room or has been a member.
+	// Other public rooms can be joined by name.
 	//
-	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED (PERMISSION_DENIED) for a banned
-	// user, and if the caller needs an invitation and has none from a current member, LIMIT as for
-	// CreateRoom. Retry: safe.
+	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED
+	// (PERMISSION_DENIED) for a banned user, and if the caller needs an
+	// invitation and has none from a current member, LIMIT as for CreateRoom.
+	// Retry: safe.
 	JoinRoom(context.Context, *JoinRoomRequest) (*JoinRoomResponse, error)
-	// LeaveRoom ends the membership of the caller in a room, or declines an invitation. Afterwards,
-	// the caller receives no events of the room.
+	// LeaveRoom ends the membership of the caller in a room, or declines an
+	// invitation. Afterwards, the caller receives no events of the room.
 	//
-	// If the owner leaves, the moderator with the oldest account becomes the owner or, without
-	// moderators, the member with the oldest account. Readers, disabled accounts, and bots that are not
-	// moderators come last. A guest never inherits a room. A private room without members is deleted.
+	// If the owner leaves, the moderator with the oldest account becomes the
+	// owner or, without moderators, the member with the oldest account. Readers,
+	// disabled accounts, and bots that are not moderators come last. A guest
+	// never inherits a room. A private room without members is deleted.
 	//
-	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), DIRECT_ROOM
-	// (FAILED_PRECONDITION) because users cannot leave direct rooms. Retry: safe.
+	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION) because users cannot
+	// leave direct rooms. Retry: safe.
 	LeaveRoom(context.Context, *LeaveRoomRequest) (*LeaveRoomResponse, error)
 	// SetRole sets the role of a user in a room:
 	//
-	//   - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-	//     LeaveRoom. Inviting a member has no effect. The role MEMBER may invite, unless Rules.invite
-	//     names another role. An invitation gives access only while the inviter is a member; after that,
-	//     another member can repeat it. A user has at most 100 open invitations. At this limit, the
-	//     inviter with the most open invitations loses the oldest.
-	//   - NONE removes a member, withdraws an invitation or ends a ban. An inviter below MODERATOR
-	//     cannot withdraw an invitation.
+	//   - INVITED invites a user who is not a member. The user accepts with
+	//     JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
+	//     The role MEMBER may invite, unless Rules.invite names another role. An
+	//     invitation gives access only while the inviter is a member; after that,
+	//     another member can repeat it. A user has at most 100 open invitations.
+	//     At this limit, the inviter with the most open invitations loses the
+	//     oldest.
+	//   - NONE removes a member, withdraws an invitation or ends a ban. An
+	//     inviter below MODERATOR cannot withdraw an invitation.
 	//   - BANNED removes a user, who then cannot join or be invited.
-	//   - READER, MEMBER and MODERATOR change the permissions of a member. A READER who leaves and joins
-	//     again is still a READER. Only moderators can invite such a user, who then joins as a MEMBER.
+	//   - READER, MEMBER and MODERATOR change the permissions of a member. A
+	//     READER who leaves and joins again is still a READER. Only moderators
+	//     can invite such a user, who then joins as a MEMBER.
 	//   - OWNER makes a member the owner. The former owner becomes a moderator.
 	//
-	// Moderators can set the roles up to MEMBER for users whose role is below MODERATOR. The owner can
-	// set all roles. Members can lower their own role, even to BANNED. The owner can only leave with
-	// NONE, and must otherwise name another owner first.
+	// Moderators can set the roles up to MEMBER for users whose role is below
+	// MODERATOR. The owner can set all roles. Members can lower their own role,
+	// even to BANNED. The owner can only leave with NONE, and must otherwise name
+	// another owner first.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
-	// if the new role is for members and the user is not a member, NOT_ACCEPTED as for OpenDirectRoom,
-	// for an invitation and for the ban of a user who never had a role in the room. Retry: safe.
+	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+	// (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also if the new role
+	// is for members and the user is not a member, NOT_ACCEPTED as for
+	// OpenDirectRoom, for an invitation and for the ban of a user who never had a
+	// role in the room. Retry: safe.
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)
-	// ListRooms lists the rooms of the caller with their unread counts and last messages, oldest room
-	// first. Rooms to which the caller is invited are in the list, too, and threads are not.
+	// ListRooms lists the rooms of the caller with their unread counts and last
+	// messages, oldest room first. Rooms to which the caller is invited are in
+	// the list, too, and threads are not.
 	//
 	// Callers: users.
 	ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error)
-	// SearchRooms lists the public rooms whose names match a pattern, sorted by name. Without a
-	// public directory (see AccountService.ListAccounts), the pattern must be the exact name of a
-	// room.
+	// SearchRooms lists the public rooms whose names match a pattern, sorted by
+	// name. Without a public directory (see AccountService.ListAccounts), the
+	// pattern must be the exact name of a room.
 	//
 	// Callers: users.
 	SearchRooms(context.Context, *SearchRoomsRequest) (*SearchRoomsResponse, error)
 	// ListMembers lists the members of a room, oldest account first.
 	//
-	// Callers: members of the room, who can also list the invited and the banned users. Invited users
-	// can list only the owner and the moderators, and must set role to OWNER or MODERATOR. Reasons:
-	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	// Callers: members of the room, who can also list the invited and the banned
+	// users. Invited users can list only the owner and the moderators, and must
+	// set role to OWNER or MODERATOR. Reasons: NO_SUCH_ROOM (NOT_FOUND),
+	// NOT_MEMBER (PERMISSION_DENIED).
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
-	// ListThreads lists the threads of a room, or those that the caller follows, oldest first.
+	// ListThreads lists the threads of a room, or those that the caller follows,
+	// oldest first.
 	//
-	// Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED).
+	// Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM
+	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	ListThreads(context.Context, *ListThreadsRequest) (*ListThreadsResponse, error)
-	// UpdateNotificationSettings replaces the settings of the caller for a room, on all devices. For a
-	// thread, the caller stops following it with the level NONE, and follows it with any other level.
+	// UpdateNotificationSettings replaces the settings of the caller for a room,
+	// on all devices. For a thread, the caller stops following it with the level
+	// NONE, and follows it with any other level.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-	// Retry: safe.
+	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED). Retry: safe.
 	UpdateNotificationSettings(context.Context, *UpdateNotificationSettingsRequest) (*UpdateNotificationSettingsResponse, error)
 	mustEmbedUnimplementedRoomServiceServer()
 }

@@ -1,5 +1,6 @@
-// Package chattest runs clusters of complete chat nodes inside a test. The nodes use the real raft, gossip and gRPC
-// code, on a simulated network and in-memory disks. A host program can test its own code while nodes fail:
+// Package chattest runs clusters of complete chat nodes inside a test. The
+// nodes use the real raft, gossip and gRPC code, on a simulated network and
+// in-memory disks. A host program can test its own code while nodes fail:
 //
 //	func TestOrders(t *testing.T) {
 //		synctest.Test(t, func(t *testing.T) {
@@ -11,16 +12,20 @@
 //		})
 //	}
 //
-// Inside synctest.Test, time is simulated, and a test with several elections ends in less than a second. A cluster also
-// works without synctest.Test, in real time.
+// Inside synctest.Test, time is simulated, and a test with several elections
+// ends in less than a second. A cluster also works without synctest.Test, in
+// real time.
 //
 // # Faults
 //
-// Node.Kill simulates a power failure, and Node.Stop shuts a node down gracefully. Node.Restart starts the node again
-// with the data on its disk. Before the restart, Node.Wipe can erase the disk, and Node.Move can change the address.
+// Node.Kill simulates a power failure, and Node.Stop shuts a node down
+// gracefully. Node.Restart starts the node again with the data on its disk.
+// Before the restart, Node.Wipe can erase the disk, and Node.Move can change
+// the address.
 //
-// Cluster.Cut and Cluster.Isolate interrupt the network between nodes until Cluster.Heal. Leader, WaitStable and
-// Until wait for a state of the cluster, so that tests need not sleep:
+// Cluster.Cut and Cluster.Isolate interrupt the network between nodes until
+// Cluster.Heal. Leader, WaitStable and Until wait for a state of the cluster,
+// so that tests need not sleep:
 //
 //	old := c.Leader()
 //	c.Isolate(old)
@@ -30,21 +35,23 @@
 //
 // # Disks
 //
-// By default, each node has an in-memory disk, on which an fsync takes no time. Kill loses the data that was not
-// synced. With the option OnDisk, all nodes store their data in files, which a test can inspect. To store the data of
+// By default, each node has an in-memory disk, on which an fsync takes no time.
+// Kill loses the data that was not synced. With the option OnDisk, all nodes
+// store their data in files, which a test can inspect. To store the data of
 // only one node in files, set its Options.DataDir.
 //
 // # Testing a host program
 //
-// WithOptions changes the options of the nodes. WithServer creates their gRPC servers, with the credentials,
-// interceptors and services of the host program. WithLogin and WithClient configure the clients. A Node embeds its
-// chat.Node, which a test can pass to the code of the host program. TestHost checks with one call that chat works in
-// such a setup.
+// WithOptions changes the options of the nodes. WithServer creates their gRPC
+// servers, with the credentials, interceptors and services of the host program.
+// WithLogin and WithClient configure the clients. A Node embeds its chat.Node,
+// which a test can pass to the code of the host program. TestHost checks with
+// one call that chat works in such a setup.
 //
 // # Cleanup
 //
-// All nodes and clients are closed at the end of the test. The test fails if goroutines of the cluster are still
-// running then.
+// All nodes and clients are closed at the end of the test. The test fails if
+// goroutines of the cluster are still running then.
 package chattest
 
 import (
@@ -77,28 +84,34 @@ const Password = "correct horse"
 // waitTimeout limits each wait for a state of the cluster.
 const waitTimeout = 5 * time.Minute
 
-// Cluster is a group of nodes on one simulated network. Call its methods only from the goroutine of the test, because
-// they end the test if they fail.
+// Cluster is a group of nodes on one simulated network. Call its methods only
+// from the goroutine of the test, because they end the test if they fail.
 type Cluster struct {
-	// Nodes are all nodes that New, Start and Add have created, including stopped ones.
+	// Nodes are all nodes that New, Start and Add have created, including
+	// stopped ones.
 	Nodes []*Node
 
-	t                testing.TB
-	options          options
-	dir              string   // for the files of the nodes; also identifies the cluster in goroutineLabel
-	seeds            []string // addresses of the first nodes
-	net              *simnet.Net
-	startTime        time.Time
-	goroutineTimeout time.Duration // for the end of all goroutines after the test; only outside a bubble
+	t       testing.TB
+	options options
+	// for the files of the nodes; also identifies the cluster in goroutineLabel
+	dir       string
+	seeds     []string // addresses of the first nodes
+	net       *simnet.Net
+	startTime time.Time
+	// for the end of all goroutines after the test; only outside a bubble
+	goroutineTimeout time.Duration
 }
 
-// Node is a chat.Node with its gRPC server. The embedded chat.Node is nil while the node is stopped.
+// Node is a chat.Node with its gRPC server. The embedded chat.Node is nil while
+// the node is stopped.
 type Node struct {
 	*chat.Node
-	// Name is the host name of the node: n1 for the first node. It is also the node ID, unless the test sets another
-	// ID or calls Move. Addr is the address of the node on the simulated network.
+	// Name is the host name of the node: n1 for the first node. It is also the
+	// node ID, unless the test sets another ID or calls Move. Addr is the
+	// address of the node on the simulated network.
 	Name, Addr string
-	// Options are the options with which the node was started. Changes take effect at the next Restart.
+	// Options are the options with which the node was started. Changes take
+	// effect at the next Restart.
 	Options chat.Options
 
 	cluster *Cluster
@@ -118,39 +131,44 @@ type options struct {
 	onDisk        bool
 }
 
-// WithOptions calls f to change the options of each node before its first start. i is the index of the node in
-// Cluster.Nodes. f is not called for nodes that Add creates later.
+// WithOptions calls f to change the options of each node before its first
+// start. i is the index of the node in Cluster.Nodes. f is not called for nodes
+// that Add creates later.
 func WithOptions(f func(i int, o *chat.Options)) Option {
 	return func(o *options) { o.changeOptions = append(o.changeOptions, f) }
 }
 
-// WithServer calls f at each start of a node to create its gRPC server, for example with the interceptors, limits and
-// services of the host program. Afterwards, chat registers its services on the server. The default is a server
-// without options.
+// WithServer calls f at each start of a node to create its gRPC server, for
+// example with the interceptors, limits and services of the host program.
+// Afterwards, chat registers its services on the server. The default is a
+// server without options.
 func WithServer(f func(*chat.Node) *grpc.Server) Option {
 	return func(o *options) { o.newServer = f }
 }
 
-// WithLogin is for host programs that authenticate the users themselves, see chat.Options.Authenticator. f returns the
-// client option with the credentials of a user. Cluster.Client uses it instead of registering the user and logging in.
+// WithLogin is for host programs that authenticate the users themselves, see
+// chat.Options.Authenticator. f returns the client option with the credentials
+// of a user. Cluster.Client uses it instead of registering the user and logging
+// in.
 func WithLogin(f func(user string) client.Option) Option {
 	return func(o *options) { o.loginOption = f }
 }
 
-// WithClient sets options for all clients, such as client.WithTLS if the servers use TLS.
+// WithClient sets options for all clients, such as client.WithTLS if the
+// servers use TLS.
 func WithClient(opts ...client.Option) Option {
 	return func(o *options) { o.clientOptions = append(o.clientOptions, opts...) }
 }
 
-// OnDisk makes all nodes store their data in files below t.TempDir instead of in memory. Node.Kill then keeps all written
-// data, even if it was not synced.
+// OnDisk makes all nodes store their data in files below t.TempDir instead of
+// in memory. Node.Kill then keeps all written data, even if it was not synced.
 func OnDisk() Option { return func(o *options) { o.onDisk = true } }
 
 // WithLogs writes the logs of the nodes to the log of the test.
 func WithLogs() Option { return func(o *options) { o.logToTest = true } }
 
-// New starts a cluster of n nodes and waits until it is stable, see WaitStable. If n is 0, the cluster has no nodes
-// until the test calls Add.
+// New starts a cluster of n nodes and waits until it is stable, see WaitStable.
+// If n is 0, the cluster has no nodes until the test calls Add.
 func New(t testing.TB, n int, opts ...Option) *Cluster {
 	t.Helper()
 	c := Start(t, n, opts...)
@@ -176,8 +194,9 @@ func Start(t testing.TB, n int, opts ...Option) *Cluster {
 			c.seeds = append(c.seeds, hostAddr(fmt.Sprintf("n%d", i+1)))
 		}
 	}
-	// This cleanup runs before that of t.TempDir, which may hold the data of nodes. It also runs after t.Fatal, so that
-	// no goroutines remain, which would make the bubble panic.
+	// This cleanup runs before that of t.TempDir, which may hold the data of
+	// nodes. It also runs after t.Fatal, so that no goroutines remain, which
+	// would make the bubble panic.
 	t.Cleanup(c.cleanUp)
 	for i := range n {
 		c.Add(func(o *chat.Options) {
@@ -190,8 +209,9 @@ func Start(t testing.TB, n int, opts ...Option) *Cluster {
 	return c
 }
 
-// Add starts another node and returns before the node is ready. By default, the node joins the cluster. change can
-// modify its options before the start, and may be nil.
+// Add starts another node and returns before the node is ready. By default, the
+// node joins the cluster. change can modify its options before the start, and
+// may be nil.
 func (c *Cluster) Add(change func(*chat.Options)) *Node {
 	c.t.Helper()
 	name := fmt.Sprintf("n%d", len(c.Nodes)+1)
@@ -200,7 +220,8 @@ func (c *Cluster) Add(change func(*chat.Options)) *Node {
 	n.Options = chat.Options{
 		NodeID: name, DataDir: dir, Advertise: n.Addr, Seeds: c.seeds,
 		ClusterSecret: bytes.Repeat([]byte("s"), 32), Dial: c.net.Dialer(n.Addr),
-		Limits: chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1}, // tests send without pauses
+		// tests send without pauses
+		Limits: chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},
 	}
 	if c.options.logToTest {
 		n.Options.Logger = zaptest.NewLogger(c.t).Named(name)
@@ -217,7 +238,8 @@ func (c *Cluster) Add(change func(*chat.Options)) *Node {
 	return n
 }
 
-// Restart starts a node that was stopped or killed, with the data on its disk. It returns before the node is ready.
+// Restart starts a node that was stopped or killed, with the data on its disk.
+// It returns before the node is ready.
 func (n *Node) Restart() {
 	n.cluster.t.Helper()
 	n.cluster.runWithLabel(n.createAndStart)
@@ -239,7 +261,8 @@ func (n *Node) createAndStart() {
 	}
 }
 
-// Stop shuts the node down as a host program should: it calls Drain, GracefulStop and Close.
+// Stop shuts the node down as a host program should: it calls Drain,
+// GracefulStop and Close.
 func (n *Node) Stop() {
 	n.cluster.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -251,8 +274,9 @@ func (n *Node) Stop() {
 	n.closeNode()
 }
 
-// Kill simulates a power failure: it closes all connections of the node, stops the node, and discards all data on its
-// in-memory disk that was not synced. Unlike a real power failure, it syncs the replicated state first, because it
+// Kill simulates a power failure: it closes all connections of the node, stops
+// the node, and discards all data on its in-memory disk that was not synced.
+// Unlike a real power failure, it syncs the replicated state first, because it
 // calls Close. A node that stores its data in files keeps all written data.
 func (n *Node) Kill() {
 	n.cluster.t.Helper()
@@ -276,8 +300,9 @@ func (n *Node) Wipe() {
 	}
 }
 
-// Move changes the address of a stopped node to that of another host, such as "spare". The node keeps its ID and its
-// data. Restart starts it at the new address.
+// Move changes the address of a stopped node to that of another host, such as
+// "spare". The node keeps its ID and its data. Restart starts it at the new
+// address.
 func (n *Node) Move(host string) {
 	n.Name, n.Addr = host, hostAddr(host)
 	n.Options.Advertise, n.Options.Dial = n.Addr, n.cluster.net.Dialer(n.Addr)
@@ -300,23 +325,26 @@ func (c *Cluster) cleanUp() {
 		}
 	}
 	if inBubble(c.startTime) {
-		// Simulated time stops when the test function returns. Goroutines that still wait for a timer, such as a
-		// probe of memberlist, must end before.
+		// Simulated time stops when the test function returns. Goroutines that
+		// still wait for a timer, such as a probe of memberlist, must end
+		// before.
 		time.Sleep(time.Minute)
 		return
 	}
 	c.checkGoroutines()
 }
 
-// inBubble reports whether a time is that of a testing/synctest bubble, whose clock starts at the beginning of the
-// year 2000.
+// inBubble reports whether a time is that of a testing/synctest bubble, whose
+// clock starts at the beginning of the year 2000.
 func inBubble(now time.Time) bool { return now.Year() == 2000 }
 
-// goroutineLabel is the pprof label of the cluster's goroutines. Goroutines inherit it from the one that starts them.
+// goroutineLabel is the pprof label of the cluster's goroutines. Goroutines
+// inherit it from the one that starts them.
 const goroutineLabel = "chattest"
 
-// runWithLabel calls f and gives goroutineLabel to the goroutines that f starts. In a bubble it only calls f, because
-// testing/synctest detects leaked goroutines there.
+// runWithLabel calls f and gives goroutineLabel to the goroutines that f
+// starts. In a bubble it only calls f, because testing/synctest detects leaked
+// goroutines there.
 func (c *Cluster) runWithLabel(f func()) {
 	if inBubble(c.startTime) {
 		f()
@@ -325,8 +353,8 @@ func (c *Cluster) runWithLabel(f func()) {
 	pprof.Do(context.Background(), pprof.Labels(goroutineLabel, c.dir), func(context.Context) { f() })
 }
 
-// checkGoroutines waits until the goroutines of the cluster have ended. After goroutineTimeout it fails the test and
-// lists the remaining ones.
+// checkGoroutines waits until the goroutines of the cluster have ended. After
+// goroutineTimeout it fails the test and lists the remaining ones.
 func (c *Cluster) checkGoroutines() {
 	start := time.Now()
 	for {
@@ -352,8 +380,9 @@ func (c *Cluster) checkGoroutines() {
 	}
 }
 
-// WaitStable waits until all running nodes are ready, and then until they have applied the same log entries. The test
-// fails if either wait takes more than five minutes.
+// WaitStable waits until all running nodes are ready, and then until they have
+// applied the same log entries. The test fails if either wait takes more than
+// five minutes.
 func (c *Cluster) WaitStable() {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
@@ -382,8 +411,9 @@ func (c *Cluster) runningNodes() (nodes []*Node) {
 	return nodes
 }
 
-// Leader waits until the cluster has a leader, and returns it. It ignores the nodes in except, for example a leader
-// that was isolated and does not know yet that it has lost its leadership. The test fails after five minutes.
+// Leader waits until the cluster has a leader, and returns it. It ignores the
+// nodes in except, for example a leader that was isolated and does not know yet
+// that it has lost its leadership. The test fails after five minutes.
 func (c *Cluster) Leader(except ...*Node) (leader *Node) {
 	c.t.Helper()
 	c.Until("there is a leader", func() bool {
@@ -414,8 +444,9 @@ func (c *Cluster) Others(except *Node) (others []*Node) {
 	return others
 }
 
-// Until waits until isMet returns true, and returns the elapsed time. The test fails after five minutes, with a
-// message that contains condition, such as "all nodes are ready".
+// Until waits until isMet returns true, and returns the elapsed time. The test
+// fails after five minutes, with a message that contains condition, such as
+// "all nodes are ready".
 func (c *Cluster) Until(condition string, isMet func() bool) time.Duration {
 	c.t.Helper()
 	start := time.Now()
@@ -442,21 +473,24 @@ func (c *Cluster) String() string {
 	return b.String()
 }
 
-// Cut interrupts the network between two nodes, in both directions, until Heal. a and b are the names of the nodes,
-// which may be added later. As with TCP, no data is lost: it arrives after Heal, unless the connection was closed
+// Cut interrupts the network between two nodes, in both directions, until Heal.
+// a and b are the names of the nodes, which may be added later. As with TCP, no
+// data is lost: it arrives after Heal, unless the connection was closed
 // meanwhile.
 func (c *Cluster) Cut(a, b string) { c.net.Cut(hostAddr(a), hostAddr(b)) }
 
-// CutOneWay interrupts only the data that one node sends to another, until Heal. Meanwhile, neither of the two can open
-// a new connection to the other.
+// CutOneWay interrupts only the data that one node sends to another, until
+// Heal. Meanwhile, neither of the two can open a new connection to the other.
 func (c *Cluster) CutOneWay(from, to string) { c.net.CutOneWay(hostAddr(from), hostAddr(to)) }
 
-// Reset closes all connections between two nodes. They can connect again at once.
+// Reset closes all connections between two nodes. They can connect again at
+// once.
 func (c *Cluster) Reset(a, b string) { c.net.Reset(hostAddr(a), hostAddr(b)) }
 
 func hostAddr(name string) string { return name + ".sim:8443" }
 
-// Isolate calls Cut between a node and each other node of the cluster. Clients still reach the node.
+// Isolate calls Cut between a node and each other node of the cluster. Clients
+// still reach the node.
 func (c *Cluster) Isolate(n *Node) {
 	for _, o := range c.Others(n) {
 		c.Cut(n.Name, o.Name)
@@ -466,14 +500,15 @@ func (c *Cluster) Isolate(n *Node) {
 // Heal ends the effects of Cut, CutOneWay and Isolate.
 func (c *Cluster) Heal() { c.net.HealAll() }
 
-// Dialer returns a function that connects to the nodes by their addresses. from is the name of the caller on the
-// simulated network, and can be any name.
+// Dialer returns a function that connects to the nodes by their addresses. from
+// is the name of the caller on the simulated network, and can be any name.
 func (c *Cluster) Dialer(from string) func(ctx context.Context, addr string) (net.Conn, error) {
 	return c.net.Dialer(from)
 }
 
-// Dial returns a client without a session. It knows the addresses of the given nodes, or of all nodes if none are
-// given. The client is closed at the end of the test.
+// Dial returns a client without a session. It knows the addresses of the given
+// nodes, or of all nodes if none are given. The client is closed at the end of
+// the test.
 func (c *Cluster) Dial(nodes ...*Node) *client.Client {
 	c.t.Helper()
 	return c.dialWithOptions(nodes)
@@ -506,8 +541,9 @@ func (c *Cluster) dialWithOptions(nodes []*Node, opts ...client.Option) *client.
 	return cl
 }
 
-// Client returns a client that is logged in as the user. It registers the user with Password if necessary. The client
-// first connects to one of the given nodes, or to any node if none are given. It is closed at the end of the test.
+// Client returns a client that is logged in as the user. It registers the user
+// with Password if necessary. The client first connects to one of the given
+// nodes, or to any node if none are given. It is closed at the end of the test.
 func (c *Cluster) Client(user string, nodes ...*Node) *client.Client {
 	c.t.Helper()
 	if c.options.loginOption != nil {

@@ -32,7 +32,8 @@ func TestCluster_RealTime(t *testing.T) {
 	testFailovers(t)
 }
 
-// TestCluster_PowerCut kills all nodes at once. After the restart, they must have all acknowledged messages.
+// TestCluster_PowerCut kills all nodes at once. After the restart, they must
+// have all acknowledged messages.
 func TestCluster_PowerCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -62,7 +63,8 @@ func TestCluster_PowerCut(t *testing.T) {
 	})
 }
 
-// TestCluster_Disks checks that nodes store files only with OnDisk or with a DataDir of their own.
+// TestCluster_Disks checks that nodes store files only with OnDisk or with a
+// DataDir of their own.
 func TestCluster_Disks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		own := filepath.Join(t.TempDir(), "own")
@@ -122,8 +124,8 @@ func testFailovers(t *testing.T, opts ...Option) {
 	}
 }
 
-// TestNode_WipeAndMove restarts a node with an empty disk and at another address. The node must receive the earlier
-// messages.
+// TestNode_WipeAndMove restarts a node with an empty disk and at another
+// address. The node must receive the earlier messages.
 func TestNode_WipeAndMove(t *testing.T) {
 	heavy.Only(t)
 	for name, opts := range map[string][]Option{"memory": nil, "disk": {OnDisk()}} {
@@ -155,7 +157,8 @@ func TestNode_WipeAndMove(t *testing.T) {
 	}
 }
 
-// recordingTB records the failures of a test. It ignores cleanup functions, so that the test can call them itself.
+// recordingTB records the failures of a test. It ignores cleanup functions, so
+// that the test can call them itself.
 type recordingTB struct {
 	testing.TB
 	errors []string
@@ -166,7 +169,8 @@ func (t *recordingTB) Errorf(format string, args ...any) {
 }
 func (t *recordingTB) Cleanup(func()) {}
 
-// A goroutine that still runs after the test must fail the test, and the failure must name its function.
+// A goroutine that still runs after the test must fail the test, and the
+// failure must name its function.
 func TestCluster_ReportsLeakedGoroutines(t *testing.T) {
 	unblock := make(chan struct{})
 	defer close(unblock)

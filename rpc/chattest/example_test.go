@@ -13,8 +13,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// This test of a host program kills the leader. Afterwards every node must have all acknowledged messages. In a
-// bubble, the test takes a fraction of a second.
+// This test of a host program kills the leader. Afterwards every node must have
+// all acknowledged messages. In a bubble, the test takes a fraction of a
+// second.
 func ExampleNew() {
 	var t *testing.T // of TestOrders(t *testing.T)
 	synctest.Test(t, func(t *testing.T) {
@@ -40,7 +41,8 @@ func ExampleNew() {
 	})
 }
 
-// If a leader is isolated, the other nodes elect a new one. After Heal, the old leader becomes a follower.
+// If a leader is isolated, the other nodes elect a new one. After Heal, the old
+// leader becomes a follower.
 func ExampleCluster_Isolate() {
 	var t *testing.T // of TestFailover(t *testing.T)
 	c := chattest.New(t, 3)
@@ -51,7 +53,8 @@ func ExampleCluster_Isolate() {
 	c.WaitStable()
 }
 
-// A host program calls TestHost with its own server. Its interceptors must accept the calls of other nodes.
+// A host program calls TestHost with its own server. Its interceptors must
+// accept the calls of other nodes.
 func ExampleTestHost() {
 	var t *testing.T // of TestChat(t *testing.T)
 	checkClients := func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {

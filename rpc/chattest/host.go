@@ -15,25 +15,29 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// gracefulStopTimeout is the longest time that a node and its server may take to stop.
+// gracefulStopTimeout is the longest time that a node and its server may take
+// to stop.
 const gracefulStopTimeout = time.Minute
 
-// TestHost checks that chat works with the gRPC server and the options of a host program. Describe them with
-// WithServer, WithOptions, WithLogin and WithClient. Call TestHost from a test of the host program, inside or outside
+// TestHost checks that chat works with the gRPC server and the options of a
+// host program. Describe them with WithServer, WithOptions, WithLogin and
+// WithClient. Call TestHost from a test of the host program, inside or outside
 // synctest.Test. It takes some seconds.
 //
 // It checks that
 //
-//   - three nodes in one process form a cluster through the servers of the host program,
+//   - three nodes in one process form a cluster through the servers of the host
+//     program,
 //   - a caller without credentials cannot list rooms,
-//   - users on different nodes receive each other's messages, once and in order, while the leader is killed and
-//     restarted,
-//   - each server stops gracefully within a minute although clients have open streams,
-//   - nothing is printed, and the flags, the standard logger, the environment and the working directory stay the
-//     same.
+//   - users on different nodes receive each other's messages, once and in
+//     order, while the leader is killed and restarted,
+//   - each server stops gracefully within a minute although clients have open
+//     streams,
+//   - nothing is printed, and the flags, the standard logger, the environment
+//     and the working directory stay the same.
 //
-// During the test, TestHost replaces os.Stdout, os.Stderr and the output of the standard logger. Therefore no parallel
-// test may write to them.
+// During the test, TestHost replaces os.Stdout, os.Stderr and the output of the
+// standard logger. Therefore no parallel test may write to them.
 func TestHost(t testing.TB, opts ...Option) {
 	t.Helper()
 	before := describeProcess(t)
@@ -50,7 +54,8 @@ func TestHost(t testing.TB, opts ...Option) {
 	}
 }
 
-// waitReady waits until all nodes are ready. If a node does not become ready, the test fails with the likely causes.
+// waitReady waits until all nodes are ready. If a node does not become ready,
+// the test fails with the likely causes.
 func waitReady(c *Cluster) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
@@ -62,8 +67,8 @@ func waitReady(c *Cluster) {
 	}
 }
 
-// checkMessaging sends messages between users on all nodes before, during and after a failure of the leader, and
-// checks that each user receives them.
+// checkMessaging sends messages between users on all nodes before, during and
+// after a failure of the leader, and checks that each user receives them.
 func checkMessaging(c *Cluster) {
 	c.t.Helper()
 	isRefused := false
@@ -164,7 +169,8 @@ func checkDrain(c *Cluster) {
 	}
 }
 
-// describeProcess returns the properties of the process that a library must not change.
+// describeProcess returns the properties of the process that a library must not
+// change.
 func describeProcess(t testing.TB) string {
 	t.Helper()
 	dir, err := os.Getwd()
@@ -176,8 +182,9 @@ func describeProcess(t testing.TB) string {
 	return fmt.Sprintf("directory %s, %d flags, log %q %d, environment %q", dir, flags, log.Prefix(), log.Flags(), strings.Join(os.Environ(), " "))
 }
 
-// captureOutput redirects standard output, standard error and the standard logger to a file. The returned function
-// ends this and returns the captured text. It is called at the end of the test if the test has not called it.
+// captureOutput redirects standard output, standard error and the standard
+// logger to a file. The returned function ends this and returns the captured
+// text. It is called at the end of the test if the test has not called it.
 func captureOutput(t testing.TB) func() string {
 	t.Helper()
 	file, err := os.CreateTemp(t.TempDir(), "printed")

@@ -18,7 +18,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// TestHost_Default runs TestHost with a server without options, inside and outside a bubble.
+// TestHost_Default runs TestHost with a server without options, inside and
+// outside a bubble.
 func TestHost_Default(t *testing.T) {
 	t.Run("bubble", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { TestHost(t) }) })
 	t.Run("real time", func(t *testing.T) {
@@ -36,8 +37,9 @@ func TestHost_Interceptors(t *testing.T) {
 	})
 }
 
-// The interceptors of a host program may refuse all calls without credentials, except those that return credentials.
-// Clients must still connect, and discover all nodes once they have credentials.
+// The interceptors of a host program may refuse all calls without credentials,
+// except those that return credentials. Clients must still connect, and
+// discover all nodes once they have credentials.
 func TestHost_RefusesAnonymous(t *testing.T) {
 	for name, opts := range map[string][]Option{
 		"passwords": nil,
@@ -85,8 +87,8 @@ func authorization(ctx context.Context) string {
 	return strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), "")
 }
 
-// newPeerInterceptor returns an interceptor that accepts all streams, except those of other nodes if refusePeers is
-// set.
+// newPeerInterceptor returns an interceptor that accepts all streams, except
+// those of other nodes if refusePeers is set.
 func newPeerInterceptor(refusePeers bool) grpc.StreamServerInterceptor {
 	return func(srv any, s grpc.ServerStream, i *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 		if chat.IsPeerMethod(i.FullMethod) && refusePeers {
@@ -96,7 +98,8 @@ func newPeerInterceptor(refusePeers bool) grpc.StreamServerInterceptor {
 	}
 }
 
-// failingTB records the failures of a test. Fatal and Fatalf panic to end the test.
+// failingTB records the failures of a test. Fatal and Fatalf panic to end the
+// test.
 type failingTB struct {
 	testing.TB
 	failures string
@@ -110,7 +113,8 @@ func (f *failingTB) Error(args ...any)                 { f.failures += fmt.Sprin
 func (f *failingTB) Fatal(args ...any)                 { f.Error(args...); panic(f) }
 func (f *failingTB) Fatalf(format string, args ...any) { f.Errorf(format, args...); panic(f) }
 
-// TestHost must report each of these mistakes of a host program, in words that name the cause.
+// TestHost must report each of these mistakes of a host program, in words that
+// name the cause.
 func TestHost_ReportsMistakes(t *testing.T) {
 	heavy.Only(t)
 	for name, tt := range map[string]struct {

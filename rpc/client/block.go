@@ -6,10 +6,12 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Block keeps another user from writing to this user, from inviting or mentioning this user, and from seeing when this user is
-// online. This user no longer receives or lists the messages of the other one in any room, but they still count as unread,
-// and as mentions if they mention everyone.
-// Errors: ErrNoSuchUser, ErrInvalid for the own name, ErrLimit for more than 1,000 users.
+// Block keeps another user from writing to this user, from inviting or
+// mentioning this user, and from seeing when this user is online. This user no
+// longer receives or lists the messages of the other one in any room, but they
+// still count as unread, and as mentions if they mention everyone. Errors:
+// ErrNoSuchUser, ErrInvalid for the own name, ErrLimit for more than 1,000
+// users.
 func (c *Client) Block(ctx context.Context, user string) error { return c.setBlocked(ctx, user, true) }
 
 // Unblock ends a block. Errors: ErrNoSuchUser.

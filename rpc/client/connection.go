@@ -23,8 +23,9 @@ const (
 	// each replaceInterval.
 	replaceBurst    = 8
 	replaceInterval = 10 * time.Second
-	// minLargeRead separates the packets of a large message from pings and other
-	// control frames. It is below the default segment size of TCP (RFC 9293).
+	// minLargeRead separates the packets of a large message from pings and
+	// other control frames. It is below the default segment size of TCP (RFC
+	// 9293).
 	minLargeRead = 500
 )
 
@@ -33,7 +34,8 @@ type connection struct {
 	*grpc.ClientConn
 	endpoint *endpoint
 
-	lastProgress atomic.Int64 // of an incomplete message or handshake, in nanoseconds since 1970; or 0
+	// of an incomplete message or handshake, in nanoseconds since 1970; or 0
+	lastProgress atomic.Int64
 
 	// The mu of endpointList guards the fields below.
 	calls        int         // calls and subscriptions in progress
@@ -106,7 +108,8 @@ func (l *endpointList) leaveIfUselessLocked(ep *endpoint) {
 		ep.conn, ep.slowConn, conn.failingSince = nil, conn, time.Time{}
 	case state == connectivity.Connecting && conn.lastFailure.timedOut:
 		l.retireLocked(&ep.conn)
-	case state != connectivity.Ready || !conn.lastFailure.wasOpen: // gRPC dials again, or has just done so
+	case state != connectivity.Ready || !conn.lastFailure.wasOpen:
+		// gRPC dials again, or has just done so
 		conn.failingSince = time.Time{}
 	case ep.isNode && !conn.lastFailure.timedOut: // a new connection would reach the same node
 	case ep.allowReplacementLocked():
@@ -148,7 +151,8 @@ func (l *endpointList) closeIfUnusedLocked(conn *connection) {
 
 // isReceiving reports whether a large message or the handshake is arriving on
 // the connection. On a slow link, that can take longer than any timeout, and
-// gRPC shows only complete messages. So timeouts wait while isReceiving is true.
+// gRPC shows only complete messages. So timeouts wait while isReceiving is
+// true.
 func (c *connection) isReceiving() bool {
 	return time.Since(time.Unix(0, c.lastProgress.Load())) < answerTimeout
 }

@@ -10,30 +10,33 @@ import (
 )
 
 const (
-	// discoveryInterval is the mean time between two requests for the nodes of the cluster while no node
-	// fails.
+	// discoveryInterval is the mean time between two requests for the nodes of
+	// the cluster while no node fails.
 	discoveryInterval = 10 * time.Minute
-	// minDiscoveryPause is the time between two requests if a node has failed. It doubles, up to
-	// maxDiscoveryPause, while no node is ready.
+	// minDiscoveryPause is the time between two requests if a node has failed.
+	// It doubles, up to maxDiscoveryPause, while no node is ready.
 	minDiscoveryPause = time.Second
 	maxDiscoveryPause = time.Minute
 )
 
-// discoverNodes keeps the endpoints up to date until the client is closed, so that the client finds the
-// cluster after all of its nodes were replaced. It requests the nodes when one of them could not serve a
-// call, and otherwise about every discoveryInterval. Calls do not wait for it.
+// discoverNodes keeps the endpoints up to date until the client is closed, so
+// that the client finds the cluster after all of its nodes were replaced. It
+// requests the nodes when one of them could not serve a call, and otherwise
+// about every discoveryInterval. Calls do not wait for it.
 func (c *Client) discoverNodes() {
 	for c.ctx.Err() == nil {
-		timer := time.NewTimer(discoveryInterval/2 + rand.N(discoveryInterval)) // clients must not ask all at once
+		// clients must not ask all at once
+		timer := time.NewTimer(discoveryInterval/2 + rand.N(discoveryInterval))
 		select {
 		case <-c.endpoints.failed:
 		case <-timer.C:
 		case <-c.ctx.Done():
 		}
 		timer.Stop()
-		// The first request is sent at once, because a node that is shutting down knows its successors and
-		// cannot be asked later. It uses only open connections, because the calls that have failed connect
-		// to another node anyway. The next request can use that connection.
+		// The first request is sent at once, because a node that is shutting
+		// down knows its successors and cannot be asked later. It uses only
+		// open connections, because the calls that have failed connect to
+		// another node anyway. The next request can use that connection.
 		pause := minDiscoveryPause
 		for !c.requestNodes(pause > minDiscoveryPause) && sleepContext(c.ctx, pause) {
 			pause = min(2*pause, maxDiscoveryPause)
@@ -42,8 +45,9 @@ func (c *Client) discoverNodes() {
 	}
 }
 
-// requestNodes asks one node after another for the nodes of the cluster, until one that is ready has
-// answered. It returns false if it should be repeated, because no node is ready.
+// requestNodes asks one node after another for the nodes of the cluster, until
+// one that is ready has answered. It returns false if it should be repeated,
+// because no node is ready.
 func (c *Client) requestNodes(mayConnect bool) bool {
 	wasRefused := false // for example by an interceptor of the host program
 	for tried := map[*endpoint]bool{}; c.ctx.Err() == nil; {
@@ -65,8 +69,9 @@ func (c *Client) requestNodes(mayConnect bool) bool {
 	return wasRefused
 }
 
-// updateEndpoints adds the nodes in a status to the endpoints. If the status is from a ready node, it
-// also removes discovered endpoints that have left the cluster.
+// updateEndpoints adds the nodes in a status to the endpoints. If the status is
+// from a ready node, it also removes discovered endpoints that have left the
+// cluster.
 func (c *Client) updateEndpoints(status *chatpb.GetStatusResponse) {
 	var addrs []string
 	for _, server := range status.Servers {
@@ -79,8 +84,9 @@ func (c *Client) updateEndpoints(status *chatpb.GetStatusResponse) {
 	}
 }
 
-// addServers adds the servers in the trailer of a stream to the endpoints. A node that shuts down or was
-// removed names them, because the client may not be able to ask it later.
+// addServers adds the servers in the trailer of a stream to the endpoints. A
+// node that shuts down or was removed names them, because the client may not be
+// able to ask it later.
 func (c *Client) addServers(trailer metadata.MD) {
 	if addrs := trailer.Get("chat-servers"); len(addrs) > 0 && !c.options.noDiscovery {
 		c.endpoints.update(addrs, false)

@@ -20,7 +20,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// replaceableCluster is a fakeCluster whose nodes share a log and can be replaced.
+// replaceableCluster is a fakeCluster whose nodes share a log and can be
+// replaced.
 type replaceableCluster struct {
 	*fakeCluster
 	log fakeLog
@@ -36,7 +37,8 @@ type replaceableNode struct {
 	lastList []string // servers at the time when the node left
 }
 
-// state returns the servers that a node knows, and the reason why it refuses calls.
+// state returns the servers that a node knows, and the reason why it refuses
+// calls.
 func (c *replaceableCluster) state(n *replaceableNode) (addrs []string, left error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,9 +114,10 @@ func (l *fakeLog) len() int {
 	return len(l.applied)
 }
 
-// A client with one login continues while all nodes are replaced, again and again: no send fails, and
-// the subscription gets each message once. In the end, the client knows only the members of the cluster
-// and the nodes of its first list.
+// A client with one login continues while all nodes are replaced, again and
+// again: no send fails, and the subscription gets each message once. In the
+// end, the client knows only the members of the cluster and the nodes of its
+// first list.
 func TestDiscovery_AllNodesReplaced(t *testing.T) {
 	removed := func(c *replaceableCluster, i int) { c.removeNode(i, chaterr.ErrNodeRemoved) }
 	shutDown := func(c *replaceableCluster, i int) {
@@ -125,8 +128,10 @@ func TestDiscovery_AllNodesReplaced(t *testing.T) {
 	cutOff := func(c *replaceableCluster, i int) { c.net.Cut("client", c.removeNode(i, chaterr.ErrClosed).addr) }
 	for name, tt := range map[string]struct {
 		remove func(c *replaceableCluster, i int)
-		last   bool          // the client's node is the last of three to leave, so the client has noticed nothing
-		took   time.Duration // upper limit for a send
+		// the client's node is the last of three to leave, so the client has
+		// noticed nothing
+		last bool
+		took time.Duration // upper limit for a send
 	}{
 		"removed":         {removed, false, 0},
 		"removed, last":   {removed, true, steadyRetryDelay},
@@ -177,7 +182,8 @@ func sameElements(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// A client without calls requests the nodes rarely, and finds those that have replaced the others.
+// A client without calls requests the nodes rarely, and finds those that have
+// replaced the others.
 func TestDiscovery_IdleClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFakeCluster(t)
@@ -198,8 +204,9 @@ func TestDiscovery_IdleClient(t *testing.T) {
 	})
 }
 
-// While no node serves a subscription, the client requests the nodes at a limited rate, and only from one
-// node at a time. Close does not wait for an answer.
+// While no node serves a subscription, the client requests the nodes at a
+// limited rate, and only from one node at a time. Close does not wait for an
+// answer.
 func TestDiscovery_LimitedRate(t *testing.T) {
 	ready, notReady := newStatus(true, "n1:1", "n2:1", "n3:1"), newStatus(false, "n1:1", "n2:1", "n3:1")
 	for name, tt := range map[string]struct {
@@ -231,7 +238,9 @@ func TestDiscovery_LimitedRate(t *testing.T) {
 						requests.Add(1)
 						inProgress.Add(1)
 						defer inProgress.Add(-1)
-						time.Sleep(time.Millisecond) // a request that the client has just abandoned ends meanwhile
+						// a request that the client has just abandoned ends
+						// meanwhile
+						time.Sleep(time.Millisecond)
 						if inProgress.Load() > 1 {
 							t.Error("two requests at the same time")
 						}
@@ -259,8 +268,9 @@ func TestDiscovery_LimitedRate(t *testing.T) {
 	}
 }
 
-// update removes an endpoint only if it was discovered, if no call uses it, and if it is missing from a
-// current list. Endpoints that are not listed come last, but the preferred one stays first.
+// update removes an endpoint only if it was discovered, if no call uses it, and
+// if it is missing from a current list. Endpoints that are not listed come
+// last, but the preferred one stays first.
 func TestEndpointList_Update(t *testing.T) {
 	l := endpointList{dial: (&Client{}).dialNode}
 	update := func(current bool, servers []string, want ...string) {
@@ -289,8 +299,8 @@ func TestEndpointList_Update(t *testing.T) {
 	}
 }
 
-// When a node shuts down, its streams name the servers of the cluster, which the client could not ask for
-// any more.
+// When a node shuts down, its streams name the servers of the cluster, which
+// the client could not ask for any more.
 func TestDiscovery_StreamTrailer(t *testing.T) {
 	subscribe := func(ctx context.Context, cl *Client) error {
 		_, err := cl.Subscribe(ctx, SubscribeOptions{})

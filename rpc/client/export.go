@@ -11,8 +11,10 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Export writes the data of this user to w: profile, sessions, rooms, own messages, reactions, reports and lists. Each line is
-// a chatpb.ExportRecord in JSON. Export continues on another node if one fails. After an error, the output is incomplete.
+// Export writes the data of this user to w: profile, sessions, rooms, own
+// messages, reactions, reports and lists. Each line is a chatpb.ExportRecord in
+// JSON. Export continues on another node if one fails. After an error, the
+// output is incomplete.
 func (c *Client) Export(ctx context.Context, w io.Writer) error {
 	records := listPages(func(token string) ([]*chatpb.ExportRecord, string, error) {
 		resp, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.ExportAccount, &chatpb.ExportAccountRequest{PageToken: token})

@@ -17,34 +17,41 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// maxRoomLoads is the number of rooms that Client.Mirror loads at the same time.
+// maxRoomLoads is the number of rooms that Client.Mirror loads at the same
+// time.
 const maxRoomLoads = 16
 
 // MirrorOptions configures a Mirror.
 type MirrorOptions struct {
-	// Recent is the number of messages that the mirror holds of each room. Zero means 50. Mirror.Load changes it for
-	// one room.
+	// Recent is the number of messages that the mirror holds of each room. Zero
+	// means 50. Mirror.Load changes it for one room.
 	Recent int
-	// User is the name of this user, as in Account.Name. It is only necessary if this client has not called Login.
+	// User is the name of this user, as in Account.Name. It is only necessary
+	// if this client has not called Login.
 	User string
-	// OnLive is called when the connection is lost or restored, see SubscribeOptions.
+	// OnLive is called when the connection is lost or restored, see
+	// SubscribeOptions.
 	OnLive func(live bool)
-	// RoomSignals, PresenceUsers and Away are as in SubscribeOptions. Mirror.Next returns the signals, and does not store them.
+	// RoomSignals, PresenceUsers and Away are as in SubscribeOptions.
+	// Mirror.Next returns the signals, and does not store them.
 	RoomSignals   bool
 	PresenceUsers []string
 	Away          bool
 }
 
-// Mirror is a local copy of the rooms and followed threads of this user and of their newest messages, for programs with a
-// chat window. It changes only in Next and All, which apply the events of a subscription. A program that iterates over All has a
-// current copy, and can draw it after each change.
+// Mirror is a local copy of the rooms and followed threads of this user and of
+// their newest messages, for programs with a chat window. It changes only in
+// Next and All, which apply the events of a subscription. A program that
+// iterates over All has a current copy, and can draw it after each change.
 //
-// A few fields are older than in the results of Client.Room: Members, and for a room to which this user is invited all
-// fields that have changed since the invitation. Room.LastMessage and Message.Quoted are always nil. Messages of
-// blocked users are counted only when another message follows them. The name of a deleted account remains until the mirror reads
-// the room again.
+// A few fields are older than in the results of Client.Room: Members, and for a
+// room to which this user is invited all fields that have changed since the
+// invitation. Room.LastMessage and Message.Quoted are always nil. Messages of
+// blocked users are counted only when another message follows them. The name of
+// a deleted account remains until the mirror reads the room again.
 //
-// A Mirror is safe for concurrent use. Do not modify the slices in the messages that it returns.
+// A Mirror is safe for concurrent use. Do not modify the slices in the messages
+// that it returns.
 type Mirror struct {
 	client *Client
 	user   string
@@ -63,8 +70,9 @@ type mirroredRoom struct {
 	limit    int       // maximum number of messages
 }
 
-// Mirror loads the rooms of this user and their newest messages. The mirror lasts until Close, or until the session
-// ends; ctx limits only the call of Mirror. Errors: as for Subscribe, and ErrInvalid if MirrorOptions.User is
+// Mirror loads the rooms of this user and their newest messages. The mirror
+// lasts until Close, or until the session ends; ctx limits only the call of
+// Mirror. Errors: as for Subscribe, and ErrInvalid if MirrorOptions.User is
 // necessary.
 func (c *Client) Mirror(ctx context.Context, opts MirrorOptions) (*Mirror, error) {
 	m := &Mirror{
@@ -88,12 +96,13 @@ func (c *Client) Mirror(ctx context.Context, opts MirrorOptions) (*Mirror, error
 // Close ends the subscription of the mirror. The copy remains readable.
 func (m *Mirror) Close() error { return m.events.Close() }
 
-// Next waits for the next change, applies it to the copy and returns it. If the mirror has read a room again, for
-// example because this user has joined it, the event has only the kind RoomChanged and the RoomID. Rooms does not
+// Next waits for the next change, applies it to the copy and returns it. If the
+// mirror has read a room again, for example because this user has joined it,
+// the event has only the kind RoomChanged and the RoomID. Rooms does not
 // contain the room if this user is no longer a member.
 //
-// If ctx ends, Next returns its error and may be called again. Other errors are final: ErrUnauthenticated if the
-// session has ended, ErrClosed after Close.
+// If ctx ends, Next returns its error and may be called again. Other errors are
+// final: ErrUnauthenticated if the session has ended, ErrClosed after Close.
 func (m *Mirror) Next(ctx context.Context) (Event, error) {
 	select {
 	case m.turn <- struct{}{}:
@@ -109,7 +118,8 @@ func (m *Mirror) Next(ctx context.Context) (Event, error) {
 		if ok || err != nil {
 			return e, err
 		}
-		// There are no more events at the moment. So a room is read once after many changes.
+		// There are no more events at the moment. So a room is read once after
+		// many changes.
 		room, err := m.loadStaleRoom(ctx, true)
 		switch {
 		case err == nil && room != "":
@@ -128,18 +138,18 @@ func (m *Mirror) Next(ctx context.Context) (Event, error) {
 	}
 }
 
-// All returns the changes as a sequence, see Next. The sequence ends when ctx ends. Any other error is its last
-// element.
+// All returns the changes as a sequence, see Next. The sequence ends when ctx
+// ends. Any other error is its last element.
 func (m *Mirror) All(ctx context.Context) iter.Seq2[Event, error] { return allEvents(ctx, m.Next) }
 
-// Rooms returns the rooms of this user, and those to which this user is invited. The room with the newest message is
-// first.
+// Rooms returns the rooms of this user, and those to which this user is
+// invited. The room with the newest message is first.
 func (m *Mirror) Rooms() []Room {
 	return slices.DeleteFunc(m.sortedRooms(), func(r Room) bool { return r.Kind == Thread })
 }
 
-// Threads returns the threads that this user follows. The thread with the newest message is first. Client.History reads other
-// threads.
+// Threads returns the threads that this user follows. The thread with the
+// newest message is first. Client.History reads other threads.
 func (m *Mirror) Threads() []Room {
 	return slices.DeleteFunc(m.sortedRooms(), func(r Room) bool { return r.Kind != Thread })
 }
@@ -157,7 +167,8 @@ func (m *Mirror) sortedRooms() []Room {
 	return rooms
 }
 
-// Messages returns the newest messages of a room, oldest first. Client.History returns older ones.
+// Messages returns the newest messages of a room, oldest first. Client.History
+// returns older ones.
 func (m *Mirror) Messages(roomID string) []Message {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -167,8 +178,8 @@ func (m *Mirror) Messages(roomID string) []Message {
 	return nil
 }
 
-// Unread returns the number of unread messages in all rooms and threads that are not muted, and how many of them
-// mention this user or everyone.
+// Unread returns the number of unread messages in all rooms and threads that
+// are not muted, and how many of them mention this user or everyone.
 func (m *Mirror) Unread() (messages, mentions uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -181,8 +192,9 @@ func (m *Mirror) Unread() (messages, mentions uint64) {
 	return messages, mentions
 }
 
-// Load makes the mirror hold the newest n messages of a room instead of MirrorOptions.Recent, for example when the user
-// scrolls up. It does not wait: Next reads the messages and returns RoomChanged.
+// Load makes the mirror hold the newest n messages of a room instead of
+// MirrorOptions.Recent, for example when the user scrolls up. It does not wait:
+// Next reads the messages and returns RoomChanged.
 func (m *Mirror) Load(roomID string, n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -225,8 +237,9 @@ func (m *Mirror) markStale(rooms iter.Seq2[Room, error]) error {
 	return nil
 }
 
-// markThreadsStale makes the mirror read the followed threads of a room, or of all rooms for an empty ID. There are no events for
-// the threads that the user gains or loses together with a room or its history.
+// markThreadsStale makes the mirror read the followed threads of a room, or of
+// all rooms for an empty ID. There are no events for the threads that the user
+// gains or loses together with a room or its history.
 func (m *Mirror) markThreadsStale(ctx context.Context, roomID string) error {
 	m.mu.Lock()
 	for id, r := range m.rooms {
@@ -242,11 +255,13 @@ func (m *Mirror) markThreadsStale(ctx context.Context, roomID string) error {
 	return err
 }
 
-// loadStaleRoom reads one of the stale rooms and returns its ID, or "" if there is none. With withThreads, the threads of the
-// room become stale if its messages are.
+// loadStaleRoom reads one of the stale rooms and returns its ID, or "" if there
+// is none. With withThreads, the threads of the room become stale if its
+// messages are.
 //
-// The result includes all events that the subscription has received, and perhaps later changes. Their events are then
-// applied again. This is harmless, because the last event of each object has its current state.
+// The result includes all events that the subscription has received, and
+// perhaps later changes. Their events are then applied again. This is harmless,
+// because the last event of each object has its current state.
 func (m *Mirror) loadStaleRoom(ctx context.Context, withThreads bool) (id string, err error) {
 	m.mu.Lock()
 	var withMessages bool
@@ -306,7 +321,8 @@ func (m *Mirror) loadMessages(ctx context.Context, roomID string, limit int) (me
 	return messages, nil
 }
 
-// apply changes the copy according to an event. If the event does not contain enough for that, the room becomes stale.
+// apply changes the copy according to an event. If the event does not contain
+// enough for that, the room becomes stale.
 func (m *Mirror) apply(e *Event) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -357,8 +373,8 @@ func (r *mirroredRoom) find(seq uint64) (i int, ok bool) {
 	return slices.BinarySearchFunc(r.messages, seq, func(m Message, seq uint64) int { return cmp.Compare(m.Seq, seq) })
 }
 
-// addMessage adds a new message. The room may have been read after the message was sent: then the counts include it
-// already.
+// addMessage adds a new message. The room may have been read after the message
+// was sent: then the counts include it already.
 func (r *mirroredRoom) addMessage(m Message, user string) {
 	if i, ok := r.find(m.Seq); !ok {
 		r.messages = slices.Insert(r.messages, i, m)
@@ -378,7 +394,8 @@ func (r *mirroredRoom) addMessage(m Message, user string) {
 	}
 }
 
-// replaceMessage replaces a message that the mirror holds. reactions are the current ones of a user.
+// replaceMessage replaces a message that the mirror holds. reactions are the
+// current ones of a user.
 func (r *mirroredRoom) replaceMessage(m Message, reactions UserReactions, user string) {
 	i, ok := r.find(m.Seq)
 	if !ok {

@@ -9,12 +9,14 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// NotificationSettings determine which messages of a room notify this user. They change no count of the room.
+// NotificationSettings determine which messages of a room notify this user.
+// They change no count of the room.
 type NotificationSettings struct {
-	Level        NotificationLevel
-	MuteEndTime  time.Time // until this time, no message notifies the user
-	MarkedUnread bool      // the user has marked the room as unread; MarkRead and Send clear the mark
-	Favorite     bool      // programs show the room before others
+	Level       NotificationLevel
+	MuteEndTime time.Time // until this time, no message notifies the user
+	// the user has marked the room as unread; MarkRead and Send clear the mark
+	MarkedUnread bool
+	Favorite     bool // programs show the room before others
 }
 
 // Muted reports whether no message notifies the user at the moment.
@@ -26,9 +28,11 @@ func (s NotificationSettings) Muted() bool {
 type NotificationLevel int
 
 const (
-	// NotifyDefault is NotifyAll in threads and in rooms of up to 100 members, and NotifyMentions in larger rooms.
+	// NotifyDefault is NotifyAll in threads and in rooms of up to 100 members,
+	// and NotifyMentions in larger rooms.
 	NotifyDefault NotificationLevel = iota
-	// NotifyAll selects all messages except silent ones. In rooms of more than 1,000 members, it is NotifyMentions.
+	// NotifyAll selects all messages except silent ones. In rooms of more than
+	// 1,000 members, it is NotifyMentions.
 	NotifyAll
 	// NotifyMentions selects the messages that mention the user or everyone.
 	NotifyMentions
@@ -36,8 +40,9 @@ const (
 	NotifyNone
 )
 
-// UpdateNotificationSettings replaces the settings of this user for a room, on all devices. Room.Notifications has the current
-// ones. Errors: ErrNoSuchRoom, ErrNotMember, ErrInvalid.
+// UpdateNotificationSettings replaces the settings of this user for a room, on
+// all devices. Room.Notifications has the current ones. Errors: ErrNoSuchRoom,
+// ErrNotMember, ErrInvalid.
 func (c *Client) UpdateNotificationSettings(ctx context.Context, roomID string, s NotificationSettings) error {
 	settings := &chatpb.NotificationSettings{Level: chatpb.NotificationLevel(s.Level), MarkedUnread: s.MarkedUnread, Favorite: s.Favorite}
 	if !s.MuteEndTime.IsZero() {

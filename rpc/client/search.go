@@ -10,22 +10,28 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// SearchQuery restricts a search. The zero value selects all messages that this user can read.
+// SearchQuery restricts a search. The zero value selects all messages that this
+// user can read.
 type SearchQuery struct {
-	// In is a room with its threads, or one thread. The zero value means all rooms of this user.
+	// In is a room with its threads, or one thread. The zero value means all
+	// rooms of this user.
 	In Target
 	// Sender is the name of a user. Empty means all users.
 	Sender string
-	// Start and End are bounds for Message.Time. Start is inclusive and End is exclusive. Zero means no bound.
+	// Start and End are bounds for Message.Time. Start is inclusive and End is
+	// exclusive. Zero means no bound.
 	Start, End time.Time
 }
 
-// Search returns the messages that contain all words in their text or in the names of their files, newest first. The replies in
-// a thread are sorted at the place of their root message. Search compares whole words, and ignores case and punctuation. Words
-// in double quotes must follow each other. words has at most 256 bytes and 16 words or quotations, and may be empty.
+// Search returns the messages that contain all words in their text or in the
+// names of their files, newest first. The replies in a thread are sorted at the
+// place of their root message. Search compares whole words, and ignores case
+// and punctuation. Words in double quotes must follow each other. words has at
+// most 256 bytes and 16 words or quotations, and may be empty.
 //
-// Search omits the same messages as History, and deleted ones. It fetches one page at a time while the caller iterates. An
-// error ends the sequence. Errors: ErrInvalid, and those of History for SearchQuery.In.
+// Search omits the same messages as History, and deleted ones. It fetches one
+// page at a time while the caller iterates. An error ends the sequence. Errors:
+// ErrInvalid, and those of History for SearchQuery.In.
 func (c *Client) Search(ctx context.Context, words string, q SearchQuery) iter.Seq2[Message, error] {
 	return listPages(func(token string) ([]*chatpb.Message, string, error) {
 		req := &chatpb.SearchMessagesRequest{Words: words, Sender: q.Sender, PageToken: token}

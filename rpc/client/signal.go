@@ -8,11 +8,14 @@ import (
 )
 
 const (
-	// Typing is the name of the signal that says that a user is writing a message.
+	// Typing is the name of the signal that says that a user is writing a
+	// message.
 	Typing = "typing"
-	// TypingInterval is the time after which a program sends Typing again if the user still writes.
+	// TypingInterval is the time after which a program sends Typing again if
+	// the user still writes.
 	TypingInterval = 3 * time.Second
-	// TypingTimeout is how long a program shows Typing, unless a message of the user arrives earlier.
+	// TypingTimeout is how long a program shows Typing, unless a message of the
+	// user arrives earlier.
 	TypingTimeout = 6 * time.Second
 )
 
@@ -22,23 +25,28 @@ type Signal struct {
 	Data []byte
 }
 
-// SendSignal sends a notice to the other members of a room who have a subscription with RoomSignals at this moment. name is Typing
-// or a name of the program, with 1 to 32 of the characters a-z, 0-9, ".", "_" and "-". data has at most 1,024 bytes.
+// SendSignal sends a notice to the other members of a room who have a
+// subscription with RoomSignals at this moment. name is Typing or a name of the
+// program, with 1 to 32 of the characters a-z, 0-9, ".", "_" and "-". data has
+// at most 1,024 bytes.
 //
-// Signals are not stored. If a node fails, a signal may be lost or arrive twice. Nobody receives a signal for a direct room or a
-// thread that does not exist yet. A user can send 50 signals at once, and then 10 per second.
+// Signals are not stored. If a node fails, a signal may be lost or arrive
+// twice. Nobody receives a signal for a direct room or a thread that does not
+// exist yet. A user can send 50 signals at once, and then 10 per second.
 //
-// Errors: ErrNoSuchRoom, ErrNoSuchUser, ErrNoSuchMessage, ErrNotMember, ErrNotAllowed if this user may not send messages to the
-// room, ErrLimit if it has more than 100 members, ErrRateLimited.
+// Errors: ErrNoSuchRoom, ErrNoSuchUser, ErrNoSuchMessage, ErrNotMember,
+// ErrNotAllowed if this user may not send messages to the room, ErrLimit if it
+// has more than 100 members, ErrRateLimited.
 func (c *Client) SendSignal(ctx context.Context, to Target, name string, data []byte) error {
 	_, err := callUnary(ctx, c, chatpb.NewEventServiceClient, chatpb.EventServiceClient.SendSignal,
 		&chatpb.SendSignalRequest{Target: to.proto(), Name: name, Data: data})
 	return err
 }
 
-// IsSignal reports whether events of this kind are short-lived. A subscription delivers them only if its options ask for them, and
-// does not deliver those that it has missed. Their Cursor is the current one of the subscription, and their Time is that of their
-// arrival.
+// IsSignal reports whether events of this kind are short-lived. A subscription
+// delivers them only if its options ask for them, and does not deliver those
+// that it has missed. Their Cursor is the current one of the subscription, and
+// their Time is that of their arrival.
 func (k EventKind) IsSignal() bool {
 	return k == PresenceChanged || k == SignalSent || k == MemberRead
 }

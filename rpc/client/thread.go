@@ -7,14 +7,14 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Threads lists the threads of a room, in the order of their root messages. An error ends the sequence. Errors: ErrNoSuchRoom,
-// ErrNotMember.
+// Threads lists the threads of a room, in the order of their root messages. An
+// error ends the sequence. Errors: ErrNoSuchRoom, ErrNotMember.
 func (c *Client) Threads(ctx context.Context, roomID string) iter.Seq2[Room, error] {
 	return c.listThreads(ctx, roomID, false)
 }
 
-// FollowedThreads lists the threads that this user follows in all rooms, with their unread counts, oldest first. An error ends
-// the sequence.
+// FollowedThreads lists the threads that this user follows in all rooms, with
+// their unread counts, oldest first. An error ends the sequence.
 func (c *Client) FollowedThreads(ctx context.Context) iter.Seq2[Room, error] {
 	return c.listThreads(ctx, "", true)
 }
@@ -27,13 +27,15 @@ func (c *Client) listThreads(ctx context.Context, roomID string, onlyFollowed bo
 	}, toRoom)
 }
 
-// Follow makes this user receive the events of a thread, with the default notification settings. The user stops following a
-// thread after beginning to follow 1,000 others. Errors: ErrNoSuchRoom, ErrNotMember.
+// Follow makes this user receive the events of a thread, with the default
+// notification settings. The user stops following a thread after beginning to
+// follow 1,000 others. Errors: ErrNoSuchRoom, ErrNotMember.
 func (c *Client) Follow(ctx context.Context, threadID string) error {
 	return c.UpdateNotificationSettings(ctx, threadID, NotificationSettings{})
 }
 
-// Unfollow makes this user stop following a thread, until the user replies or is mentioned there. Errors: as for Follow.
+// Unfollow makes this user stop following a thread, until the user replies or
+// is mentioned there. Errors: as for Follow.
 func (c *Client) Unfollow(ctx context.Context, threadID string) error {
 	return c.UpdateNotificationSettings(ctx, threadID, NotificationSettings{Level: NotifyNone})
 }

@@ -42,8 +42,8 @@ func (s *serviceMux) unaryHandler(path string, m grpc.MethodDesc, service any) h
 	return connect.NewUnaryHandler(path, call, s.handlerOptions)
 }
 
-// newCallContext returns the context of a gRPC call. It has the request headers as metadata, and the address and the TLS
-// state of the caller.
+// newCallContext returns the context of a gRPC call. It has the request headers
+// as metadata, and the address and the TLS state of the caller.
 func newCallContext(ctx context.Context, header http.Header, addr string, t *transportStream) context.Context {
 	md := make(metadata.MD, len(header))
 	for k, values := range header {
@@ -63,7 +63,8 @@ func newCallContext(ctx context.Context, header http.Header, addr string, t *tra
 	return grpc.NewContextWithServerTransportStream(ctx, t)
 }
 
-// decodeBinary decodes the values of a header whose name ends with "-bin", which gRPC encodes. It omits invalid values.
+// decodeBinary decodes the values of a header whose name ends with "-bin",
+// which gRPC encodes. It omits invalid values.
 func decodeBinary(values []string) (decoded []string) {
 	for _, v := range values {
 		if data, err := connect.DecodeBinaryHeader(v); err == nil {

@@ -14,15 +14,16 @@ import (
 	"example.com/chat/internal/grpcerr"
 )
 
-// message is a request or a response. Only the gRPC method knows the type of a request, so the request remains encoded
-// until the method decodes it.
+// message is a request or a response. Only the gRPC method knows the type of a
+// request, so the request remains encoded until the method decodes it.
 type message struct {
 	value proto.Message // of a response
 	data  []byte        // of a request
 	codec codec         // of a request
 }
 
-// decode decodes a request into a message of its type. A request without data has no fields.
+// decode decodes a request into a message of its type. A request without data
+// has no fields.
 func (m *message) decode(ctx context.Context, to any) error {
 	if len(m.data) == 0 {
 		return nil
@@ -45,7 +46,8 @@ type codec struct {
 
 var _ connect.Codec = codec{}
 
-// newProtoCodec returns the binary format. It ignores unknown fields, so that a newer client can call an older node.
+// newProtoCodec returns the binary format. It ignores unknown fields, so that a
+// newer client can call an older node.
 func newProtoCodec(turns codingTurns) codec {
 	return codec{"proto", proto.MarshalOptions{}.MarshalAppend, proto.Unmarshal, turns}
 }
@@ -55,11 +57,13 @@ func newJSONCodec(name string, turns codingTurns) codec {
 	return codec{name, protojson.MarshalOptions{}.MarshalAppend, unmarshalJSON, turns}
 }
 
-// maxJSONValues and maxJSONObjects are more than a valid request has. Package rpc has such limits for the binary format.
+// maxJSONValues and maxJSONObjects are more than a valid request has. Package
+// rpc has such limits for the binary format.
 const maxJSONValues, maxJSONObjects = 1024, 32
 
-// unmarshalJSON refuses unknown fields and unknown names of enum values, because a misspelled name could make a room public. It
-// counts the values first, because three bytes can become a struct of 150.
+// unmarshalJSON refuses unknown fields and unknown names of enum values,
+// because a misspelled name could make a room public. It counts the values
+// first, because three bytes can become a struct of 150.
 func unmarshalJSON(data []byte, m proto.Message) error {
 	values, objects, inString := 0, 0, false
 	for i := 0; i < len(data); i++ {
@@ -83,7 +87,8 @@ func unmarshalJSON(data []byte, m proto.Message) error {
 func (c codec) Name() string                  { return c.name }
 func (c codec) Marshal(m any) ([]byte, error) { return c.MarshalAppend(nil, m) }
 
-// MarshalAppend encodes a *message or a proto.Message, such as the status of an error for gRPC and gRPC-Web.
+// MarshalAppend encodes a *message or a proto.Message, such as the status of an
+// error for gRPC and gRPC-Web.
 func (c codec) MarshalAppend(to []byte, m any) ([]byte, error) {
 	if response, ok := m.(*message); ok {
 		m = response.value
@@ -108,10 +113,12 @@ func toStatus(err error) *status.Status {
 	return status.FromContextError(err) // codes.Unknown for all other errors
 }
 
-// convertError converts the error of a gRPC method, with its details and the metadata of the call.
+// convertError converts the error of a gRPC method, with its details and the
+// metadata of the call.
 func convertError(err error, metadata ...http.Header) error {
 	s := toStatus(err)
-	e := connect.NewError(connect.Code(s.Code()), errors.New(s.Message())) // the codes have the same numbers
+	// the codes have the same numbers
+	e := connect.NewError(connect.Code(s.Code()), errors.New(s.Message()))
 	for _, d := range s.Proto().GetDetails() {
 		if detail, err := connect.NewErrorDetail(d); err == nil { // cannot fail for an Any
 			e.AddDetail(detail)

@@ -16,7 +16,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// repeatedJSON returns objects that have a long list in one field, at any depth.
+// repeatedJSON returns objects that have a long list in one field, at any
+// depth.
 func repeatedJSON(d protoreflect.MessageDescriptor) (objects []string) {
 	objects = []string{`{"unknown":` + strings.Repeat("[", 9000)}
 	for i := range d.Fields().Len() {
@@ -39,7 +40,8 @@ func repeatedJSON(d protoreflect.MessageDescriptor) (objects []string) {
 	return objects
 }
 
-// TestJSON_Memory: no request of the schema needs much more memory than its JSON. Package rpc has this test for the binary format.
+// TestJSON_Memory: no request of the schema needs much more memory than its
+// JSON. Package rpc has this test for the binary format.
 func TestJSON_Memory(t *testing.T) {
 	protoregistry.GlobalTypes.RangeMessages(func(m protoreflect.MessageType) bool {
 		name := string(m.Descriptor().FullName())
@@ -49,7 +51,8 @@ func TestJSON_Memory(t *testing.T) {
 		for _, text := range repeatedJSON(m.Descriptor()) {
 			var before, after runtime.MemStats
 			used, allowed := ^uint64(0), uint64(3*len(text)+128<<10)
-			for attempt := 0; attempt < 3 && used > allowed; attempt++ { // the first use of a type allocates, as do other goroutines
+			// the first use of a type allocates, as do other goroutines
+			for attempt := 0; attempt < 3 && used > allowed; attempt++ {
 				runtime.ReadMemStats(&before)
 				_ = unmarshalJSON([]byte(text), m.New().Interface()) // may refuse it
 				runtime.ReadMemStats(&after)

@@ -9,17 +9,20 @@ import (
 )
 
 const (
-	// readTimeout limits the time in which a request must arrive, if the http.Server has no ReadTimeout.
+	// readTimeout limits the time in which a request must arrive, if the
+	// http.Server has no ReadTimeout.
 	readTimeout = 30 * time.Second
-	// writeTimeout limits each write of a response. The stream of a client that does not read ends after it, and the
-	// client resumes later.
+	// writeTimeout limits each write of a response. The stream of a client that
+	// does not read ends after it, and the client resumes later.
 	writeTimeout = 30 * time.Second
-	// responseTimeout limits the time from a request to the end of its response, if the http.Server has no WriteTimeout. Methods
-	// replace it with writeTimeout.
+	// responseTimeout limits the time from a request to the end of its
+	// response, if the http.Server has no WriteTimeout. Methods replace it with
+	// writeTimeout.
 	responseTimeout = 2 * time.Minute
 )
 
-// connection gives calls access to their HTTP connection, because connect does not pass it on.
+// connection gives calls access to their HTTP connection, because connect does
+// not pass it on.
 type connection struct {
 	*http.ResponseController
 	header         http.Header          // of the response
@@ -34,7 +37,8 @@ func connectionFromContext(ctx context.Context) *connection {
 	return ctx.Value(connectionKey{}).(*connection)
 }
 
-// withConnection adds a connection to the context of each request, and limits the time of the response.
+// withConnection adds a connection to the context of each request, and limits
+// the time of the response.
 func withConnection(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		server, ok := r.Context().Value(http.ServerContextKey).(*http.Server)
@@ -54,13 +58,17 @@ func withConnection(next http.Handler) http.Handler {
 	})
 }
 
-// extendWriteDeadline replaces the WriteTimeout of the http.Server, which is for the whole response.
+// extendWriteDeadline replaces the WriteTimeout of the http.Server, which is
+// for the whole response.
 func (c *connection) extendWriteDeadline() { c.write.reset(writeTimeout) }
 
-// deadline ends the reads or the writes of a request. It has no effect if the http.ResponseWriter does not support deadlines.
+// deadline ends the reads or the writes of a request. It has no effect if the
+// http.ResponseWriter does not support deadlines.
 //
-// For the first deadline of an HTTP/2 stream, net/http starts a timer even if the client has reset the stream. Nothing stops this timer,
-// and it keeps the memory of the closed connection. Such a deadline therefore has a timer of its own.
+// For the first deadline of an HTTP/2 stream, net/http starts a timer even if
+// the client has reset the stream. Nothing stops this timer, and it keeps the
+// memory of the closed connection. Such a deadline therefore has a timer of its
+// own.
 type deadline struct {
 	set       func(time.Time) error // SetReadDeadline or SetWriteDeadline
 	usesTimer bool
@@ -85,7 +93,8 @@ func (l *deadline) reset(d time.Duration) {
 	}
 }
 
-// expire ends the reads or writes now. net/http starts no timer for a time in the past.
+// expire ends the reads or writes now. net/http starts no timer for a time in
+// the past.
 func (l *deadline) expire() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,7 +103,8 @@ func (l *deadline) expire() {
 	}
 }
 
-// stop must be called before the handler returns, because set panics afterwards.
+// stop must be called before the handler returns, because set panics
+// afterwards.
 func (l *deadline) stop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,14 +18,16 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// The times after which an EventSource connects again: after a stream has ended, and after a node has refused it for now.
+// The times after which an EventSource connects again: after a stream has
+// ended, and after a node has refused it for now.
 const (
 	resumeDelay = 500 * time.Millisecond
 	retryDelay  = 3 * time.Second
 )
 
-// eventsHandler serves the events of the caller as text/event-stream, see the documentation of the package. A heartbeat has
-// only an id, which EventSource stores without an event.
+// eventsHandler serves the events of the caller as text/event-stream, see the
+// documentation of the package. A heartbeat has only an id, which EventSource
+// stores without an event.
 func (s *serviceMux) eventsHandler(path string, m grpc.StreamDesc, service any) http.Handler {
 	errorWriter := connect.NewErrorWriter()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -63,8 +65,10 @@ func parseSubscribeRequest(r *http.Request) *chatpb.SubscribeRequest {
 	return request
 }
 
-// isTemporary reports whether a later call may succeed. An EventSource never connects again after an HTTP error, so it must
-// not get one for a temporary error. It must get one if its session has ended, or it would connect for ever.
+// isTemporary reports whether a later call may succeed. An EventSource never
+// connects again after an HTTP error, so it must not get one for a temporary
+// error. It must get one if its session has ended, or it would connect for
+// ever.
 func isTemporary(err error) bool {
 	switch toStatus(err).Code() {
 	case codes.Unavailable, codes.ResourceExhausted, codes.Internal, codes.DeadlineExceeded:

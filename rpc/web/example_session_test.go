@@ -14,12 +14,14 @@ import (
 	"example.com/chat/rpc/web"
 )
 
-// sessions are the sessions of the host program: the users by the values of their cookies.
+// sessions are the sessions of the host program: the users by the values of
+// their cookies.
 var sessions = map[string]string{"cookie-of-alice": "alice", "cookie-of-bob": "bob"}
 
 type userKey struct{} // context key of the user of a request
 
-// withSession is the middleware with which the host program identifies its users on all routes.
+// withSession is the middleware with which the host program identifies its
+// users on all routes.
 func withSession(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if cookie, err := r.Cookie("session"); err == nil {
@@ -29,14 +31,15 @@ func withSession(next http.Handler) http.Handler {
 	})
 }
 
-// sessionUser tells the node who makes a call. It refuses callers without a name.
+// sessionUser tells the node who makes a call. It refuses callers without a
+// name.
 func sessionUser(ctx context.Context) (string, error) {
 	user, _ := ctx.Value(userKey{}).(string)
 	return user, nil
 }
 
-// A host program adds chat to its own routes. Its users need no second password, because the cookie of their session
-// identifies them.
+// A host program adds chat to its own routes. Its users need no second
+// password, because the cookie of their session identifies them.
 func ExampleNewHandler() {
 	dir, err := os.MkdirTemp("", "example-")
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 )
 
 var (
-	// script is the JavaScript client as one ES module. make client builds it from the directory client.
+	// script is the JavaScript client as one ES module. make client builds it
+	// from the directory client.
 	//
 	//go:embed client.js
 	script     []byte
@@ -23,14 +24,16 @@ var (
 	adminScript     []byte
 	adminScriptETag = fmt.Sprintf(`"%x"`, sha256.Sum256(adminScript))
 
-	// description is the OpenAPI document of all methods without streams. make generate builds it from the schema.
+	// description is the OpenAPI document of all methods without streams. make
+	// generate builds it from the schema.
 	//
 	//go:embed openapi.yaml
 	description []byte
 )
 
-// Script serves the JavaScript client alone, for a program that serves web pages and runs no node. For a path that ends
-// with /admin.js, it serves the module for operators.
+// Script serves the JavaScript client alone, for a program that serves web
+// pages and runs no node. For a path that ends with /admin.js, it serves the
+// module for operators.
 func Script() http.Handler { return http.HandlerFunc(serveScript) }
 
 func serveScript(w http.ResponseWriter, r *http.Request) {
@@ -46,14 +49,18 @@ func serveScript(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Length", strconv.Itoa(len(content)))
-	_, _ = w.Write(content) // http.ServeContent would keep a buffer of 32 KiB until the caller has read all
+	// http.ServeContent would keep a buffer of 32 KiB until the caller has read
+	// all
+	_, _ = w.Write(content)
 }
 
-// serveDescription serves the OpenAPI document, with the path under which the host program serves this handler.
+// serveDescription serves the OpenAPI document, with the path under which the
+// host program serves this handler.
 func serveDescription(w http.ResponseWriter, r *http.Request) {
 	path, _, _ := strings.Cut(r.RequestURI, "?")
 	basePath := cmp.Or(strings.TrimSuffix(path, "/openapi.yaml"), "/")
 	w.Header().Set("Content-Type", "application/yaml")
 	_, _ = fmt.Fprintf(w, "basePath: %q\n", basePath) // fails if the caller has disconnected
-	_, _ = w.Write(description)                       // Fprintf would keep a copy until the caller has read it
+	// Fprintf would keep a copy until the caller has read it
+	_, _ = w.Write(description)
 }

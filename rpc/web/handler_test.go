@@ -11,8 +11,9 @@ import (
 	"example.com/chat/internal/limit"
 )
 
-// TestHandler_CanceledCall: a response counts until it is written. net/http cancels a request if the client closes only its own
-// direction of the connection.
+// TestHandler_CanceledCall: a response counts until it is written. net/http
+// cancels a request if the client closes only its own direction of the
+// connection.
 func TestHandler_CanceledCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.WithValue(t.Context(), connectionKey{}, &connection{}))

@@ -36,11 +36,13 @@ type testOptions struct {
 	middleware func(http.Handler) http.Handler // around all routes; may be nil
 	timeout    time.Duration                   // ReadTimeout and WriteTimeout of the http.Server
 	newServer  func(http.Handler) *http.Server // nil means a server that has only these timeouts
-	tls        *tls.Config                     // of both servers, and of their clients; nil disables TLS
+	// of both servers, and of their clients; nil disables TLS
+	tls *tls.Config
 }
 
-// testHost is a cluster of host programs on a simulated network. Each of them serves gRPC and HTTP on one port, as with
-// Split, and HTTP on another port, which also accepts HTTP/2 without TLS.
+// testHost is a cluster of host programs on a simulated network. Each of them
+// serves gRPC and HTTP on one port, as with Split, and HTTP on another port,
+// which also accepts HTTP/2 without TLS.
 type testHost struct {
 	t       *testing.T
 	options testOptions
@@ -56,8 +58,8 @@ type testNode struct {
 	httpServer     *http.Server
 }
 
-// startHost starts a cluster and waits until it is ready. It must be called in a testing/synctest bubble, and stops at the end
-// of the test.
+// startHost starts a cluster and waits until it is ready. It must be called in
+// a testing/synctest bubble, and stops at the end of the test.
 func startHost(t *testing.T, o testOptions) *testHost {
 	t.Helper()
 	testenv.UseCheapHashes()
@@ -87,7 +89,8 @@ func (h *testHost) startNode(addr string, o chat.Options) {
 	testenv.MountDisk(o.DataDir)
 	t.Cleanup(func() { testenv.UnmountDisk(o.DataDir) })
 	o.Advertise, o.Dial, o.ClusterSecret = addr, h.network.Dialer(addr), bytes.Repeat([]byte("s"), 32)
-	o.Limits = chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1} // tests send without pauses
+	// tests send without pauses
+	o.Limits = chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1}
 	var serverOptions []grpc.ServerOption
 	if h.options.tls != nil {
 		o.PeerTLS = h.options.tls.Clone()
@@ -160,7 +163,8 @@ func (h *testHost) cleanUp() {
 	time.Sleep(time.Minute) // for goroutines that wait for a timer
 }
 
-// newHTTPClient returns a client that uses one version of HTTP or, with TLS and version 0, the best one.
+// newHTTPClient returns a client that uses one version of HTTP or, with TLS and
+// version 0, the best one.
 func (h *testHost) newHTTPClient(version int) *http.Client {
 	dial := h.network.Dialer("browser")
 	transport := &http.Transport{
@@ -197,7 +201,8 @@ func (h *testHost) dialGRPC(addr string) *grpc.ClientConn {
 // url returns the URL of a path of the handler on the first node.
 func (h *testHost) url(path string) string { return "http://" + h.nodes[0].httpAddr + "/chat/" + path }
 
-// do sends a request and returns the response, whose body is closed at the end of the test. header contains names and values.
+// do sends a request and returns the response, whose body is closed at the end
+// of the test. header contains names and values.
 func (h *testHost) do(c *http.Client, method, url string, body io.Reader, header ...string) *http.Response {
 	h.t.Helper()
 	r, err := http.NewRequestWithContext(h.t.Context(), method, url, body)

@@ -51,7 +51,8 @@ func TestHandler_SlowCalls(t *testing.T) {
 	}
 }
 
-// TestHandler_UnreadFile: a response that the client does not read ends, also if the server has no WriteTimeout.
+// TestHandler_UnreadFile: a response that the client does not read ends, also
+// if the server has no WriteTimeout.
 func TestHandler_UnreadFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{})

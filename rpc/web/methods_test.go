@@ -68,7 +68,8 @@ func (h *testHost) callGRPC(conn *grpc.ClientConn) callFunc {
 			return outcome{code: connect.Code(status.Code(err)).String(), reason: grpcerr.Reason(err), message: status.Convert(err).Message()}
 		}
 		o.response = response
-		o.index, _ = strconv.ParseUint(strings.Join(received.Get("chat-index"), ""), 10, 64) // 0 is wrong
+		// 0 is wrong
+		o.index, _ = strconv.ParseUint(strings.Join(received.Get("chat-index"), ""), 10, 64)
 		return o
 	}
 }
@@ -112,8 +113,9 @@ func decodeError(t *testing.T, body string) outcome {
 	return o
 }
 
-// requests returns a valid request for each method with one response, in an order that makes them succeed. Rooms and messages
-// of earlier requests have the ID room and the number 1.
+// requests returns a valid request for each method with one response, in an
+// order that makes them succeed. Rooms and messages of earlier requests have
+// the ID room and the number 1.
 func requests(room string) []proto.Message {
 	id := func() string { return ulid.Make().String() }
 	toRoom := &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: room}}
@@ -161,13 +163,15 @@ func requests(room string) []proto.Message {
 		&chatpb.HideMessagesRequest{OperationId: id(), RoomId: room, Seqs: []uint64{1}},
 		&chatpb.DeleteMessagesRequest{OperationId: id(), RoomId: room, Seqs: []uint64{1}},
 		&chatpb.LeaveRoomRequest{OperationId: id(), RoomId: room},
-		&chatpb.DeleteRoomRequest{OperationId: id(), RoomId: room}, // fails, because the caller has left
+		// fails, because the caller has left
+		&chatpb.DeleteRoomRequest{OperationId: id(), RoomId: room},
 		&chatpb.LogoutRequest{OperationId: id()},
 		&chatpb.DeleteAccountRequest{OperationId: id(), Password: password},
 	}
 }
 
-// unaryMethods returns the methods of chat.v1 with one response, by the names of their requests.
+// unaryMethods returns the methods of chat.v1 with one response, by the names
+// of their requests.
 func unaryMethods() map[protoreflect.FullName]protoreflect.MethodDescriptor {
 	methods := map[protoreflect.FullName]protoreflect.MethodDescriptor{}
 	protoregistry.GlobalFiles.RangeFilesByPackage("chat.v1", func(f protoreflect.FileDescriptor) bool {
@@ -183,7 +187,8 @@ func unaryMethods() map[protoreflect.FullName]protoreflect.MethodDescriptor {
 	return methods
 }
 
-// omitVariable removes the fields that differ between two calls with the same operation ID.
+// omitVariable removes the fields that differ between two calls with the same
+// operation ID.
 func omitVariable(m proto.Message) {
 	switch m := m.(type) {
 	case *chatpb.LoginResponse:
@@ -199,8 +204,8 @@ func omitVariable(m proto.Message) {
 	}
 }
 
-// TestHandler_Methods calls all methods over HTTP, with valid and with empty requests. The results and the errors must be those
-// of the grpc.Server.
+// TestHandler_Methods calls all methods over HTTP, with valid and with empty
+// requests. The results and the errors must be those of the grpc.Server.
 func TestHandler_Methods(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{})
@@ -222,7 +227,8 @@ func TestHandler_Methods(t *testing.T) {
 			m := methods[request.ProtoReflect().Descriptor().FullName()]
 			delete(methods, m.Input().FullName())
 			header := func() []string { return alice }
-			if m.Name() == "Logout" || m.Name() == "DeleteAccount" { // these end the session of the caller
+			// these end the session of the caller
+			if m.Name() == "Logout" || m.Name() == "DeleteAccount" {
 				header = func() []string { leavers++; return h.login(fmt.Sprint("leaver", leavers)) }
 			}
 			for _, r := range []proto.Message{newMessage(t, m.Input()), request} {
@@ -263,7 +269,8 @@ func (r *registrar) RegisterService(d *grpc.ServiceDesc, _ any) {
 	}
 }
 
-// TestHandler_ClientAddress: the rates of a client behind a proxy are those of the address that the host program returns.
+// TestHandler_ClientAddress: the rates of a client behind a proxy are those of
+// the address that the host program returns.
 func TestHandler_ClientAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{chat: func(o *chat.Options) {
@@ -289,8 +296,8 @@ func TestHandler_ClientAddress(t *testing.T) {
 	})
 }
 
-// TestHandler_Mistakes makes calls that the handler refuses. The errors must say what to do instead. The services for other
-// nodes do not exist.
+// TestHandler_Mistakes makes calls that the handler refuses. The errors must
+// say what to do instead. The services for other nodes do not exist.
 func TestHandler_Mistakes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{})

@@ -27,125 +27,152 @@ tags:
     description: |-
       AccountService manages accounts and sessions.
 
-      The rest of this comment applies to all services of chat.v1. Clients can send each call to any
-      node.
+      The rest of this comment applies to all services of chat.v1. Clients can send
+      each call to any node.
 
-      First steps: A new client knows only the addresses in its configuration, so it should have those
-      of several nodes. After Login, GetStatus returns all servers. The client then calls
-      EventService.Subscribe, waits for the first frame, and only then lists its rooms and messages, on
-      the same node or with "chat-consistency: linearizable". In this order, it misses no change. It can
-      get a message twice, in a list and as an event, with the same room_id and seq.
+      First steps: A new client knows only the addresses in its configuration, so
+      it should have those of several nodes. After Login, GetStatus returns all
+      servers. The client then calls EventService.Subscribe, waits for the first
+      frame, and only then lists its rooms and messages, on the same node or with
+      "chat-consistency: linearizable". In this order, it misses no change. It can
+      get a message twice, in a list and as an event, with the same room_id and
+      seq.
 
-      Callers: Most methods are for users. A user is a caller with a session, whose token from Login is
-      in the metadata "authorization: Bearer TOKEN", or a caller whom the host program authenticates by
-      its own means. A session ends 90 days after its login, except that of a guest or a bot. It also
-      ends through Logout, DeleteAccount, a ChangePassword in another session, an operator, or when 32
-      newer sessions exist.
+      Callers: Most methods are for users. A user is a caller with a session, whose
+      token from Login is in the metadata "authorization: Bearer TOKEN", or a
+      caller whom the host program authenticates by its own means. A session ends
+      90 days after its login, except that of a guest or a bot. It also ends
+      through Logout, DeleteAccount, a ChangePassword in another session, an
+      operator, or when 32 newer sessions exist.
 
-      If the host program authenticates with cookies, another tab can change the caller. The optional
-      metadata "chat-user" has the percent-encoded name that the client expects. A call of another user
-      then fails with UNAUTHENTICATED.
+      If the host program authenticates with cookies, another tab can change the
+      caller. The optional metadata "chat-user" has the percent-encoded name that
+      the client expects. A call of another user then fails with UNAUTHENTICATED.
 
-      Changes: A method that changes data returns after a majority of the voting nodes has the change on
-      disk and the answering node has applied it. Give each call a deadline, because a node that hangs
-      never answers.
+      Changes: A method that changes data returns after a majority of the voting
+      nodes has the change on disk and the answering node has applied it. Give each
+      call a deadline, because a node that hangs never answers.
 
-      Retries: "Retry: safe" means that the request has an operation_id. After any error, the client
-      can repeat the call with the same ID on any node for 24 hours. The change takes effect only once,
-      and a repetition after a success returns the same result, with rooms and messages in their current
-      state. If the call has ended the session of the caller, a repetition fails with UNAUTHENTICATED.
-      Calls that only read can always be repeated.
+      Retries: "Retry: safe" means that the request has an operation_id. After any
+      error, the client can repeat the call with the same ID on any node for 24
+      hours. The change takes effect only once, and a repetition after a success
+      returns the same result, with rooms and messages in their current state. If
+      the call has ended the session of the caller, a repetition fails with
+      UNAUTHENTICATED. Calls that only read can always be repeated.
 
-      Visibility: If the caller cannot see the result of a change, for example because of a ban or a
-      block, the room in the response has only its ID, and the message is not set. The host program can
-      hide rooms and accounts from lists and streams (Options.Authorizer in Go), so a page can be short or
-      empty although more pages follow.
+      Visibility: If the caller cannot see the result of a change, for example
+      because of a ban or a block, the room in the response has only its ID, and
+      the message is not set. The host program can hide rooms and accounts from
+      lists and streams (Options.Authorizer in Go), so a page can be short or empty
+      although more pages follow.
 
-      Strings: Only names, reactions and the text of messages are checked for control characters. Escape
-      all strings for display.
+      Strings: Only names, reactions and the text of messages are checked for
+      control characters. Escape all strings for display.
 
-      Rates: By default, an account can send 250 messages at once and then 50 per second, with 256 KiB per
-      second. Other changes that users see count as messages. It can create 100 rooms per day, including
-      direct rooms. The host program can set other rates.
+      Rates: By default, an account can send 250 messages at once and then 50 per
+      second, with 256 KiB per second. Other changes that users see count as
+      messages. It can create 100 rooms per day, including direct rooms. The host
+      program can set other rates.
 
-      Consistency: By default, a call reads the state of the answering node, which may be old. The
-      metadata "chat-index" makes the node wait until it has applied this log index. To see its own
-      changes on all nodes, a client sends the largest "chat-index" that it has received in response
-      headers. With "chat-consistency: linearizable", a call sees everything that any node has
-      acknowledged before. With "chat-consistency: local", the node ignores "chat-index". If the node
-      has to wait for more than ten seconds, the call fails with NO_LEADER.
+      Consistency: By default, a call reads the state of the answering node, which
+      may be old. The metadata "chat-index" makes the node wait until it has
+      applied this log index. To see its own changes on all nodes, a client sends
+      the largest "chat-index" that it has received in response headers. With
+      "chat-consistency: linearizable", a call sees everything that any node has
+      acknowledged before. With "chat-consistency: local", the node ignores
+      "chat-index". If the node has to wait for more than ten seconds, the call
+      fails with NO_LEADER.
 
-      Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a reason. Over gRPC, it is
-      in the details of the google.rpc.Status in the trailer "grpc-status-details-bin". In JSON, it is in
-      "details", whose field "debug" has the decoded form. Decide by the reason, because several reasons
-      share a code. Each method lists its own reasons. The following ones are possible for all methods:
+      Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a
+      reason. Over gRPC, it is in the details of the google.rpc.Status in the
+      trailer "grpc-status-details-bin". In JSON, it is in "details", whose field
+      "debug" has the decoded form. Decide by the reason, because several reasons
+      share a code. Each method lists its own reasons. The following ones are
+      possible for all methods:
 
-        - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its documented range, or a
-          string is not UTF-8.
-        - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended. Log in again.
-        - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the caller does not allow
-          the call, or the host program refuses it. The message has the reason of the host program.
-        - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the account of the caller. This
-          ends its sessions, so a caller with a token gets UNAUTHENTICATED instead.
-        - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another node.
-        - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was removed from the cluster.
-          Retry on another node.
-        - FAULT (INTERNAL): not done, because the node has failed. Retry on another node.
-        - OVERLOADED (RESOURCE_EXHAUSTED): not done, because the node is busy. Retry on another node, or
-          after the time in google.rpc.RetryInfo.
-        - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does something too often.
-          google.rpc.RetryInfo has the time until the next attempt. The metadata of ErrorInfo says what is
-          limited ("limit", such as messages, message_bytes, changes, rooms, signals, registrations or
-          failed_logins) and for whom ("scope": account or address). After an earlier attempt with an
-          unknown outcome, the outcome remains unknown.
-        - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry with the same
-          operation ID.
-        - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for another operation.
-        - OPERATION_TOO_OLD (FAILED_PRECONDITION): the operation ID is more than 24 hours old. An
-          earlier call with it may have been done.
-        - OPERATION_FROM_FUTURE (FAILED_PRECONDITION): the operation ID is more than five minutes ahead
-          of the clock of the cluster.
-        - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version, which does not support
-          the call.
-        - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost full. After an earlier
-          attempt with an unknown outcome, the outcome remains unknown.
-        - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have skipped it. Do not
-          retry.
-        - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A change may have been
-          made.
-        - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path, HTTP method or
-          Content-Type. The message says how to call it.
-        - HOST_REFUSED (the code of the host program): an interceptor or another function of the host
-          program has refused the call with a status of its own. After an earlier attempt with an unknown
-          outcome, the outcome remains unknown. The refusal of a stream interceptor of gRPC lacks this
-          reason; a unary call then shows whether the host program refuses the caller.
+        - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its
+          documented range, or a string is not UTF-8.
+        - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended.
+          Log in again.
+        - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the
+          caller does not allow the call, or the host program refuses it. The
+          message has the reason of the host program.
+        - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the
+          account of the caller. This ends its sessions, so a caller with a token
+          gets UNAUTHENTICATED instead.
+        - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another
+          node.
+        - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was
+          removed from the cluster. Retry on another node.
+        - FAULT (INTERNAL): not done, because the node has failed. Retry on another
+          node.
+        - OVERLOADED (RESOURCE_EXHAUSTED): not done, because the node is busy.
+          Retry on another node, or after the time in google.rpc.RetryInfo.
+        - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does
+          something too often. google.rpc.RetryInfo has the time until the next
+          attempt. The metadata of ErrorInfo says what is limited ("limit", such as
+          messages, message_bytes, changes, rooms, signals, registrations or
+          failed_logins) and for whom ("scope": account or address). After an
+          earlier attempt with an unknown outcome, the outcome remains unknown.
+        - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry
+          with the same operation ID.
+        - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for
+          another operation.
+        - OPERATION_TOO_OLD (FAILED_PRECONDITION): the operation ID is more than 24
+          hours old. An earlier call with it may have been done.
+        - OPERATION_FROM_FUTURE (FAILED_PRECONDITION): the operation ID is more
+          than five minutes ahead of the clock of the cluster.
+        - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version,
+          which does not support the call.
+        - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
+          full. After an earlier attempt with an unknown outcome, the outcome
+          remains unknown.
+        - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have
+          skipped it. Do not retry.
+        - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A
+          change may have been made.
+        - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path,
+          HTTP method or Content-Type. The message says how to call it.
+        - HOST_REFUSED (the code of the host program): an interceptor or another
+          function of the host program has refused the call with a status of its
+          own. After an earlier attempt with an unknown outcome, the outcome
+          remains unknown. The refusal of a stream interceptor of gRPC lacks this
+          reason; a unary call then shows whether the host program refuses the
+          caller.
 
-      An error without such an ErrorInfo comes from gRPC or a proxy, or is a temporary error of the host
-      program. Its code says nothing about what the cluster did: the change may have been made. Retry
-      with the same operation ID, and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists,
-      the caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request is larger than the
-      node accepts, which is 1 MiB with the recommended server options.
+      An error without such an ErrorInfo comes from gRPC or a proxy, or is a
+      temporary error of the host program. Its code says nothing about what the
+      cluster did: the change may have been made. Retry with the same operation ID,
+      and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists, the
+      caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request
+      is larger than the node accepts, which is 1 MiB with the recommended server
+      options.
 
-      Connections: Behind a TCP load balancer, all nodes have one address. "Another node" then means a
-      new connection. Open one if a call gets no answer, or if calls have failed for a second.
+      Connections: Behind a TCP load balancer, all nodes have one address. "Another
+      node" then means a new connection. Open one if a call gets no answer, or if
+      calls have failed for a second.
   - name: MessageService
-    description: MessageService sends and reads messages. AccountService documents
-      the rules for all methods.
+    description: |-
+      MessageService sends and reads messages. AccountService documents the rules
+      for all methods.
   - name: RoomService
     description: |-
-      RoomService manages rooms and their members. AccountService documents the rules for all methods.
+      RoomService manages rooms and their members. AccountService documents the
+      rules for all methods.
 
-      A room that the caller may not see, such as the direct room of other users, does not exist for
-      the caller: the reason is NO_SUCH_ROOM.
+      A room that the caller may not see, such as the direct room of other users,
+      does not exist for the caller: the reason is NO_SUCH_ROOM.
   - name: ClusterService
     description: ClusterService reports the state of the cluster.
   - name: EventService
     description: |-
-      EventService has the long-lived streams of a client: one for events, and one for messages to
-      send. It also sends signals. AccountService documents the rules for all methods.
+      EventService has the long-lived streams of a client: one for events, and one
+      for messages to send. It also sends signals. AccountService documents the
+      rules for all methods.
 
-      If a stream ends with DRAINING or NODE_REMOVED, the trailer metadata "chat-servers" has the
-      addresses of the servers of the cluster, as far as the node knows them. Continue on one of them.
+      If a stream ends with DRAINING or NODE_REMOVED, the trailer metadata
+      "chat-servers" has the addresses of the servers of the cluster, as far as the
+      node knows them. Continue on one of them.
 consumes:
   - application/json
 produces:
@@ -155,17 +182,20 @@ paths:
     post:
       summary: Register creates an account. It does not log in.
       description: |-
-        The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC 8265), so Alice and
-        alice are the same name. The canonical form has 1 to 64 bytes: letters, digits and ASCII
-        punctuation. For spaces and emoji, use display_name. Some names, such as admin, are reserved. The
-        name of an account cannot begin with "guest-", or mix Latin, Cyrillic and Greek letters. The
-        password has 8 to 1,024 bytes.
+        The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC
+        8265), so Alice and alice are the same name. The canonical form has 1 to 64
+        bytes: letters, digits and ASCII punctuation. For spaces and emoji, use
+        display_name. Some names, such as admin, are reserved. The name of an
+        account cannot begin with "guest-", or mix Latin, Cyrillic and Greek
+        letters. The password has 8 to 1,024 bytes.
 
-        Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS (UNIMPLEMENTED) if the
-        host program authenticates the users itself, TLS_REQUIRED (FAILED_PRECONDITION) if the connection
-        has no TLS and comes from another machine, RATE_LIMITED if too many accounts were created from
-        the address of the caller, REGISTRATION_CLOSED (PERMISSION_DENIED). Retry: safe. It fails with
-        OPERATION_MISMATCH if the account has another password than the one in the request.
+        Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS
+        (UNIMPLEMENTED) if the host program authenticates the users itself,
+        TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and comes
+        from another machine, RATE_LIMITED if too many accounts were created from
+        the address of the caller, REGISTRATION_CLOSED (PERMISSION_DENIED). Retry:
+        safe. It fails with OPERATION_MISMATCH if the account has another password
+        than the one in the request.
       operationId: AccountService_Register
       responses:
         "200":
@@ -188,12 +218,13 @@ paths:
   /chat.v1.AccountService/Login:
     post:
       summary: |-
-        Login checks a password and creates a session. An account has at most 32 sessions; one more
-        ends the oldest.
+        Login checks a password and creates a session. An account has at most 32
+        sessions; one more ends the oldest.
       description: |-
-        Callers: everyone. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for an unknown name or a wrong
-        password, RATE_LIMITED after too many wrong passwords from the address of the caller, HOST_ACCOUNTS
-        and TLS_REQUIRED as for Register. Retry: possible, but each success creates a session.
+        Callers: everyone. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for an
+        unknown name or a wrong password, RATE_LIMITED after too many wrong
+        passwords from the address of the caller, HOST_ACCOUNTS and TLS_REQUIRED as
+        for Register. Retry: possible, but each success creates a session.
       operationId: AccountService_Login
       responses:
         "200":
@@ -216,15 +247,16 @@ paths:
   /chat.v1.AccountService/CreateGuest:
     post:
       summary: |-
-        CreateGuest creates an account with a random name and without a password, and its only session.
-        A guest joins rooms by invitation, or if they have Rules.guests_allowed, and answers in direct
-        rooms that others have opened. It cannot create rooms or invite users, and finds users and rooms
-        only by their exact names. The account is deleted after 30 days without a call; its messages
-        remain.
+        CreateGuest creates an account with a random name and without a password,
+        and its only session. A guest joins rooms by invitation, or if they have
+        Rules.guests_allowed, and answers in direct rooms that others have opened.
+        It cannot create rooms or invite users, and finds users and rooms only by
+        their exact names. The account is deleted after 30 days without a call; its
+        messages remain.
       description: |-
         Callers: everyone. Reasons: REGISTRATION_CLOSED (PERMISSION_DENIED) without
-        Settings.guests_allowed; HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as for Register. Retry:
-        possible, but each success creates a guest.
+        Settings.guests_allowed; HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as
+        for Register. Retry: possible, but each success creates a guest.
       operationId: AccountService_CreateGuest
       responses:
         "200":
@@ -246,13 +278,14 @@ paths:
   /chat.v1.AccountService/Logout:
     post:
       summary: |-
-        Logout ends the session of the caller, another session of the account, or all. After it has
-        returned, these sessions can change nothing and see no later change. A node that is behind or cut
-        off from the others still accepts their reads and signals, with its old state. It stops after an
-        hour without a leader.
+        Logout ends the session of the caller, another session of the account, or
+        all. After it has returned, these sessions can change nothing and see no
+        later change. A node that is behind or cut off from the others still
+        accepts their reads and signals, with its old state. It stops after an hour
+        without a leader.
       description: |-
-        Callers: users. Retry: safe. If the call has ended the session of the caller, a retry with the
-        same token fails with UNAUTHENTICATED.
+        Callers: users. Retry: safe. If the call has ended the session of the
+        caller, a retry with the same token fails with UNAUTHENTICATED.
       operationId: AccountService_Logout
       responses:
         "200":
@@ -274,13 +307,13 @@ paths:
   /chat.v1.AccountService/ChangePassword:
     post:
       summary: |-
-        ChangePassword replaces the password and ends all other sessions of the account. It requires
-        the old password. The new one has 8 to 1,024 bytes.
+        ChangePassword replaces the password and ends all other sessions of the
+        account. It requires the old password. The new one has 8 to 1,024 bytes.
       description: |-
-        Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an account
-        without a password, NOT_ALLOWED for a guest, RATE_LIMITED and TLS_REQUIRED as for Login,
-        PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the password. Retry: safe, as for
-        Register.
+        Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old
+        password or an account without a password, NOT_ALLOWED for a guest,
+        RATE_LIMITED and TLS_REQUIRED as for Login, PASSWORD_CHANGED (ABORTED) if a
+        concurrent call has changed the password. Retry: safe, as for Register.
       operationId: AccountService_ChangePassword
       responses:
         "200":
@@ -302,17 +335,19 @@ paths:
   /chat.v1.AccountService/DeleteAccount:
     post:
       summary: |-
-        DeleteAccount deletes the account of the caller. It requires the password. It ends all sessions
-        and leaves all public and private rooms as RoomService.LeaveRoom does: another member inherits a
-        room of the account, and a private room without members is deleted. The messages of the account
+        DeleteAccount deletes the account of the caller. It requires the password.
+        It ends all sessions and leaves all public and private rooms as
+        RoomService.LeaveRoom does: another member inherits a room of the account,
+        and a private room without members is deleted. The messages of the account
         remain, without the name of the sender. Guests need no password.
       description: |-
-        Anybody can register the name again at once. The new account has none of the rooms or bans of the
-        old one, and nobody blocks it. So address an existing direct room by its ID, and not by the name
-        of the peer.
+        Anybody can register the name again at once. The new account has none of
+        the rooms or bans of the old one, and nobody blocks it. So address an
+        existing direct room by its ID, and not by the name of the peer.
 
-        Callers: users. Reasons: as for ChangePassword, except that guests are allowed. Retry: safe. After
-        a success, a retry with the same token fails with UNAUTHENTICATED, because the session has ended.
+        Callers: users. Reasons: as for ChangePassword, except that guests are
+        allowed. Retry: safe. After a success, a retry with the same token fails
+        with UNAUTHENTICATED, because the session has ended.
       operationId: AccountService_DeleteAccount
       responses:
         "200":
@@ -334,13 +369,14 @@ paths:
   /chat.v1.AccountService/ExportAccount:
     post:
       summary: |-
-        ExportAccount returns one page of the data that the cluster stores about the caller; see
-        ExportRecord. It omits secrets (password hash, session tokens and push tokens), the messages of
-        other users, and deleted rooms. The clients of this library write each record as a line of JSON.
+        ExportAccount returns one page of the data that the cluster stores about
+        the caller; see ExportRecord. It omits secrets (password hash, session
+        tokens and push tokens), the messages of other users, and deleted rooms.
+        The clients of this library write each record as a line of JSON.
       description: |-
-        The export has the messages that were sent before its first page. Each record appears once, in
-        its state at the time of its page. A node runs one search or export of an account at a time, and
-        further calls wait.
+        The export has the messages that were sent before its first page. Each
+        record appears once, in its state at the time of its page. A node runs one
+        search or export of an account at a time, and further calls wait.
 
         Callers: users.
       operationId: AccountService_ExportAccount
@@ -364,9 +400,10 @@ paths:
   /chat.v1.AccountService/ListAccounts:
     post:
       summary: |-
-        ListAccounts lists the accounts whose names match a pattern, sorted by name. This needs a
-        public directory, which only the host program can enable. Without it, users find an account only
-        by its exact name: the list has the account whose name is the pattern, and is otherwise empty.
+        ListAccounts lists the accounts whose names match a pattern, sorted by
+        name. This needs a public directory, which only the host program can
+        enable. Without it, users find an account only by its exact name: the list
+        has the account whose name is the pattern, and is otherwise empty.
       description: 'Callers: users.'
       operationId: AccountService_ListAccounts
       responses:
@@ -411,8 +448,9 @@ paths:
   /chat.v1.AccountService/BatchGetAccounts:
     post:
       summary: |-
-        BatchGetAccounts returns accounts by their exact names, and omits those that do not exist. Other
-        users receive no event when a profile changes, so clients should read it again after some minutes.
+        BatchGetAccounts returns accounts by their exact names, and omits those
+        that do not exist. Other users receive no event when a profile changes, so
+        clients should read it again after some minutes.
       description: 'Callers: users.'
       operationId: AccountService_BatchGetAccounts
       responses:
@@ -435,8 +473,8 @@ paths:
   /chat.v1.AccountService/BatchGetPresences:
     post:
       summary: |-
-        BatchGetPresences returns whether users are connected, as this node knows it. To receive changes,
-        use SubscribeRequest.presence_users.
+        BatchGetPresences returns whether users are connected, as this node knows
+        it. To receive changes, use SubscribeRequest.presence_users.
       description: 'Callers: users.'
       operationId: AccountService_BatchGetPresences
       responses:
@@ -458,8 +496,9 @@ paths:
         - AccountService
   /chat.v1.AccountService/UpdateAccount:
     post:
-      summary: UpdateAccount changes the fields of the caller's account that are set
-        in the request.
+      summary: |-
+        UpdateAccount changes the fields of the caller's account that are set in
+        the request.
       description: 'Callers: users. Retry: safe.'
       operationId: AccountService_UpdateAccount
       responses:
@@ -473,8 +512,9 @@ paths:
             type: object
       parameters:
         - name: body
-          description: UpdateAccountRequest has the fields of Account and Privacy.
-            An empty string deletes a field.
+          description: |-
+            UpdateAccountRequest has the fields of Account and Privacy. An empty string
+            deletes a field.
           in: body
           required: true
           schema:
@@ -484,16 +524,19 @@ paths:
   /chat.v1.AccountService/BlockAccount:
     post:
       summary: |-
-        BlockAccount blocks a user for the caller, or ends the block. A blocked user cannot write or
-        react in the direct room with the caller, react to the messages of the caller, invite or mention
-        the caller, or see when the caller is online. The caller neither receives nor lists the messages
-        of this user in any room, but they still count as unread, and so do their mentions of everyone:
-        call MarkRead with Room.last_seq. Earlier reactions of the user, and reactions to the messages of
-        others, remain visible. A moderator whom the caller blocks can still change the role of the caller
-        in a room where the caller has or had one. The blocked user receives no event.
+        BlockAccount blocks a user for the caller, or ends the block. A blocked
+        user cannot write or react in the direct room with the caller, react to the
+        messages of the caller, invite or mention the caller, or see when the
+        caller is online. The caller neither receives nor lists the messages of
+        this user in any room, but they still count as unread, and so do their
+        mentions of everyone: call MarkRead with Room.last_seq. Earlier reactions
+        of the user, and reactions to the messages of others, remain visible. A
+        moderator whom the caller blocks can still change the role of the caller in
+        a room where the caller has or had one. The blocked user receives no event.
       description: |-
-        Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) for the caller's own
-        name, LIMIT (RESOURCE_EXHAUSTED) if the caller blocks 1,000 users. Retry: safe.
+        Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID
+        (INVALID_ARGUMENT) for the caller's own name, LIMIT (RESOURCE_EXHAUSTED) if
+        the caller blocks 1,000 users. Retry: safe.
       operationId: AccountService_BlockAccount
       responses:
         "200":
@@ -514,8 +557,9 @@ paths:
         - AccountService
   /chat.v1.AccountService/ListBlockedAccounts:
     post:
-      summary: ListBlockedAccounts returns the names of all users whom the caller
-        blocks, sorted.
+      summary: |-
+        ListBlockedAccounts returns the names of all users whom the caller blocks,
+        sorted.
       description: 'Callers: users.'
       operationId: AccountService_ListBlockedAccounts
       responses:
@@ -537,11 +581,13 @@ paths:
         - AccountService
   /chat.v1.AccountService/ListSessions:
     post:
-      summary: ListSessions returns all sessions of the caller's account, oldest first.
+      summary: |-
+        ListSessions returns all sessions of the caller's account, oldest first.
         Logout can end each one.
       description: |-
-        Callers: users. Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
-        caller. It then manages the devices and their push tokens itself.
+        Callers: users. Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program
+        authenticates the caller. It then manages the devices and their push tokens
+        itself.
       operationId: AccountService_ListSessions
       responses:
         "200":
@@ -562,8 +608,9 @@ paths:
         - AccountService
   /chat.v1.AccountService/UpdateSession:
     post:
-      summary: UpdateSession changes the fields of the caller's session that are set
-        in the request.
+      summary: |-
+        UpdateSession changes the fields of the caller's session that are set in
+        the request.
       description: 'Callers: users. Reasons: HOST_ACCOUNTS as for ListSessions. Retry:
         safe.'
       operationId: AccountService_UpdateSession
@@ -589,16 +636,18 @@ paths:
   /chat.v1.MessageService/Send:
     post:
       summary: |-
-        Send adds a message to a room. If the target is a user, it adds the message to the direct room
-        with that user, and creates the room if necessary. It returns after a majority of the voting nodes
-        has the message on disk.
+        Send adds a message to a room. If the target is a user, it adds the message
+        to the direct room with that user, and creates the room if necessary. It
+        returns after a majority of the voting nodes has the message on disk.
       description: |-
-        Callers: members of the room whose role the rules allow to send, or all users if the target is
-        a user. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-        (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
-        deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN (RESOURCE_EXHAUSTED) with
-        a google.rpc.RetryInfo if the room has a slow mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other
-        user blocks the caller or accepts no new contacts. Retry: safe.
+        Callers: members of the room whose role the rules allow to send, or all
+        users if the target is a user. Reasons: NO_SUCH_ROOM (NOT_FOUND),
+        NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
+        NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
+        deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN
+        (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room has a slow
+        mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller
+        or accepts no new contacts. Retry: safe.
       operationId: MessageService_Send
       responses:
         "200":
@@ -620,12 +669,13 @@ paths:
   /chat.v1.MessageService/ListMessages:
     post:
       summary: |-
-        ListMessages lists the messages of a room, except those that the caller has hidden and those of
-        blocked users. It returns no messages for a user with whom the caller has no direct room, and for
-        a message without a thread.
+        ListMessages lists the messages of a room, except those that the caller has
+        hidden and those of blocked users. It returns no messages for a user with
+        whom the caller has no direct room, and for a message without a thread.
       description: |-
         Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
+        (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND)
+        for Target.thread_root.
       operationId: MessageService_ListMessages
       responses:
         "200":
@@ -647,8 +697,8 @@ paths:
   /chat.v1.MessageService/BatchGetMessages:
     post:
       summary: |-
-        BatchGetMessages returns messages of a room in their current state. It omits those that do not
-        exist, are hidden or cannot be read by the caller.
+        BatchGetMessages returns messages of a room in their current state. It
+        omits those that do not exist, are hidden or cannot be read by the caller.
       description: |-
         Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
         (PERMISSION_DENIED).
@@ -673,18 +723,22 @@ paths:
   /chat.v1.MessageService/SearchMessages:
     post:
       summary: |-
-        SearchMessages finds the messages that meet all conditions of the request, in one room or in all
-        rooms of the caller, with their threads. It reads the current messages, so it reflects edits at
-        once. It omits the same messages as ListMessages, and deleted ones.
+        SearchMessages finds the messages that meet all conditions of the request,
+        in one room or in all rooms of the caller, with their threads. It reads the
+        current messages, so it reflects edits at once. It omits the same messages
+        as ListMessages, and deleted ones.
       description: |-
-        The newest message is first. The replies in a thread are sorted at the place of their root
-        message, or last if the root has expired. They can appear twice if it expires between two pages.
-        If the caller has ever had more than 2,000 rooms, each 2,000 of them are sorted separately.
+        The newest message is first. The replies in a thread are sorted at the
+        place of their root message, or last if the root has expired. They can
+        appear twice if it expires between two pages. If the caller has ever had
+        more than 2,000 rooms, each 2,000 of them are sorted separately.
 
-        A call does a limited amount of work, so many pages in a row can be empty. A node runs one
-        search or export of an account at a time, and further calls wait.
+        A call does a limited amount of work, so many pages in a row can be empty.
+        A node runs one search or export of an account at a time, and further calls
+        wait.
 
-        Callers: users; with a target, members of the room. Reasons: as for ListMessages.
+        Callers: users; with a target, members of the room. Reasons: as for
+        ListMessages.
       operationId: MessageService_SearchMessages
       responses:
         "200":
@@ -706,14 +760,16 @@ paths:
   /chat.v1.MessageService/UpdateMessage:
     post:
       summary: |-
-        UpdateMessage replaces the content of a message of the caller: text, mentions, attachments and
-        data.
+        UpdateMessage replaces the content of a message of the caller: text,
+        mentions, attachments and data.
       description: |-
-        Callers: the sender, while the rules allow the caller to send. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-        NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also
-        for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a new
-        message), REVISION_CHANGED (ABORTED) if the request has another revision than the message,
-        NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
+        Callers: the sender, while the rules allow the caller to send. Reasons:
+        NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+        (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+        message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a
+        new message), REVISION_CHANGED (ABORTED) if the request has another
+        revision than the message, NOT_ACCEPTED (PERMISSION_DENIED) in a direct
+        room whose other user blocks the caller. Retry: safe.
       operationId: MessageService_UpdateMessage
       responses:
         "200":
@@ -736,12 +792,14 @@ paths:
   /chat.v1.MessageService/DeleteMessages:
     post:
       summary: |-
-        DeleteMessages deletes messages for all members. Only their number, sender and times remain. It
-        has no effect on messages that are deleted already. If it fails for one message, it deletes none.
+        DeleteMessages deletes messages for all members. Only their number, sender
+        and times remain. It has no effect on messages that are deleted already. If
+        it fails for one message, it deletes none.
       description: |-
-        Callers: the sender of the messages, and moderators of the room. Reasons: NO_SUCH_ROOM
-        (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-        (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
+        Callers: the sender of the messages, and moderators of the room. Reasons:
+        NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+        (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND), TOO_LATE
+        (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
         operator). Retry: safe.
       operationId: MessageService_DeleteMessages
       responses:
@@ -763,14 +821,16 @@ paths:
         - MessageService
   /chat.v1.MessageService/React:
     post:
-      summary: React adds a reaction of the caller to a message, or removes it. Adding
-        it again has no effect.
+      summary: |-
+        React adds a reaction of the caller to a message, or removes it. Adding it
+        again has no effect.
       description: |-
-        Callers: members of the room, unless Rules.react names another role. Reasons: NO_SUCH_ROOM
-        (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-        (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32
-        different reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a new reaction if
-        the sender blocks the caller. Retry: safe.
+        Callers: members of the room, unless Rules.react names another role.
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+        NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a
+        deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32 different
+        reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a
+        new reaction if the sender blocks the caller. Retry: safe.
       operationId: MessageService_React
       responses:
         "200":
@@ -791,7 +851,8 @@ paths:
         - MessageService
   /chat.v1.MessageService/ListReactions:
     post:
-      summary: ListReactions lists the users who reacted to a message, oldest account
+      summary: |-
+        ListReactions lists the users who reacted to a message, oldest account
         first.
       description: |-
         Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
@@ -817,13 +878,14 @@ paths:
   /chat.v1.MessageService/PinMessage:
     post:
       summary: |-
-        PinMessage pins a message for all members, or removes the pin. ListMessages lists the pinned
-        messages.
+        PinMessage pins a message for all members, or removes the pin. ListMessages
+        lists the pinned messages.
       description: |-
-        Callers: moderators, or the role that Rules.pin names; both users of a direct room. Reasons:
-        NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
-        NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the room has
-        100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
+        Callers: moderators, or the role that Rules.pin names; both users of a
+        direct room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+        (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
+        (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the
+        room has 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
       operationId: MessageService_PinMessage
       responses:
         "200":
@@ -845,12 +907,14 @@ paths:
   /chat.v1.MessageService/SaveMessage:
     post:
       summary: |-
-        SaveMessage saves a message for the caller, on all devices, or removes it from the saved ones.
-        There is no event, so other devices must list the saved messages again.
+        SaveMessage saves a message for the caller, on all devices, or removes it
+        from the saved ones. There is no event, so other devices must list the
+        saved messages again.
       description: |-
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-        NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the caller
-        has 1,000 saved messages. Retry: safe.
+        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+        (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+        message, LIMIT (RESOURCE_EXHAUSTED) if the caller has 1,000 saved messages.
+        Retry: safe.
       operationId: MessageService_SaveMessage
       responses:
         "200":
@@ -871,8 +935,9 @@ paths:
         - MessageService
   /chat.v1.MessageService/ListSavedMessages:
     post:
-      summary: ListSavedMessages lists the messages that the caller has saved and
-        can read, sorted by room.
+      summary: |-
+        ListSavedMessages lists the messages that the caller has saved and can
+        read, sorted by room.
       description: 'Callers: users.'
       operationId: MessageService_ListSavedMessages
       responses:
@@ -895,13 +960,15 @@ paths:
   /chat.v1.MessageService/ReportMessage:
     post:
       summary: |-
-        ReportMessage sends a complaint about a message to the operators and the host program, with a copy
-        of the message and of those around it; see Report. The sender is not informed. The caller can also
-        report a message after hiding it, or after blocking its sender.
+        ReportMessage sends a complaint about a message to the operators and the
+        host program, with a copy of the message and of those around it; see
+        Report. The sender is not informed. The caller can also report a message
+        after hiding it, or after blocking its sender.
       description: |-
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-        NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) after 20
-        reports on one day (UTC). Retry: safe.
+        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+        (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+        message, LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+        Retry: safe.
       operationId: MessageService_ReportMessage
       responses:
         "200":
@@ -922,8 +989,9 @@ paths:
         - MessageService
   /chat.v1.MessageService/HideMessages:
     post:
-      summary: HideMessages hides messages from the caller, on all devices. Other
-        members still see them.
+      summary: |-
+        HideMessages hides messages from the caller, on all devices. Other members
+        still see them.
       description: |-
         Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
         (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
@@ -948,8 +1016,9 @@ paths:
   /chat.v1.MessageService/MarkRead:
     post:
       summary: |-
-        MarkRead moves the read marker of the caller forward. It never moves the marker back. It also
-        clears NotificationSettings.marked_unread. In a thread, only followers have a marker.
+        MarkRead moves the read marker of the caller forward. It never moves the
+        marker back. It also clears NotificationSettings.marked_unread. In a
+        thread, only followers have a marker.
       description: |-
         Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
         (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
@@ -974,12 +1043,14 @@ paths:
   /chat.v1.RoomService/OpenDirectRoom:
     post:
       summary: |-
-        OpenDirectRoom returns the direct room of the caller and another user, and creates it if
-        necessary. Each pair of users has one direct room, which they cannot leave. Both have the role
-        MEMBER, so neither can mention everyone. A user can also open a direct room with the own name.
+        OpenDirectRoom returns the direct room of the caller and another user, and
+        creates it if necessary. Each pair of users has one direct room, which they
+        cannot leave. Both have the role MEMBER, so neither can mention everyone. A
+        user can also open a direct room with the own name.
       description: |-
-        Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the room
-        does not exist yet, and the user blocks the caller or accepts no new contacts. Retry: safe.
+        Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED
+        (PERMISSION_DENIED) if the room does not exist yet, and the user blocks the
+        caller or accepts no new contacts. Retry: safe.
       operationId: RoomService_OpenDirectRoom
       responses:
         "200":
@@ -1001,12 +1072,13 @@ paths:
   /chat.v1.RoomService/CreateRoom:
     post:
       summary: |-
-        CreateRoom creates a public or private room, and makes the caller its owner. The rules for the
-        name are those of AccountService.Register.
+        CreateRoom creates a public or private room, and makes the caller its
+        owner. The rules for the name are those of AccountService.Register.
       description: |-
-        Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room, LIMIT
-        (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms,
-        RATE_LIMITED by default after 100 rooms per day. Retry: safe.
+        Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room,
+        LIMIT (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000
+        rooms, without direct rooms, RATE_LIMITED by default after 100 rooms per
+        day. Retry: safe.
       operationId: RoomService_CreateRoom
       responses:
         "200":
@@ -1027,11 +1099,12 @@ paths:
         - RoomService
   /chat.v1.RoomService/GetRoom:
     post:
-      summary: GetRoom returns a room of the caller, one of its threads, or a room
-        to which the caller is invited.
+      summary: |-
+        GetRoom returns a room of the caller, one of its threads, or a room to
+        which the caller is invited.
       description: |-
-        Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED).
+        Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM
+        (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
       operationId: RoomService_GetRoom
       responses:
         "200":
@@ -1054,9 +1127,10 @@ paths:
     post:
       summary: UpdateRoom changes the fields that are set in the request.
       description: |-
-        Callers: moderators, or the role that Rules.update names. Only the owner can change the rules.
-        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-        (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
+        Callers: moderators, or the role that Rules.update names. Only the owner
+        can change the rules. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+        (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
+        (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
       operationId: RoomService_UpdateRoom
       responses:
         "200":
@@ -1069,8 +1143,9 @@ paths:
             type: object
       parameters:
         - name: body
-          description: UpdateRoomRequest has the limits of CreateRoomRequest. An empty
-            string deletes a field, except name.
+          description: |-
+            UpdateRoomRequest has the limits of CreateRoomRequest. An empty string
+            deletes a field, except name.
           in: body
           required: true
           schema:
@@ -1080,11 +1155,12 @@ paths:
   /chat.v1.RoomService/DeleteRoom:
     post:
       summary: |-
-        DeleteRoom deletes a room for all members. No user can read it afterwards, and its name becomes
-        available again.
+        DeleteRoom deletes a room for all members. No user can read it afterwards,
+        and its name becomes available again.
       description: |-
-        Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-        NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION). Retry: safe.
+        Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+        (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
+        (FAILED_PRECONDITION). Retry: safe.
       operationId: RoomService_DeleteRoom
       responses:
         "200":
@@ -1106,17 +1182,20 @@ paths:
   /chat.v1.RoomService/JoinRoom:
     post:
       summary: |-
-        JoinRoom makes the caller a member of a public room, or accepts the invitation to a room. It
-        has no effect if the caller is already a member. If the room has no owner, the caller becomes it,
-        unless it is a guest or the room has messages and Rules.hide_history. Only an operator can give
+        JoinRoom makes the caller a member of a public room, or accepts the
+        invitation to a room. It has no effect if the caller is already a member.
+        If the room has no owner, the caller becomes it, unless it is a guest or
+        the room has messages and Rules.hide_history. Only an operator can give
         such a room an owner.
       description: |-
-        Without a public directory (see AccountService.ListAccounts), a room ID is accepted only if the
-        caller was invited to the room or has been a member. Other public rooms can be joined by name.
+        Without a public directory (see AccountService.ListAccounts), a room ID is
+        accepted only if the caller was invited to the room or has been a member.
+        Other public rooms can be joined by name.
 
-        Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED (PERMISSION_DENIED) for a banned
-        user, and if the caller needs an invitation and has none from a current member, LIMIT as for
-        CreateRoom. Retry: safe.
+        Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED
+        (PERMISSION_DENIED) for a banned user, and if the caller needs an
+        invitation and has none from a current member, LIMIT as for CreateRoom.
+        Retry: safe.
       operationId: RoomService_JoinRoom
       responses:
         "200":
@@ -1138,15 +1217,17 @@ paths:
   /chat.v1.RoomService/LeaveRoom:
     post:
       summary: |-
-        LeaveRoom ends the membership of the caller in a room, or declines an invitation. Afterwards,
-        the caller receives no events of the room.
+        LeaveRoom ends the membership of the caller in a room, or declines an
+        invitation. Afterwards, the caller receives no events of the room.
       description: |-
-        If the owner leaves, the moderator with the oldest account becomes the owner or, without
-        moderators, the member with the oldest account. Readers, disabled accounts, and bots that are not
-        moderators come last. A guest never inherits a room. A private room without members is deleted.
+        If the owner leaves, the moderator with the oldest account becomes the
+        owner or, without moderators, the member with the oldest account. Readers,
+        disabled accounts, and bots that are not moderators come last. A guest
+        never inherits a room. A private room without members is deleted.
 
-        Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), DIRECT_ROOM
-        (FAILED_PRECONDITION) because users cannot leave direct rooms. Retry: safe.
+        Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+        (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION) because users cannot
+        leave direct rooms. Retry: safe.
       operationId: RoomService_LeaveRoom
       responses:
         "200":
@@ -1169,26 +1250,32 @@ paths:
     post:
       summary: 'SetRole sets the role of a user in a room:'
       description: |-
-        - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-            LeaveRoom. Inviting a member has no effect. The role MEMBER may invite, unless Rules.invite
-            names another role. An invitation gives access only while the inviter is a member; after that,
-            another member can repeat it. A user has at most 100 open invitations. At this limit, the
-            inviter with the most open invitations loses the oldest.
-          - NONE removes a member, withdraws an invitation or ends a ban. An inviter below MODERATOR
-            cannot withdraw an invitation.
+        - INVITED invites a user who is not a member. The user accepts with
+            JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
+            The role MEMBER may invite, unless Rules.invite names another role. An
+            invitation gives access only while the inviter is a member; after that,
+            another member can repeat it. A user has at most 100 open invitations.
+            At this limit, the inviter with the most open invitations loses the
+            oldest.
+          - NONE removes a member, withdraws an invitation or ends a ban. An
+            inviter below MODERATOR cannot withdraw an invitation.
           - BANNED removes a user, who then cannot join or be invited.
-          - READER, MEMBER and MODERATOR change the permissions of a member. A READER who leaves and joins
-            again is still a READER. Only moderators can invite such a user, who then joins as a MEMBER.
+          - READER, MEMBER and MODERATOR change the permissions of a member. A
+            READER who leaves and joins again is still a READER. Only moderators
+            can invite such a user, who then joins as a MEMBER.
           - OWNER makes a member the owner. The former owner becomes a moderator.
 
-        Moderators can set the roles up to MEMBER for users whose role is below MODERATOR. The owner can
-        set all roles. Members can lower their own role, even to BANNED. The owner can only leave with
-        NONE, and must otherwise name another owner first.
+        Moderators can set the roles up to MEMBER for users whose role is below
+        MODERATOR. The owner can set all roles. Members can lower their own role,
+        even to BANNED. The owner can only leave with NONE, and must otherwise name
+        another owner first.
 
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-        NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
-        if the new role is for members and the user is not a member, NOT_ACCEPTED as for OpenDirectRoom,
-        for an invitation and for the ban of a user who never had a role in the room. Retry: safe.
+        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+        (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+        (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also if the new role
+        is for members and the user is not a member, NOT_ACCEPTED as for
+        OpenDirectRoom, for an invitation and for the ban of a user who never had a
+        role in the room. Retry: safe.
       operationId: RoomService_SetRole
       responses:
         "200":
@@ -1210,8 +1297,9 @@ paths:
   /chat.v1.RoomService/ListRooms:
     post:
       summary: |-
-        ListRooms lists the rooms of the caller with their unread counts and last messages, oldest room
-        first. Rooms to which the caller is invited are in the list, too, and threads are not.
+        ListRooms lists the rooms of the caller with their unread counts and last
+        messages, oldest room first. Rooms to which the caller is invited are in
+        the list, too, and threads are not.
       description: 'Callers: users.'
       operationId: RoomService_ListRooms
       responses:
@@ -1234,9 +1322,9 @@ paths:
   /chat.v1.RoomService/SearchRooms:
     post:
       summary: |-
-        SearchRooms lists the public rooms whose names match a pattern, sorted by name. Without a
-        public directory (see AccountService.ListAccounts), the pattern must be the exact name of a
-        room.
+        SearchRooms lists the public rooms whose names match a pattern, sorted by
+        name. Without a public directory (see AccountService.ListAccounts), the
+        pattern must be the exact name of a room.
       description: 'Callers: users.'
       operationId: RoomService_SearchRooms
       responses:
@@ -1260,9 +1348,10 @@ paths:
     post:
       summary: ListMembers lists the members of a room, oldest account first.
       description: |-
-        Callers: members of the room, who can also list the invited and the banned users. Invited users
-        can list only the owner and the moderators, and must set role to OWNER or MODERATOR. Reasons:
-        NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+        Callers: members of the room, who can also list the invited and the banned
+        users. Invited users can list only the owner and the moderators, and must
+        set role to OWNER or MODERATOR. Reasons: NO_SUCH_ROOM (NOT_FOUND),
+        NOT_MEMBER (PERMISSION_DENIED).
       operationId: RoomService_ListMembers
       responses:
         "200":
@@ -1283,11 +1372,12 @@ paths:
         - RoomService
   /chat.v1.RoomService/ListThreads:
     post:
-      summary: ListThreads lists the threads of a room, or those that the caller follows,
+      summary: |-
+        ListThreads lists the threads of a room, or those that the caller follows,
         oldest first.
       description: |-
-        Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED).
+        Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM
+        (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
       operationId: RoomService_ListThreads
       responses:
         "200":
@@ -1309,11 +1399,12 @@ paths:
   /chat.v1.RoomService/UpdateNotificationSettings:
     post:
       summary: |-
-        UpdateNotificationSettings replaces the settings of the caller for a room, on all devices. For a
-        thread, the caller stops following it with the level NONE, and follows it with any other level.
+        UpdateNotificationSettings replaces the settings of the caller for a room,
+        on all devices. For a thread, the caller stops following it with the level
+        NONE, and follows it with any other level.
       description: |-
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-        Retry: safe.
+        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+        (PERMISSION_DENIED). Retry: safe.
       operationId: RoomService_UpdateNotificationSettings
       responses:
         "200":
@@ -1335,9 +1426,9 @@ paths:
   /chat.v1.ClusterService/GetStatus:
     post:
       summary: |-
-        GetStatus returns the state of the answering node and, to users, the servers of the cluster.
-        Nodes that have no leader, are draining or have failed answer too. The call never waits for a
-        newer state.
+        GetStatus returns the state of the answering node and, to users, the
+        servers of the cluster. Nodes that have no leader, are draining or have
+        failed answer too. The call never waits for a newer state.
       description: 'Callers: everyone. See AccountService for the definition of users.'
       operationId: ClusterService_GetStatus
       responses:
@@ -1360,7 +1451,8 @@ paths:
       security: []
   /chat.v1.ClusterService/GetSettings:
     post:
-      summary: GetSettings returns the settings that operators have chosen, as the
+      summary: |-
+        GetSettings returns the settings that operators have chosen, as the
         answering node knows them.
       description: 'Callers: everyone.'
       operationId: ClusterService_GetSettings
@@ -1384,21 +1476,23 @@ paths:
   /chat.v1.EventService/SendSignal:
     post:
       summary: |-
-        SendSignal sends a short-lived notice, such as "typing", to the other members of a room who have
-        a Subscribe stream with room_signals at this moment. For a thread, these are all members who can
-        read it, also if they do not follow it. A block stops signals in both directions. Nobody receives
+        SendSignal sends a short-lived notice, such as "typing", to the other
+        members of a room who have a Subscribe stream with room_signals at this
+        moment. For a thread, these are all members who can read it, also if they
+        do not follow it. A block stops signals in both directions. Nobody receives
         the signal if the direct room or the thread does not exist yet.
       description: |-
-        The signal is not stored, and success does not mean that anybody has received it. A retry may
-        deliver it twice. The call needs no leader.
+        The signal is not stored, and success does not mean that anybody has
+        received it. A retry may deliver it twice. The call needs no leader.
 
         Callers: members who may send messages to the room. Reasons:
 
-          - NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE, NOT_MEMBER, NOT_ALLOWED: as for
-            MessageService.Send.
-          - LIMIT (RESOURCE_EXHAUSTED): the room has more than 100 members. Do not retry.
-          - RATE_LIMITED (RESOURCE_EXHAUSTED): a node accepts 50 signals of an account at once, and then
-            10 per second.
+          - NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE, NOT_MEMBER, NOT_ALLOWED:
+            as for MessageService.Send.
+          - LIMIT (RESOURCE_EXHAUSTED): the room has more than 100 members. Do not
+            retry.
+          - RATE_LIMITED (RESOURCE_EXHAUSTED): a node accepts 50 signals of an
+            account at once, and then 10 per second.
       operationId: EventService_SendSignal
       responses:
         "200":
@@ -1432,12 +1526,13 @@ definitions:
         type: string
         format: date-time
         description: |-
-          The time of the last login. Not set before the first one, and if the caller may not see when the
-          user is online.
+          The time of the last login. Not set before the first one, and if the caller
+          may not see when the user is online.
       displayName:
         type: string
-        description: The name for display, such as "Alice Smith". Several users can
-          have the same one.
+        description: |-
+          The name for display, such as "Alice Smith". Several users can have the
+          same one.
       avatarUri:
         type: string
       data:
@@ -1450,8 +1545,9 @@ definitions:
         $ref: '#/definitions/AccountKind'
       operator:
         type: boolean
-        description: Whether the user may call chat.admin.v1. Only set for the caller's
-          own account.
+        description: |-
+          Whether the user may call chat.admin.v1. Only set for the caller's own
+          account.
     description: Account is the public information about a user.
   AccountKind:
     type: string
@@ -1462,7 +1558,8 @@ definitions:
       - ACCOUNT_KIND_BOT
     default: ACCOUNT_KIND_UNSPECIFIED
     description: |2-
-       - ACCOUNT_KIND_UNSPECIFIED: Treat it as PERSON. It is set for users of the host program who have no account yet.
+       - ACCOUNT_KIND_UNSPECIFIED: Treat it as PERSON. It is set for users of the host program who have no
+      account yet.
        - ACCOUNT_KIND_GUEST: A person who has not registered, see CreateGuest.
        - ACCOUNT_KIND_BOT: A program. Only operators create such accounts.
   Attachment:
@@ -1536,8 +1633,9 @@ definitions:
         type: array
         items:
           $ref: '#/definitions/Presence'
-        description: One for each user, sorted by name. Names that no account can
-          have are omitted.
+        description: |-
+          One for each user, sorted by name. Names that no account can have are
+          omitted.
   BlockAccountRequest:
     type: object
     properties:
@@ -1616,9 +1714,9 @@ definitions:
       erase:
         type: boolean
         description: |-
-          Also delete all messages and reactions of the account, in all rooms. This takes some minutes.
-          After a deletion without erase, only an operator can erase the account, and needs the ID of one of
-          its messages.
+          Also delete all messages and reactions of the account, in all rooms. This
+          takes some minutes. After a deletion without erase, only an operator can
+          erase the account, and needs the ID of one of its messages.
   DeleteAccountResponse:
     type: object
   DeleteMessagesRequest:
@@ -1650,8 +1748,9 @@ definitions:
     properties:
       pageToken:
         type: string
-        description: The next_page_token of the previous page. Empty for the first
-          page. It is valid on all nodes.
+        description: |-
+          The next_page_token of the previous page. Empty for the first page. It is
+          valid on all nodes.
   ExportAccountResponse:
     type: object
     properties:
@@ -1662,8 +1761,9 @@ definitions:
         description: A page ends after 1 MiB at the latest.
       nextPageToken:
         type: string
-        description: Only the last page has none. A page may be short or empty although
-          more pages follow.
+        description: |-
+          Only the last page has none. A page may be short or empty although more
+          pages follow.
   ExportRecord:
     type: object
     properties:
@@ -1676,14 +1776,15 @@ definitions:
       room:
         $ref: '#/definitions/Room'
         description: |-
-          A room in which the user has or had a role, or a thread in which the user has taken part. Its
-          messages and reactions follow it. It has only id, kind, peer, thread_root, role, read_seq and
-          notification_settings, and its names if the user can still see the room.
+          A room in which the user has or had a role, or a thread in which the user
+          has taken part. Its messages and reactions follow it. It has only id,
+          kind, peer, thread_root, role, read_seq and notification_settings, and
+          its names if the user can still see the room.
       message:
         $ref: '#/definitions/Message'
         description: |-
-          A message of the user, also if the user can no longer read its room. It has no reactions, pin
-          or thread.
+          A message of the user, also if the user can no longer read its room. It
+          has no reactions, pin or thread.
       reactions:
         $ref: '#/definitions/ExportedReactions'
       savedMessage:
@@ -1717,7 +1818,9 @@ definitions:
       createTime:
         type: string
         format: date-time
-    description: ExportedReport is a complaint that the user has made with MessageService.ReportMessage.
+    description: |-
+      ExportedReport is a complaint that the user has made with
+      MessageService.ReportMessage.
   GetOwnAccountRequest:
     type: object
   GetOwnAccountResponse:
@@ -1764,8 +1867,8 @@ definitions:
       ready:
         type: boolean
         description: |-
-          Whether the node is in the cluster, knows a leader, and has all data that was acknowledged
-          before its start.
+          Whether the node is in the cluster, knows a leader, and has all data that
+          was acknowledged before its start.
       detail:
         type: string
         description: A human-readable reason if ready is false.
@@ -1773,8 +1876,9 @@ definitions:
         type: array
         items:
           $ref: '#/definitions/Server'
-        description: The servers of the latest raft configuration that the node knows.
-          Only users get them.
+        description: |-
+          The servers of the latest raft configuration that the node knows. Only
+          users get them.
       clusterId:
         type: string
         description: Empty before the node belongs to a cluster.
@@ -1822,14 +1926,14 @@ definitions:
       pattern:
         type: string
         description: |-
-          A part of the name, in which * matches any characters. Empty for all names. Without a public
-          directory, the whole name. At most 256 bytes.
+          A part of the name, in which * matches any characters. Empty for all names.
+          Without a public directory, the whole name. At most 256 bytes.
       pageSize:
         type: integer
         format: int32
         description: |-
-          The maximum number of results. 0 means 50, and values above 500 mean 500. A negative size is
-          INVALID, and so is a malformed page_token.
+          The maximum number of results. 0 means 50, and values above 500 mean 500. A
+          negative size is INVALID, and so is a malformed page_token.
       pageToken:
         type: string
         description: The next_page_token of the previous page. Empty for the first
@@ -1844,8 +1948,9 @@ definitions:
       nextPageToken:
         type: string
         description: |-
-          The page_token of the next page. Only the last page has none. A page without results can have a
-          next page, because a call examines at most 500 records.
+          The page_token of the next page. Only the last page has none. A page
+          without results can have a next page, because a call examines at most 500
+          records.
   ListBlockedAccountsRequest:
     type: object
   ListBlockedAccountsResponse:
@@ -1867,8 +1972,9 @@ definitions:
         type: string
       role:
         $ref: '#/definitions/MemberRole'
-        description: Only users with this role, which may also be INVITED or BANNED.
-          UNSPECIFIED for all members.
+        description: |-
+          Only users with this role, which may also be INVITED or BANNED. UNSPECIFIED
+          for all members.
   ListMembersResponse:
     type: object
     properties:
@@ -1878,8 +1984,9 @@ definitions:
           $ref: '#/definitions/Member'
       nextPageToken:
         type: string
-        description: 'See ListAccountsResponse: a page may be short or empty although
-          more pages follow.'
+        description: |-
+          See ListAccountsResponse: a page may be short or empty although more pages
+          follow.
   ListMessagesRequest:
     type: object
     properties:
@@ -1896,8 +2003,9 @@ definitions:
       afterSeq:
         type: string
         format: uint64
-        description: Only messages with sequence numbers above after_seq and below
-          before_seq. 0 means no limit.
+        description: |-
+          Only messages with sequence numbers above after_seq and below before_seq. 0
+          means no limit.
       beforeSeq:
         type: string
         format: uint64
@@ -1912,15 +2020,16 @@ definitions:
           $ref: '#/definitions/Message'
       nextPageToken:
         type: string
-        description: 'See ListAccountsResponse: a page may be short or empty although
-          more pages follow.'
+        description: |-
+          See ListAccountsResponse: a page may be short or empty although more pages
+          follow.
       quotedMessages:
         type: array
         items:
           $ref: '#/definitions/Message'
         description: |-
-          The messages to which messages of this page reply, if they are not on the page themselves. At
-          most 1 MiB of text, so that some may be missing.
+          The messages to which messages of this page reply, if they are not on the
+          page themselves. At most 1 MiB of text, so that some may be missing.
   ListReactionsRequest:
     type: object
     properties:
@@ -1962,8 +2071,9 @@ definitions:
           $ref: '#/definitions/Room'
       nextPageToken:
         type: string
-        description: 'See ListAccountsResponse: a page may be short or empty although
-          more pages follow.'
+        description: |-
+          See ListAccountsResponse: a page may be short or empty although more pages
+          follow.
   ListSavedMessagesRequest:
     type: object
     properties:
@@ -1981,8 +2091,9 @@ definitions:
           $ref: '#/definitions/Message'
       nextPageToken:
         type: string
-        description: 'See ListAccountsResponse: a page may be short or empty although
-          more pages follow.'
+        description: |-
+          See ListAccountsResponse: a page may be short or empty although more pages
+          follow.
   ListSessionsRequest:
     type: object
   ListSessionsResponse:
@@ -2014,8 +2125,9 @@ definitions:
           $ref: '#/definitions/Room'
       nextPageToken:
         type: string
-        description: 'See ListAccountsResponse: a page may be short or empty although
-          more pages follow.'
+        description: |-
+          See ListAccountsResponse: a page may be short or empty although more pages
+          follow.
   LoginRequest:
     type: object
     properties:
@@ -2029,15 +2141,16 @@ definitions:
       token:
         type: string
         description: |-
-          The session token, for the metadata "authorization: Bearer TOKEN" of later calls. It must be
-          kept secret.
+          The session token, for the metadata "authorization: Bearer TOKEN" of later
+          calls. It must be kept secret.
       account:
         $ref: '#/definitions/Account'
       serverTime:
         type: string
         format: date-time
-        description: The clock of the cluster, with which nodes compare the timestamps
-          of operation IDs.
+        description: |-
+          The clock of the cluster, with which nodes compare the timestamps of
+          operation IDs.
   LogoutRequest:
     type: object
     properties:
@@ -2049,8 +2162,8 @@ definitions:
       sessionId:
         type: string
         description: |-
-          End this session of the account instead of the caller's. There is no effect if it has ended
-          already. It cannot be combined with all.
+          End this session of the account instead of the caller's. There is no effect
+          if it has ended already. It cannot be combined with all.
   LogoutResponse:
     type: object
   MarkReadRequest:
@@ -2064,8 +2177,8 @@ definitions:
         type: string
         format: uint64
         description: |-
-          The sequence number of the last message that the caller has read: 1 to Room.last_seq, or 0 in an
-          empty room.
+          The sequence number of the last message that the caller has read: 1 to
+          Room.last_seq, or 0 in an empty room.
   MarkReadResponse:
     type: object
   Member:
@@ -2078,9 +2191,9 @@ definitions:
         type: string
         format: uint64
         description: |-
-          The read marker of the member, see Room. It is 0 if it is hidden, see Privacy, or if the member
-          blocks the caller or is deleted. A hidden marker is also 0 in the entry of the caller; use
-          Room.read_seq.
+          The read marker of the member, see Room. It is 0 if it is hidden, see
+          Privacy, or if the member blocks the caller or is deleted. A hidden marker
+          is also 0 in the entry of the caller; use Room.read_seq.
       role:
         $ref: '#/definitions/MemberRole'
     description: Member is a user in a room.
@@ -2098,8 +2211,8 @@ definitions:
       - MEMBER_ROLE_NOBODY
     default: MEMBER_ROLE_UNSPECIFIED
     description: |-
-      MemberRole is the role of a user in a room. Each role includes the permissions of the roles with
-      lower numbers.
+      MemberRole is the role of a user in a room. Each role includes the
+      permissions of the roles with lower numbers.
 
        - MEMBER_ROLE_BANNED: Cannot join or be invited.
        - MEMBER_ROLE_NONE: Neither a member nor invited. Can join a public room.
@@ -2107,9 +2220,11 @@ definitions:
        - MEMBER_ROLE_READER: Can read.
        - MEMBER_ROLE_MEMBER: Can send messages and invite users.
        - MEMBER_ROLE_MODERATOR: Can change the room, and the roles of users below MODERATOR.
-       - MEMBER_ROLE_OWNER: Can change the rules and all roles. A room has one owner, except direct rooms and those whose
-      owner has left no members but guests. JoinRoom describes how these rooms get an owner.
-       - MEMBER_ROLE_NOBODY: Only for Rules: nobody can do this, except that the owner can always update the room.
+       - MEMBER_ROLE_OWNER: Can change the rules and all roles. A room has one owner, except direct
+      rooms and those whose owner has left no members but guests. JoinRoom
+      describes how these rooms get an owner.
+       - MEMBER_ROLE_NOBODY: Only for Rules: nobody can do this, except that the owner can always update
+      the room.
   Message:
     type: object
     properties:
@@ -2119,8 +2234,8 @@ definitions:
         type: string
         format: uint64
         description: |-
-          The sequence number of the message in its room. The numbers start at 1, have no gaps, and are
-          the same on all nodes.
+          The sequence number of the message in its room. The numbers start at 1,
+          have no gaps, and are the same on all nodes.
       sender:
         type: string
         description: The name of the sender. Empty if the account is deleted.
@@ -2129,8 +2244,9 @@ definitions:
       createTime:
         type: string
         format: date-time
-        description: The time by the clock of the cluster, which never goes back.
-          Use seq to sort messages.
+        description: |-
+          The time by the clock of the cluster, which never goes back. Use seq to
+          sort messages.
       revision:
         type: integer
         format: int64
@@ -2142,8 +2258,9 @@ definitions:
       deleteTime:
         type: string
         format: date-time
-        description: Set for a deleted message, which has only room, number, sender,
-          times and its thread.
+        description: |-
+          Set for a deleted message, which has only room, number, sender, times and
+          its thread.
       replyTo:
         type: string
         format: uint64
@@ -2180,8 +2297,9 @@ definitions:
         description: The reactions of the caller. Only set in responses, not in events.
       threadId:
         type: string
-        description: The room ID of the thread of this message. Empty if nobody has
-          replied in a thread.
+        description: |-
+          The room ID of the thread of this message. Empty if nobody has replied in a
+          thread.
       threadReplies:
         type: string
         format: uint64
@@ -2225,8 +2343,10 @@ definitions:
     description: |-
       NotificationLevel selects the messages that notify a user.
 
-       - NOTIFICATION_LEVEL_UNSPECIFIED: ALL in threads and in rooms of up to 100 members, and MENTIONS in larger rooms.
-       - NOTIFICATION_LEVEL_ALL: All messages except silent ones. In rooms of more than 1,000 members, it means MENTIONS.
+       - NOTIFICATION_LEVEL_UNSPECIFIED: ALL in threads and in rooms of up to 100 members, and MENTIONS in larger
+      rooms.
+       - NOTIFICATION_LEVEL_ALL: All messages except silent ones. In rooms of more than 1,000 members, it
+      means MENTIONS.
        - NOTIFICATION_LEVEL_MENTIONS: Messages that mention the user or everyone.
        - NOTIFICATION_LEVEL_NONE: No message. In a thread, the user does not follow it.
   NotificationSettings:
@@ -2240,14 +2360,16 @@ definitions:
         description: Until this time, no message notifies the user.
       markedUnread:
         type: boolean
-        description: The user has marked the room as unread. MarkRead and a message
-          of the user clear the mark.
+        description: |-
+          The user has marked the room as unread. MarkRead and a message of the user
+          clear the mark.
       favorite:
         type: boolean
         description: Clients show the room before others.
     description: |-
-      NotificationSettings determine which messages of a room notify one user. They change no count.
-      A thread has settings of its own: those of its room do not apply to it.
+      NotificationSettings determine which messages of a room notify one user. They
+      change no count. A thread has settings of its own: those of its room do not
+      apply to it.
   OpenDirectRoomRequest:
     type: object
     properties:
@@ -2298,13 +2420,16 @@ definitions:
         type: string
         format: date-time
         description: |-
-          When the user was last online. If the node has started since then, it is the time of the last
-          login. Only set for OFFLINE and AWAY, and not before the first login.
+          When the user was last online. If the node has started since then, it is
+          the time of the last login. Only set for OFFLINE and AWAY, and not before
+          the first login.
     description: |-
-      Presence says whether a user has an EventService.Subscribe stream on any node. A new stream counts
-      within a second. A stream that its client has ended counts for 2 more seconds. If its node stops,
-      fails or becomes unreachable, it counts for 10 to 25 more seconds, so that the client can resume on
-      another node. The stream of a device that loses its network counts until the connection times out.
+      Presence says whether a user has an EventService.Subscribe stream on any
+      node. A new stream counts within a second. A stream that its client has ended
+      counts for 2 more seconds. If its node stops, fails or becomes unreachable,
+      it counts for 10 to 25 more seconds, so that the client can resume on another
+      node. The stream of a device that loses its network counts until the
+      connection times out.
   PresenceState:
     type: string
     enum:
@@ -2314,8 +2439,9 @@ definitions:
       - PRESENCE_STATE_ONLINE
     default: PRESENCE_STATE_UNSPECIFIED
     description: |2-
-       - PRESENCE_STATE_UNSPECIFIED: The user does not exist, or the caller may not see the presence: one of the two has set
-      Privacy.hide_presence, the user blocks the caller, or the host program refuses it.
+       - PRESENCE_STATE_UNSPECIFIED: The user does not exist, or the caller may not see the presence: one of the
+      two has set Privacy.hide_presence, the user blocks the caller, or the host
+      program refuses it.
        - PRESENCE_STATE_OFFLINE: The user has no stream.
        - PRESENCE_STATE_AWAY: All streams of the user have SubscribeRequest.away.
        - PRESENCE_STATE_ONLINE: The user has a stream without SubscribeRequest.away.
@@ -2324,17 +2450,19 @@ definitions:
     properties:
       hidePresence:
         type: boolean
-        description: Other users do not see when this user is online, and this user
-          does not see it of others.
+        description: |-
+          Other users do not see when this user is online, and this user does not see
+          it of others.
       hideReadMarkers:
         type: boolean
-        description: Other users do not see how far this user has read, and this user
-          does not see it of others.
+        description: |-
+          Other users do not see how far this user has read, and this user does not
+          see it of others.
       refuseNewContacts:
         type: boolean
         description: |-
-          Only users who already have a direct room with this user can write to this user or send
-          invitations.
+          Only users who already have a direct room with this user can write to this
+          user or send invitations.
     description: Privacy contains the privacy settings of an account.
   ReactRequest:
     type: object
@@ -2349,9 +2477,10 @@ definitions:
       key:
         type: string
         description: |-
-          An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster normalizes it (NFC,
-          without variation selectors, spaces and control characters), so that each emoji has one key. A key
-          that is then empty is INVALID.
+          An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster
+          normalizes it (NFC, without variation selectors, spaces and control
+          characters), so that each emoji has one key. A key that is then empty is
+          INVALID.
       remove:
         type: boolean
   ReactResponse:
@@ -2382,8 +2511,8 @@ definitions:
       duplicate:
         type: boolean
         description: |-
-          Whether an earlier call with the same operation ID sent the message. This is the receipt of
-          that call.
+          Whether an earlier call with the same operation ID sent the message. This
+          is the receipt of that call.
     description: Receipt describes a message that was sent.
   RegisterRequest:
     type: object
@@ -2391,12 +2520,13 @@ definitions:
       operationId:
         type: string
         description: |-
-          A ULID (26 characters), which the client creates once and uses for all retries. A UUID is INVALID.
-          Case is ignored, and each account has its own IDs. Its timestamp may be up to 24 hours behind the
-          clock of the cluster and up to five minutes ahead of it, see LoginResponse.server_time. A call
-          that was refused can be corrected and sent with the same ID, unless the host program has refused
-          it. If the ID is empty, the cluster does not detect retries. This applies to operation_id in all
-          requests.
+          A ULID (26 characters), which the client creates once and uses for all
+          retries. A UUID is INVALID. Case is ignored, and each account has its own
+          IDs. Its timestamp may be up to 24 hours behind the clock of the cluster
+          and up to five minutes ahead of it, see LoginResponse.server_time. A call
+          that was refused can be corrected and sent with the same ID, unless the
+          host program has refused it. If the ID is empty, the cluster does not
+          detect retries. This applies to operation_id in all requests.
       name:
         type: string
       password:
@@ -2449,12 +2579,14 @@ definitions:
         $ref: '#/definitions/RoomKind'
       name:
         type: string
-        description: The name of a public or private room. Two private rooms can have
-          the same name.
+        description: |-
+          The name of a public or private room. Two private rooms can have the same
+          name.
       peer:
         type: string
-        description: The name of the other user in a direct room. Empty if that account
-          is deleted.
+        description: |-
+          The name of the other user in a direct room. Empty if that account is
+          deleted.
       createTime:
         type: string
         format: date-time
@@ -2465,24 +2597,27 @@ definitions:
       lastSeq:
         type: string
         format: uint64
-        description: The sequence number of the last message, or 0 if there is none.
-          The numbers have no gaps.
+        description: |-
+          The sequence number of the last message, or 0 if there is none. The numbers
+          have no gaps.
       readSeq:
         type: string
         format: uint64
         description: |-
-          The read marker of the caller. Messages up to this sequence number count as read. Joining the
-          room or sending a message moves the marker to the last message.
+          The read marker of the caller. Messages up to this sequence number count as
+          read. Joining the room or sending a message moves the marker to the last
+          message.
       unread:
         type: string
         format: uint64
         description: |-
-          The number of unread messages, without messages that are silent, deleted or hidden by the
-          caller. At most 1,000 silent or deleted messages, and 1,000 hidden ones, are subtracted.
+          The number of unread messages, without messages that are silent, deleted or
+          hidden by the caller. At most 1,000 silent or deleted messages, and 1,000
+          hidden ones, are subtracted.
 
-          No event has the counts. A client counts the messages above read_seq in the same way, or calls
-          GetRoom if it lacks some of them, such as those of blocked users. A message of the caller moves
-          read_seq without marker_moved.
+          No event has the counts. A client counts the messages above read_seq in the
+          same way, or calls GetRoom if it lacks some of them, such as those of
+          blocked users. A message of the caller moves read_seq without marker_moved.
       topic:
         type: string
         description: What the room is about.
@@ -2497,14 +2632,15 @@ definitions:
         type: string
         format: uint64
         description: |-
-          The sequence number of the oldest message, if older ones have expired. It is last_seq + 1 if no
-          message is left. The event room_changed reports each expiry. Clients should discard older
-          messages.
+          The sequence number of the oldest message, if older ones have expired. It
+          is last_seq + 1 if no message is left. The event room_changed reports each
+          expiry. Clients should discard older messages.
       deleteTime:
         type: string
         format: date-time
-        description: Only set in an event, for a room that was deleted or a thread
-          whose last message has expired.
+        description: |-
+          Only set in an event, for a room that was deleted or a thread whose last
+          message has expired.
       role:
         $ref: '#/definitions/MemberRole'
         description: The role of the caller.
@@ -2514,25 +2650,29 @@ definitions:
         description: The number of unread messages that mention the caller or everyone.
       displayName:
         type: string
-        description: The name for display, such as "Support Team". Empty if name is
-          also the name for display.
+        description: |-
+          The name for display, such as "Support Team". Empty if name is also the
+          name for display.
       lastMessage:
         $ref: '#/definitions/Message'
         description: |-
-          The newest message that the caller can read. It may be deleted. Not set if there is none, if
-          the last 100 messages or 128 KiB are hidden or from blocked users, and in events.
+          The newest message that the caller can read. It may be deleted. Not set if
+          there is none, if the last 100 messages or 128 KiB are hidden or from
+          blocked users, and in events.
       inviter:
         type: string
         description: |-
-          The user who sent the open invitation. Only set if role is INVITED. If this user has left a
-          private room, the room has only its ID, kind, name and creation time, and lists no members.
+          The user who sent the open invitation. Only set if role is INVITED. If this
+          user has left a private room, the room has only its ID, kind, name and
+          creation time, and lists no members.
       threadRoot:
         $ref: '#/definitions/MessageId'
         description: The message to which a thread belongs.
       notificationSettings:
         $ref: '#/definitions/NotificationSettings'
-        description: The settings of the caller. Not set or empty for the default
-          settings. Not set in events.
+        description: |-
+          The settings of the caller. Not set or empty for the default settings. Not
+          set in events.
     description: Room is a conversation.
   RoomKind:
     type: string
@@ -2548,18 +2688,23 @@ definitions:
 
        - ROOM_KIND_DIRECT: The two users who share the room.
        - ROOM_KIND_PUBLIC: All users who join the room.
-       - ROOM_KIND_PRIVATE: The users who accept an invitation. For all others, the room does not exist.
-       - ROOM_KIND_THREAD: The replies to one message of another room, the parent. A thread has its own sequence numbers,
-      read markers and counts. The members, roles and rules of the parent apply, and methods for them
-      fail with NO_SUCH_ROOM for the thread itself.
+       - ROOM_KIND_PRIVATE: The users who accept an invitation. For all others, the room does not
+      exist.
+       - ROOM_KIND_THREAD: The replies to one message of another room, the parent. A thread has its
+      own sequence numbers, read markers and counts. The members, roles and rules
+      of the parent apply, and methods for them fail with NO_SUCH_ROOM for the
+      thread itself.
 
-      All members can read a thread, but only its followers receive its events and have unread messages.
-      The author of the root message, the authors of replies and mentioned members follow automatically,
-      and a mention makes a former follower follow again. The caller follows a thread unless its
-      notification level is NONE. A user stops following a thread after beginning to follow 1,000
-      others. Threads that a user follows only because of other users count separately, until the user
-      replies, calls MarkRead or changes their settings. The threads of a room end for a user together
-      with the membership, without events of their own, and continue if the user joins again.
+      All members can read a thread, but only its followers receive its events
+      and have unread messages. The author of the root message, the authors of
+      replies and mentioned members follow automatically, and a mention makes a
+      former follower follow again. The caller follows a thread unless its
+      notification level is NONE. A user stops following a thread after beginning
+      to follow 1,000 others. Threads that a user follows only because of other
+      users count separately, until the user replies, calls MarkRead or changes
+      their settings. The threads of a room end for a user together with the
+      membership, without events of their own, and continue if the user joins
+      again.
   Rules:
     type: object
     properties:
@@ -2571,8 +2716,9 @@ definitions:
         description: Invite users. The default is MEMBER.
       update:
         $ref: '#/definitions/MemberRole'
-        description: Change the name, display name, topic, avatar and data of the
-          room. The default is MODERATOR.
+        description: |-
+          Change the name, display name, topic, avatar and data of the room. The
+          default is MODERATOR.
       react:
         $ref: '#/definitions/MemberRole'
         description: React to messages. The default is READER.
@@ -2585,31 +2731,35 @@ definitions:
       slowMode:
         type: string
         description: |-
-          The minimum time between two messages of a member below MODERATOR, in the room and its threads
-          together. At most 6 hours.
+          The minimum time between two messages of a member below MODERATOR, in the
+          room and its threads together. At most 6 hours.
       hideHistory:
         type: boolean
         description: |-
-          Members cannot read the messages from before they last joined, or the threads of these messages. A
-          change applies to the existing members, too, in both directions; clients then list the messages
-          again. So a member who inherits the room can reveal its history.
+          Members cannot read the messages from before they last joined, or the
+          threads of these messages. A change applies to the existing members, too,
+          in both directions; clients then list the messages again. So a member who
+          inherits the room can reveal its history.
       retention:
         type: string
         description: |-
-          The lifetime of messages, at least one minute. 0 to keep them forever, and unset for
-          Settings.retention. It can be longer than Settings.retention, unless the host program refuses
-          that. Messages are removed at most a minute later, or a sixtieth of the lifetime if that is
-          longer. Millions of messages or threads that expire at once delay this by some minutes.
+          The lifetime of messages, at least one minute. 0 to keep them forever, and
+          unset for Settings.retention. It can be longer than Settings.retention,
+          unless the host program refuses that. Messages are removed at most a minute
+          later, or a sixtieth of the lifetime if that is longer. Millions of
+          messages or threads that expire at once delay this by some minutes.
       threadReply:
         $ref: '#/definitions/MemberRole'
-        description: Send messages to the threads of the room. The default is the
-          same role as for send.
+        description: |-
+          Send messages to the threads of the room. The default is the same role as
+          for send.
       guestsAllowed:
         type: boolean
         description: Guests can join this public room without an invitation.
     description: |-
-      Rules contains the lowest role that each action in a room needs. READER, MEMBER, MODERATOR, OWNER
-      and NOBODY are allowed, and UNSPECIFIED stands for the default.
+      Rules contains the lowest role that each action in a room needs. READER,
+      MEMBER, MODERATOR, OWNER and NOBODY are allowed, and UNSPECIFIED stands for
+      the default.
   SaveMessageRequest:
     type: object
     properties:
@@ -2629,23 +2779,27 @@ definitions:
     properties:
       target:
         $ref: '#/definitions/Target'
-        description: A room with its threads, or one thread. Not set for all rooms
-          of the caller.
+        description: |-
+          A room with its threads, or one thread. Not set for all rooms of the
+          caller.
       words:
         type: string
         description: |-
-          Up to 16 terms, separated by spaces, and at most 256 bytes. Each term must occur in the text or in
-          the name of an attachment. Empty for all messages. Punctuation alone is INVALID.
+          Up to 16 terms, separated by spaces, and at most 256 bytes. Each term must
+          occur in the text or in the name of an attachment. Empty for all messages.
+          Punctuation alone is INVALID.
 
-          The search compares whole words and ignores case, but not accents: `cafe` finds "Cafe!", but
-          neither "cafes" nor "café". A word consists of letters and digits. Each emoji is a word, and so is
-          each character of scripts without spaces, such as Chinese, Japanese and Thai. The words of one
-          term must follow each other, as in `example.com` and `東京`. A term in double quotes can contain
-          spaces.
+          The search compares whole words and ignores case, but not accents: `cafe`
+          finds "Cafe!", but neither "cafes" nor "café". A word consists of letters
+          and digits. Each emoji is a word, and so is each character of scripts
+          without spaces, such as Chinese, Japanese and Thai. The words of one term
+          must follow each other, as in `example.com` and `東京`. A term in double
+          quotes can contain spaces.
       sender:
         type: string
-        description: The name of the sender. Empty for all senders. A name without
-          an account has no results.
+        description: |-
+          The name of the sender. Empty for all senders. A name without an account
+          has no results.
       startTime:
         type: string
         format: date-time
@@ -2660,8 +2814,9 @@ definitions:
         description: See ListAccountsRequest. A page also ends after 1 MiB of text.
       pageToken:
         type: string
-        description: The next_page_token of the previous page of the same search.
-          It is valid on all nodes.
+        description: |-
+          The next_page_token of the previous page of the same search. It is valid on
+          all nodes.
   SearchMessagesResponse:
     type: object
     properties:
@@ -2669,12 +2824,14 @@ definitions:
         type: array
         items:
           $ref: '#/definitions/Message'
-        description: A reply in a thread has the room_id of the thread. RoomService.GetRoom
+        description: |-
+          A reply in a thread has the room_id of the thread. RoomService.GetRoom
           returns its root message.
       nextPageToken:
         type: string
-        description: Only the last page has none. A page may be short or empty although
-          more pages follow.
+        description: |-
+          Only the last page has none. A page may be short or empty although more
+          pages follow.
   SearchRoomsRequest:
     type: object
     properties:
@@ -2697,8 +2854,9 @@ definitions:
           are 0.
       nextPageToken:
         type: string
-        description: 'See ListAccountsResponse: a page may be short or empty although
-          more pages follow.'
+        description: |-
+          See ListAccountsResponse: a page may be short or empty although more pages
+          follow.
   SendRequest:
     type: object
     properties:
@@ -2709,21 +2867,22 @@ definitions:
       text:
         type: string
         description: |-
-          1 to 16,384 bytes of UTF-8, without control characters except line feed and tab. It may be empty
-          if there are attachments or data.
+          1 to 16,384 bytes of UTF-8, without control characters except line feed and
+          tab. It may be empty if there are attachments or data.
       replyTo:
         type: string
         format: uint64
-        description: The sequence number of a message in the same room that this message
-          replies to.
+        description: |-
+          The sequence number of a message in the same room that this message replies
+          to.
       mentions:
         type: array
         items:
           type: string
         description: |-
-          The names of the users whom the message mentions, at most 50. The cluster does not extract them
-          from the text. Users who do not exist, cannot read the room or block the caller are omitted. A
-          malformed name is INVALID.
+          The names of the users whom the message mentions, at most 50. The cluster
+          does not extract them from the text. Users who do not exist, cannot read
+          the room or block the caller are omitted. A malformed name is INVALID.
       mentionsEveryone:
         type: boolean
         description: Mention all members. Rules.mention_everyone says who may do this.
@@ -2752,9 +2911,10 @@ definitions:
       name:
         type: string
         description: |-
-          "typing", or a name that the clients agree on: 1 to 32 of the characters a-z, 0-9, ".", "_" and
-          "-". Clients send "typing" every 3 seconds while the user writes. They show it for 6 seconds, or
-          until a message of the user arrives.
+          "typing", or a name that the clients agree on: 1 to 32 of the characters
+          a-z, 0-9, ".", "_" and "-". Clients send "typing" every 3 seconds while the
+          user writes. They show it for 6 seconds, or until a message of the user
+          arrives.
       data:
         type: string
         format: byte
@@ -2772,8 +2932,9 @@ definitions:
         type: boolean
       alive:
         type: boolean
-        description: Whether the server is up, according to gossip, which may be outdated
-          by some seconds.
+        description: |-
+          Whether the server is up, according to gossip, which may be outdated by
+          some seconds.
     description: Server is a server of the raft configuration.
   Session:
     type: object
@@ -2809,27 +2970,32 @@ definitions:
     properties:
       editWindow:
         type: string
-        description: The time for which authors can edit their messages. The default
-          is 24 hours.
+        description: |-
+          The time for which authors can edit their messages. The default is 24
+          hours.
       deleteWindow:
         type: string
-        description: The time for which authors below MODERATOR can delete their messages.
-          The default is 0.
+        description: |-
+          The time for which authors below MODERATOR can delete their messages. The
+          default is 0.
       retention:
         type: string
         description: |-
-          The lifetime of messages in rooms without Rules.retention. It is no upper limit: the owner of a
-          room can choose a longer one. The host program sets the default.
+          The lifetime of messages in rooms without Rules.retention. It is no upper
+          limit: the owner of a room can choose a longer one. The host program sets
+          the default.
       guestsAllowed:
         type: boolean
         description: Whether CreateGuest creates accounts. Existing guests do not
           depend on it.
       registrationClosed:
         type: boolean
-        description: Whether Register is refused, so that only operators create accounts
-          with passwords.
-    description: Settings apply to the whole cluster. A duration of 0 means that there
-      is no limit.
+        description: |-
+          Whether Register is refused, so that only operators create accounts with
+          passwords.
+    description: |-
+      Settings apply to the whole cluster. A duration of 0 means that there is no
+      limit.
   Target:
     type: object
     properties:
@@ -2840,11 +3006,13 @@ definitions:
       threadRoot:
         $ref: '#/definitions/MessageId'
         description: |-
-          The thread of this message, which the first reply creates; see ROOM_KIND_THREAD. The reason is
-          NO_SUCH_MESSAGE if the message has expired, or is deleted and has no thread. It is INVALID for a
-          message in a thread.
-    description: 'Target is the destination of a message: a room, the direct room
-      with a user, or a thread.'
+          The thread of this message, which the first reply creates; see
+          ROOM_KIND_THREAD. The reason is NO_SUCH_MESSAGE if the message has
+          expired, or is deleted and has no thread. It is INVALID for a message in
+          a thread.
+    description: |-
+      Target is the destination of a message: a room, the direct room with a user,
+      or a thread.
   UpdateAccountRequest:
     type: object
     properties:
@@ -2865,8 +3033,9 @@ definitions:
         type: boolean
       refuseNewContacts:
         type: boolean
-    description: UpdateAccountRequest has the fields of Account and Privacy. An empty
-      string deletes a field.
+    description: |-
+      UpdateAccountRequest has the fields of Account and Privacy. An empty string
+      deletes a field.
   UpdateAccountResponse:
     type: object
     properties:
@@ -2899,8 +3068,9 @@ definitions:
       revision:
         type: integer
         format: int64
-        description: The revision that the caller has seen. If it is set, an edit
-          of another revision fails.
+        description: |-
+          The revision that the caller has seen. If it is set, an edit of another
+          revision fails.
     description: UpdateMessageRequest has the content and the limits of SendRequest.
   UpdateMessageResponse:
     type: object
@@ -2941,7 +3111,8 @@ definitions:
         description: Replaces all rules.
       displayName:
         type: string
-    description: UpdateRoomRequest has the limits of CreateRoomRequest. An empty string
+    description: |-
+      UpdateRoomRequest has the limits of CreateRoomRequest. An empty string
       deletes a field, except name.
   UpdateRoomResponse:
     type: object
@@ -2960,8 +3131,8 @@ definitions:
       pushToken:
         type: string
         description: |-
-          The address of the device for push notifications, in the form that the host program expects. It
-          is deleted when the session ends. At most 2,048 bytes.
+          The address of the device for push notifications, in the form that the host
+          program expects. It is deleted when the session ends. At most 2,048 bytes.
     description: UpdateSessionRequest changes a session. An empty string deletes a
       field.
   UpdateSessionResponse:

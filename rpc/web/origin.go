@@ -5,10 +5,13 @@ import "net/http"
 // exposedHeaders are the response headers that pages of other origins may read.
 const exposedHeaders = "Chat-Index, Grpc-Status, Grpc-Message, Grpc-Status-Details-Bin"
 
-// checkOrigin refuses calls by pages of other origins, unless allow is true for the origin.
+// checkOrigin refuses calls by pages of other origins, unless allow is true for
+// the origin.
 //
-// Pages of allowed origins cannot make calls with the cookies of a user: a browser first asks for permission with OPTIONS,
-// because no call has the Content-Type of an HTML form, and the response has no Access-Control-Allow-Credentials.
+// Pages of allowed origins cannot make calls with the cookies of a user: a
+// browser first asks for permission with OPTIONS, because no call has the
+// Content-Type of an HTML form, and the response has no
+// Access-Control-Allow-Credentials.
 func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 	protection := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -35,8 +38,9 @@ func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 	})
 }
 
-// asPost returns GET /events as a POST request, because CrossOriginProtection accepts each GET. A page that opened many event
-// streams with the cookies of a user would use up the streams of the session.
+// asPost returns GET /events as a POST request, because CrossOriginProtection
+// accepts each GET. A page that opened many event streams with the cookies of a
+// user would use up the streams of the session.
 func asPost(r *http.Request) *http.Request {
 	if r.URL.Path != "/events" {
 		return r

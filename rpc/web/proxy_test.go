@@ -27,7 +27,8 @@ func TestHandler_ClosesConnWhenStalled(t *testing.T) {
 			isReused := func() (reused bool) {
 				for range 2 {
 					trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) { reused = info.Reused }}
-					r, _ := http.NewRequestWithContext(httptrace.WithClientTrace(t.Context(), trace), "POST", h.url("chat.v1.ClusterService/GetSettings"), strings.NewReader("{}")) // the URL is valid
+					// the URL is valid
+					r, _ := http.NewRequestWithContext(httptrace.WithClientTrace(t.Context(), trace), "POST", h.url("chat.v1.ClusterService/GetSettings"), strings.NewReader("{}"))
 					r.Header.Set("Content-Type", "application/json")
 					res, err := c.Do(r)
 					if err != nil {

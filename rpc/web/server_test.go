@@ -17,12 +17,13 @@ import (
 	"example.com/chat/rpc/web"
 )
 
-// connCount is the number of connections that countKeptConns opens. A few of them may remain in memory, because the runtime
-// removes stopped timers late.
+// connCount is the number of connections that countKeptConns opens. A few of
+// them may remain in memory, because the runtime removes stopped timers late.
 const connCount = 40
 
-// countKeptConns closes connections during a request, and returns how many of them the server still has in memory a second later.
-// With resetFirst, the client ends each request before the handler begins.
+// countKeptConns closes connections during a request, and returns how many of
+// them the server still has in memory a second later. With resetFirst, the
+// client ends each request before the handler begins.
 func countKeptConns(t *testing.T, newServer func(http.Handler) *http.Server, version int, resetFirst bool) (kept int) {
 	synctest.Test(t, func(t *testing.T) {
 		type marker struct{ _ *int } // lives as long as the state of a connection
@@ -78,8 +79,9 @@ func countKeptConns(t *testing.T, newServer func(http.Handler) *http.Server, ver
 	return kept
 }
 
-// TestServer_FreesClosedConns: LimitListener cannot free the memory of a connection that is closed already. A stranger could
-// therefore exhaust the memory if a timer kept such connections.
+// TestServer_FreesClosedConns: LimitListener cannot free the memory of a
+// connection that is closed already. A stranger could therefore exhaust the
+// memory if a timer kept such connections.
 func TestServer_FreesClosedConns(t *testing.T) {
 	for name, newServer := range map[string]func(http.Handler) *http.Server{
 		"NewServer":               web.NewServer,
@@ -95,7 +97,8 @@ func TestServer_FreesClosedConns(t *testing.T) {
 	}
 }
 
-// TestServer_IdleTimeoutKeepsConns shows the defect of net/http that NewServer avoids.
+// TestServer_IdleTimeoutKeepsConns shows the defect of net/http that NewServer
+// avoids.
 func TestServer_IdleTimeoutKeepsConns(t *testing.T) {
 	newServer := func(h http.Handler) *http.Server { return &http.Server{Handler: h, IdleTimeout: time.Minute} }
 	if n := countKeptConns(t, newServer, 2, false); n < connCount {
@@ -103,7 +106,8 @@ func TestServer_IdleTimeoutKeepsConns(t *testing.T) {
 	}
 }
 
-// TestServer_Idle: a connection ends two minutes after its last request, but not during an event stream.
+// TestServer_Idle: a connection ends two minutes after its last request, but
+// not during an event stream.
 func TestServer_Idle(t *testing.T) {
 	for version := 1; version <= 2; version++ {
 		synctest.Test(t, func(t *testing.T) {

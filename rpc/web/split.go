@@ -14,27 +14,34 @@ import (
 )
 
 const (
-	// firstBytesTimeout limits the time until the first bytes of a connection have arrived.
+	// firstBytesTimeout limits the time until the first bytes of a connection
+	// have arrived.
 	firstBytesTimeout = 3 * time.Second
-	// passTimeout limits the time until a server accepts a connection. A server that is not running yet accepts none.
+	// passTimeout limits the time until a server accepts a connection. A server
+	// that is not running yet accepts none.
 	passTimeout = 10 * time.Second
-	// maxAcceptPause limits the pause after Accept has failed, for example because of too many open files.
+	// maxAcceptPause limits the pause after Accept has failed, for example
+	// because of too many open files.
 	maxAcceptPause = time.Second
 )
 
-// Split serves gRPC and HTTP on one port. Use the first listener for the grpc.Server, and the second one for the
-// http.Server. Each server has its own TLS configuration, so l must accept TCP connections, and not those of tls.Listen. To limit
-// their number, pass a listener of chat.LimitListener. Closing both listeners closes l.
+// Split serves gRPC and HTTP on one port. Use the first listener for the
+// grpc.Server, and the second one for the http.Server. Each server has its own
+// TLS configuration, so l must accept TCP connections, and not those of
+// tls.Listen. To limit their number, pass a listener of chat.LimitListener.
+// Closing both listeners closes l.
 //
-// Without TLS, the connections of gRPC clients begin with HTTP/2, which browsers only use with TLS. With TLS, gRPC clients
-// offer only HTTP/2 in the handshake (ALPN), and browsers also offer HTTP/1.1. An HTTP client that offers only HTTP/2 reaches
-// the grpc.Server.
+// Without TLS, the connections of gRPC clients begin with HTTP/2, which
+// browsers only use with TLS. With TLS, gRPC clients offer only HTTP/2 in the
+// handshake (ALPN), and browsers also offer HTTP/1.1. An HTTP client that
+// offers only HTTP/2 reaches the grpc.Server.
 //
 // Split decides once for each connection, but a proxy can send gRPC and other
 // requests over the same one. Without TLS, a proxy therefore needs two routes:
-// HTTP/2 for gRPC, and HTTP/1.1 for the rest. With TLS, a proxy that offers both
-// versions reaches the http.Server, which can pass requests with the Content-Type
-// application/grpc to the handler of [NewHandler], as examples/standalone does.
+// HTTP/2 for gRPC, and HTTP/1.1 for the rest. With TLS, a proxy that offers
+// both versions reaches the http.Server, which can pass requests with the
+// Content-Type application/grpc to the handler of [NewHandler], as
+// examples/standalone does.
 func Split(l net.Listener) (forGRPC, forHTTP net.Listener) {
 	s := &splitter{listener: l, open: 2, failed: make(chan struct{})}
 	s.forGRPC, s.forHTTP = s.newHalf(), s.newHalf()
@@ -42,8 +49,9 @@ func Split(l net.Listener) (forGRPC, forHTTP net.Listener) {
 	return s.forGRPC, s.forHTTP
 }
 
-// splitter distributes the connections of a listener. Its goroutine runs acceptConns until the listener is closed. Each new
-// connection has a goroutine, which runs passConn until a server accepts the connection.
+// splitter distributes the connections of a listener. Its goroutine runs
+// acceptConns until the listener is closed. Each new connection has a
+// goroutine, which runs passConn until a server accepts the connection.
 type splitter struct {
 	listener         net.Listener
 	forGRPC, forHTTP *halfListener
@@ -54,7 +62,8 @@ type splitter struct {
 	open int        // number of open halves
 }
 
-// acceptConns accepts connections until the listener fails permanently. The http.Server logs temporary failures.
+// acceptConns accepts connections until the listener fails permanently. The
+// http.Server logs temporary failures.
 func (s *splitter) acceptConns() {
 	defer close(s.failed)
 	var pause time.Duration
@@ -95,7 +104,8 @@ func (s *splitter) passConn(conn net.Conn) {
 	to.pass(&replayConn{Conn: conn, start: start})
 }
 
-// readProtocol reads the beginning of a connection, and reports whether a gRPC client has opened it.
+// readProtocol reads the beginning of a connection, and reports whether a gRPC
+// client has opened it.
 func readProtocol(conn net.Conn) (start []byte, isGRPC bool, err error) {
 	start = make([]byte, 4)
 	if _, err := io.ReadFull(conn, start); err != nil {
@@ -117,7 +127,8 @@ func readProtocol(conn net.Conn) (start []byte, isGRPC bool, err error) {
 	return hello.start, isGRPC, nil
 }
 
-// helloConn is the connection of a TLS handshake that only reads the ClientHello. It records the bytes that it reads.
+// helloConn is the connection of a TLS handshake that only reads the
+// ClientHello. It records the bytes that it reads.
 type helloConn struct {
 	net.Conn
 	unread []byte // the beginning of the connection, as far as the handshake has not read it
@@ -135,10 +146,12 @@ func (c *helloConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (c *helloConn) Write(p []byte) (int, error) { return len(p), nil } // an alert, which the client must not get
+// an alert, which the client must not get
+func (c *helloConn) Write(p []byte) (int, error) { return len(p), nil }
 func (c *helloConn) Close() error                { return nil }
 
-// replayConn is a connection whose first bytes have been read already. It returns them again.
+// replayConn is a connection whose first bytes have been read already. It
+// returns them again.
 type replayConn struct {
 	net.Conn
 	start []byte // nil after it was returned

@@ -26,7 +26,8 @@ import (
 	"example.com/chat/rpc/web"
 )
 
-// newTLSConfig returns a configuration for servers and clients with a certificate for all nodes.
+// newTLSConfig returns a configuration for servers and clients with a
+// certificate for all nodes.
 func newTLSConfig(t *testing.T) *tls.Config {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -49,8 +50,9 @@ func newTLSConfig(t *testing.T) *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, RootCAs: roots}
 }
 
-// TestSplit has three nodes, a gRPC client and browsers on one port of each node. Connections that send nothing, or only the
-// beginning of a handshake, are closed after 3 s.
+// TestSplit has three nodes, a gRPC client and browsers on one port of each
+// node. Connections that send nothing, or only the beginning of a handshake,
+// are closed after 3 s.
 func TestSplit(t *testing.T) {
 	for _, withTLS := range []bool{false, true} {
 		t.Run(map[bool]string{false: "plain", true: "TLS"}[withTLS], func(t *testing.T) {
@@ -97,8 +99,9 @@ type closeRecorder struct {
 
 func (l *closeRecorder) Close() error { l.closed = true; return l.Listener.Close() }
 
-// TestSplit_Close closes the two listeners in both orders. The other one continues, connections for the closed one end, and all
-// goroutines end: otherwise synctest.Test fails.
+// TestSplit_Close closes the two listeners in both orders. The other one
+// continues, connections for the closed one end, and all goroutines end:
+// otherwise synctest.Test fails.
 func TestSplit_Close(t *testing.T) {
 	for _, first := range []string{"gRPC", "HTTP"} {
 		t.Run(first, func(t *testing.T) {
@@ -160,7 +163,8 @@ func TestSplit_Close(t *testing.T) {
 	}
 }
 
-// exhaustedListener is a listener of a process that has too many open files for a while.
+// exhaustedListener is a listener of a process that has too many open files for
+// a while.
 type exhaustedListener struct {
 	net.Listener
 	failures int
@@ -174,8 +178,8 @@ func (l *exhaustedListener) Accept() (net.Conn, error) {
 	return l.Listener.Accept()
 }
 
-// TestSplit_Exhausted expects that both servers continue after the process had too many open files, and that the http.Server
-// has logged it.
+// TestSplit_Exhausted expects that both servers continue after the process had
+// too many open files, and that the http.Server has logged it.
 func TestSplit_Exhausted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(0)

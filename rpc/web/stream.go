@@ -15,7 +15,8 @@ import (
 	"example.com/chat/internal/grpcerr"
 )
 
-// prepareStream asks proxies not to buffer a response, and gives the handler time for the first message.
+// prepareStream asks proxies not to buffer a response, and gives the handler
+// time for the first message.
 func prepareStream(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !canFlush(w) {
@@ -44,7 +45,8 @@ func canFlush(w http.ResponseWriter) bool {
 	}
 }
 
-// flushWriter is an http.Flusher also if the middleware of the host program has only a method Unwrap. connect needs that.
+// flushWriter is an http.Flusher also if the middleware of the host program has
+// only a method Unwrap. connect needs that.
 type flushWriter struct {
 	http.ResponseWriter
 	connection *connection
@@ -86,8 +88,10 @@ type serverStream struct {
 
 var _ grpc.ServerStream = (*serverStream)(nil)
 
-func (s *serverStream) Context() context.Context  { return s.ctx }
-func (s *serverStream) SetTrailer(md metadata.MD) { _ = s.transportStream.SetTrailer(md) } // cannot fail
+func (s *serverStream) Context() context.Context { return s.ctx }
+
+// cannot fail
+func (s *serverStream) SetTrailer(md metadata.MD) { _ = s.transportStream.SetTrailer(md) }
 
 func (s *serverStream) RecvMsg(m any) error {
 	if s.request == nil {
@@ -98,7 +102,8 @@ func (s *serverStream) RecvMsg(m any) error {
 	return request.decode(s.ctx, m)
 }
 
-// SendMsg returns a status like that of gRPC. The node would log any other error, although it is normal that clients disconnect.
+// SendMsg returns a status like that of gRPC. The node would log any other
+// error, although it is normal that clients disconnect.
 func (s *serverStream) SendMsg(m any) error {
 	connectionFromContext(s.ctx).extendWriteDeadline()
 	if err := s.send(m.(proto.Message)); err != nil {

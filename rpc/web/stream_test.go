@@ -26,13 +26,15 @@ import (
 	"example.com/chat/rpc/web"
 )
 
-// testStream is a response with events. next returns its next frame, or "" and io.EOF after the last one.
+// testStream is a response with events. next returns its next frame, or "" and
+// io.EOF after the last one.
 type testStream struct {
 	*http.Response
 	next func() (string, error)
 }
 
-// subscribe opens a stream of the Connect protocol with JSON. The last frame begins with "end".
+// subscribe opens a stream of the Connect protocol with JSON. The last frame
+// begins with "end".
 func (h *testHost) subscribe(c *http.Client, header ...string) testStream {
 	h.t.Helper()
 	res := h.do(c, "POST", h.url("chat.v1.EventService/Subscribe"), strings.NewReader("\x00\x00\x00\x00\x02{}"), append([]string{"Content-Type", "application/connect+json"}, header...)...)
@@ -77,8 +79,9 @@ func (s testStream) mustNext(t *testing.T) string {
 	return frame
 }
 
-// TestHandler_Stream has subscribers that wait 3 s for the first frame and are then idle for 41 s, although the timeouts of the
-// http.Server are 2 s. Then they get a message, and when the node stops, the reason.
+// TestHandler_Stream has subscribers that wait 3 s for the first frame and are
+// then idle for 41 s, although the timeouts of the http.Server are 2 s. Then
+// they get a message, and when the node stops, the reason.
 func TestHandler_Stream(t *testing.T) {
 	for version := 1; version <= 2; version++ {
 		t.Run(fmt.Sprint("HTTP", version), func(t *testing.T) {
@@ -135,15 +138,16 @@ func TestHandler_Stream(t *testing.T) {
 	}
 }
 
-// statusRecorder is typical middleware. It hides the other methods of the http.ResponseWriter.
+// statusRecorder is typical middleware. It hides the other methods of the
+// http.ResponseWriter.
 type statusRecorder struct{ http.ResponseWriter }
 
 type unwrappingRecorder struct{ statusRecorder }
 
 func (r unwrappingRecorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
-// TestHandler_Middleware expects that streams work behind middleware with a method Unwrap, and that an error says what to do
-// without it.
+// TestHandler_Middleware expects that streams work behind middleware with a
+// method Unwrap, and that an error says what to do without it.
 func TestHandler_Middleware(t *testing.T) {
 	for _, canUnwrap := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -171,7 +175,8 @@ func TestHandler_Middleware(t *testing.T) {
 	}
 }
 
-// TestHandler_Limits has clients that send too much or too slowly, do not read, and open too many streams.
+// TestHandler_Limits has clients that send too much or too slowly, do not read,
+// and open too many streams.
 func TestHandler_Limits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{})
@@ -219,8 +224,9 @@ func TestHandler_Limits(t *testing.T) {
 	})
 }
 
-// TestHandler_Unread has clients that stop reading, although the http.Server has no WriteTimeout. Their requests end 30 s after
-// the first write that does not succeed.
+// TestHandler_Unread has clients that stop reading, although the http.Server
+// has no WriteTimeout. Their requests end 30 s after the first write that does
+// not succeed.
 func TestHandler_Unread(t *testing.T) {
 	for version := 1; version <= 2; version++ {
 		t.Run(fmt.Sprint("HTTP", version), func(t *testing.T) {
@@ -256,7 +262,8 @@ func TestHandler_Unread(t *testing.T) {
 	}
 }
 
-// TestHandler_Origins makes calls from pages of several origins with the cookie of a user.
+// TestHandler_Origins makes calls from pages of several origins with the cookie
+// of a user.
 func TestHandler_Origins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{
@@ -310,8 +317,8 @@ func TestHandler_Origins(t *testing.T) {
 	})
 }
 
-// TestEvents_Resume has a client of GET /events whose connection breaks, before and after the first event. It misses no
-// message.
+// TestEvents_Resume has a client of GET /events whose connection breaks, before
+// and after the first event. It misses no message.
 func TestEvents_Resume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{})
@@ -378,8 +385,9 @@ func (h *testHost) checkEvent(s testStream, text string, id *string) {
 	}
 }
 
-// TestEvents_End has an EventSource whose session ends, and one whose node stops. After an HTTP error, an EventSource never
-// connects again: the first one must get such an error, and the second one must not.
+// TestEvents_End has an EventSource whose session ends, and one whose node
+// stops. After an HTTP error, an EventSource never connects again: the first
+// one must get such an error, and the second one must not.
 func TestEvents_End(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{})
@@ -439,7 +447,8 @@ func TestStop(t *testing.T) {
 	})
 }
 
-// TestHandler_Interceptors expects that interceptors have the same effect as on a grpc.Server.
+// TestHandler_Interceptors expects that interceptors have the same effect as on
+// a grpc.Server.
 func TestHandler_Interceptors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		intercept := func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {

@@ -19,9 +19,10 @@ import (
 // maxSmallSize is the size in bytes up to which a message needs no turn.
 const maxSmallSize = 4 << 10
 
-// codingTurns lets large messages be decoded, encoded and compressed on half of the processors. Each of them takes milliseconds, so
-// that the heartbeats of raft would wait too long behind a hundred. The limits for slow calls and unread responses bound the number
-// of messages that wait.
+// codingTurns lets large messages be decoded, encoded and compressed on half of
+// the processors. Each of them takes milliseconds, so that the heartbeats of
+// raft would wait too long behind a hundred. The limits for slow calls and
+// unread responses bound the number of messages that wait.
 type codingTurns struct{ turns *limit.Turns[netip.Prefix] }
 
 func newCodingTurns() codingTurns {
@@ -29,8 +30,8 @@ func newCodingTurns() codingTurns {
 	return codingTurns{limit.NewTurns[netip.Prefix](slots, slots, math.MaxInt)}
 }
 
-// do runs the work for a message. The addresses of requests take turns. All responses count as one address, because connect passes
-// no context to a codec.
+// do runs the work for a message. The addresses of requests take turns. All
+// responses count as one address, because connect passes no context to a codec.
 func (t codingTurns) do(ctx context.Context, size int, work func() error) error {
 	if size <= maxSmallSize {
 		return work()
@@ -42,7 +43,8 @@ func (t codingTurns) do(ctx context.Context, size int, work func() error) error 
 	return t.turns.Do(ctx, limit.NetworkOf(from), work)
 }
 
-// withGzip replaces the compression of connect by a faster one that takes turns.
+// withGzip replaces the compression of connect by a faster one that takes
+// turns.
 func (t codingTurns) withGzip() connect.HandlerOption {
 	return connect.WithCompression("gzip", func() connect.Decompressor { return &gzip.Reader{} }, func() connect.Compressor {
 		w, _ := gzip.NewWriterLevel(io.Discard, gzip.BestSpeed) // the level is valid

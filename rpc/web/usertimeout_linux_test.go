@@ -7,7 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestSplit_UserTimeout expects that the kernel ends a connection whose peer has disappeared after 20 s.
+// TestSplit_UserTimeout expects that the kernel ends a connection whose peer
+// has disappeared after 20 s.
 func TestSplit_UserTimeout(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// readPasswordFor asks for the password of a user, twice if it is new and a terminal does not show it.
+// readPasswordFor asks for the password of a user, twice if it is new and a
+// terminal does not show it.
 func (s *session) readPasswordFor(isNew bool) (string, error) {
 	password, err := s.readPassword("password: ")
 	if errors.Is(err, io.EOF) {
@@ -58,8 +59,11 @@ func (s *session) startSession(ctx context.Context, name, password string) error
 func (s *session) switchUser(ctx context.Context, name string) error {
 	s.endSession()
 	s.user = name
-	_ = s.client.UpdateSession(ctx, client.SessionUpdate{Label: new("terminal on " + runtime.GOOS)}) // the session also works without a label
-	if s.interactive {                                                                               // before the caller reads the unread counts, so that each new message is shown or counted
+	// the session also works without a label
+	_ = s.client.UpdateSession(ctx, client.SessionUpdate{Label: new("terminal on " + runtime.GOOS)})
+	// before the caller reads the unread counts, so that each new message is
+	// shown or counted
+	if s.interactive {
 		return s.startListening(ctx)
 	}
 	return nil

@@ -1,7 +1,9 @@
 // Package cli implements a chat client for the terminal.
 //
-// Without a command, the client is interactive. With a command, it executes only this command, as the user of the last
-// login command: the session is stored in a file between calls, and is used only for addresses of the same cluster.
+// Without a command, the client is interactive. With a command, it executes
+// only this command, as the user of the last login command: the session is
+// stored in a file between calls, and is used only for addresses of the same
+// cluster.
 package cli
 
 import (
@@ -22,8 +24,8 @@ import (
 // Exit codes.
 const (
 	exitFailed = 1 // the cluster refused the command or is unreachable
-	// ExitUsage is the exit code after wrong usage, EX_USAGE of sysexits.h. It is
-	// not 2, because the Go runtime ends with 2 after a crash, and a service
+	// ExitUsage is the exit code after wrong usage, EX_USAGE of sysexits.h. It
+	// is not 2, because the Go runtime ends with 2 after a crash, and a service
 	// manager must restart the program after each crash.
 	ExitUsage = 64
 )
@@ -109,8 +111,9 @@ Completion of commands and names:
   PROGRAM completion fish | source      in fish
 `
 
-// Run runs the client with the arguments args until it ends or ctx ends, and returns the exit code. program is its name in
-// messages. If in is a terminal, Run restores its state at the end.
+// Run runs the client with the arguments args until it ends or ctx ends, and
+// returns the exit code. program is its name in messages. If in is a terminal,
+// Run restores its state at the end.
 func Run(ctx context.Context, program string, args []string, in *os.File, out, errOut io.Writer) int {
 	f, err := parseFlags(program, args, out)
 	if err == nil {
@@ -134,7 +137,8 @@ func Run(ctx context.Context, program string, args []string, in *os.File, out, e
 	return exitFailed
 }
 
-// execute connects to the cluster, and executes the command or starts the interactive client.
+// execute connects to the cluster, and executes the command or starts the
+// interactive client.
 func execute(ctx context.Context, f flags, in *os.File, out io.Writer) (err error) {
 	s := &session{program: f.program, servers: f.servers, out: newPrinter(out, f.json)}
 	if display, ok := out.(*os.File); ok && isTerminal(display) {
@@ -163,7 +167,8 @@ func execute(ctx context.Context, f flags, in *os.File, out io.Writer) (err erro
 	s.readPassword, s.confirmPassword = newPasswordReader(ctx, in, lines, out), isTerminal(in)
 	return withClient(ctx, s, f, saved.Token, func() error {
 		err := s.execute(ctx, line)
-		if s.client.Token() == saved.Token { // another call may have stored another session meanwhile
+		// another call may have stored another session meanwhile
+		if s.client.Token() == saved.Token {
 			return err
 		}
 		saved.User, saved.Token, saved.Servers, saved.TLS = s.user, s.client.Token(), s.knownServers(ctx), f.tls != nil

@@ -37,7 +37,8 @@ func listenLocally(t *testing.T) net.Listener {
 	return lis
 }
 
-// startNodeAt starts a cluster with one node that advertises an address, and waits until it is ready.
+// startNodeAt starts a cluster with one node that advertises an address, and
+// waits until it is ready.
 func startNodeAt(t *testing.T, lis net.Listener, advertise string) {
 	t.Helper()
 	testenv.UseCheapHashes()
@@ -92,7 +93,9 @@ func startRelay(t *testing.T) *relay {
 func (r *relay) forward(c net.Conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.down { // without a connection to the node, whose server would wait two minutes for its handshake
+	// without a connection to the node, whose server would wait two minutes for
+	// its handshake
+	if r.down {
 		_ = c.Close()
 		return
 	}
@@ -132,7 +135,8 @@ func stdinFile(t *testing.T, text string) *os.File {
 	return f
 }
 
-// runOnce runs the client with a text on its standard input, and returns its exit code and output.
+// runOnce runs the client with a text on its standard input, and returns its
+// exit code and output.
 func runOnce(t *testing.T, in string, args ...string) (code int, out, errs string) {
 	t.Helper()
 	var o, e bytes.Buffer
@@ -140,8 +144,9 @@ func runOnce(t *testing.T, in string, args ...string) (code int, out, errs strin
 	return code, o.String(), e.String()
 }
 
-// TestRun_NoServer checks that the client fails immediately if all servers refuse the connection, with the error of each
-// server and advice, as text and as JSON.
+// TestRun_NoServer checks that the client fails immediately if all servers
+// refuse the connection, with the error of each server and advice, as text and
+// as JSON.
 func TestRun_NoServer(t *testing.T) {
 	const servers = "127.0.0.1:1,localhost:1"
 	const each, step = "127.0.0.1:1: connection refused, localhost:1: connection refused", "check that the nodes of --servers are running"
@@ -173,7 +178,8 @@ func TestRun_DamagedSession(t *testing.T) {
 	}
 }
 
-// TestRun_Commands runs each command in a call of its own, with the saved session.
+// TestRun_Commands runs each command in a call of its own, with the saved
+// session.
 func TestRun_Commands(t *testing.T) {
 	t.Parallel()
 	addr := startNode(t)
@@ -215,8 +221,8 @@ func TestRun_Commands(t *testing.T) {
 	}
 }
 
-// TestRun_Interactive executes several commands from a pipe. The client must also print new messages, even after a failed
-// login.
+// TestRun_Interactive executes several commands from a pipe. The client must
+// also print new messages, even after a failed login.
 func TestRun_Interactive(t *testing.T) {
 	t.Parallel()
 	addr := startNode(t)
@@ -255,8 +261,8 @@ func TestRun_Interactive(t *testing.T) {
 	}
 }
 
-// TestRun_Reconnects checks that the client without a terminal prints a line when the subscription is interrupted, and
-// another when it is live again.
+// TestRun_Reconnects checks that the client without a terminal prints a line
+// when the subscription is interrupted, and another when it is live again.
 func TestRun_Reconnects(t *testing.T) {
 	t.Parallel()
 	node := startRelay(t)
@@ -284,7 +290,8 @@ func TestRun_Reconnects(t *testing.T) {
 	}
 }
 
-// outputBuffer contains the output of the program. Tests can wait for a text in it.
+// outputBuffer contains the output of the program. Tests can wait for a text in
+// it.
 type outputBuffer struct {
 	mu       sync.Mutex // guards the fields below
 	text     strings.Builder
@@ -351,7 +358,8 @@ func TestRun_Flags(t *testing.T) {
 	}
 }
 
-// TestRun_SessionOfOtherCluster: the saved token goes only to an address of its cluster, and only with TLS if the login had TLS.
+// TestRun_SessionOfOtherCluster: the saved token goes only to an address of its
+// cluster, and only with TLS if the login had TLS.
 func TestRun_SessionOfOtherCluster(t *testing.T) {
 	t.Parallel()
 	addr, file := startNode(t), filepath.Join(t.TempDir(), "s")

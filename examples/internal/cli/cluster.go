@@ -20,8 +20,9 @@ const dialTimeout = 30 * time.Second
 // errNotConnected is returned if the client could not connect to any server.
 var errNotConnected = errors.New("no node answers")
 
-// withClient connects to the cluster, calls do, and closes the connection. It waits up to dialTimeout for slow servers, but
-// returns immediately if all servers refuse the connection.
+// withClient connects to the cluster, calls do, and closes the connection. It
+// waits up to dialTimeout for slow servers, but returns immediately if all
+// servers refuse the connection.
 func withClient(ctx context.Context, s *session, f flags, token string, do func() error) (err error) {
 	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

@@ -13,13 +13,14 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// command is a command of the client. The table of commands determines how lines are parsed, the help and the
-// completion.
+// command is a command of the client. The table of commands determines how
+// lines are parsed, the help and the completion.
 type command struct {
 	group string // the title in the help
 	name  string
-	// params are the names of the parameters. [X] is optional, X... can be repeated, TEXT is the rest of the line, and
-	// [--x] is a flag. In an open conversation, #ROOM and NAME|#ROOM can be omitted.
+	// params are the names of the parameters. [X] is optional, X... can be
+	// repeated, TEXT is the rest of the line, and [--x] is a flag. In an open
+	// conversation, #ROOM and NAME|#ROOM can be omitted.
 	params      string
 	description string
 	kind        commandKind
@@ -29,9 +30,11 @@ type command struct {
 type commandKind int
 
 const (
-	changes commandKind = iota // changes the state of the cluster or of this program, or can take longer than answerTimeout
-	reads                      // only reads, and works without a majority
-	offline                    // needs no server
+	// changes the state of the cluster or of this program, or can take longer
+	// than answerTimeout
+	changes commandKind = iota
+	reads               // only reads, and works without a majority
+	offline             // needs no server
 )
 
 // commands contains all commands in the order of the help.
@@ -145,8 +148,8 @@ func (in arguments) arg(i int) string {
 	return ""
 }
 
-// parse converts the rest of a line to arguments. open is the name of the open conversation, which replaces an omitted
-// one.
+// parse converts the rest of a line to arguments. open is the name of the open
+// conversation, which replaces an omitted one.
 func (c command) parse(rest, open string) (in arguments, err error) {
 	rest = strings.TrimSpace(rest)
 	params := strings.Fields(c.params)
@@ -202,8 +205,8 @@ func cutWord(line string) (word, rest string) {
 	return line[:i], strings.TrimSpace(line[i:])
 }
 
-// answerTimeout is the time that the user waits for the cluster before a command returns the state of one node, or
-// prints that it is still waiting.
+// answerTimeout is the time that the user waits for the cluster before a
+// command returns the state of one node, or prints that it is still waiting.
 const answerTimeout = 3 * time.Second
 
 // execute executes a line, which begins with the name of a command.
@@ -221,8 +224,8 @@ func (s *session) execute(ctx context.Context, line string) error {
 		s.out.json = true
 		defer func() { s.out.json = false }()
 	}
-	// A new client has no index of earlier writes. Without Linearizable, a node could return a state from before the
-	// last call of this program.
+	// A new client has no index of earlier writes. Without Linearizable, a node
+	// could return a state from before the last call of this program.
 	ctx = client.WithConsistency(ctx, client.Linearizable)
 	if c.kind != reads {
 		return c.run(ctx, s, in)
@@ -239,7 +242,8 @@ func (s *session) execute(ctx context.Context, line string) error {
 	return c.run(client.WithConsistency(ctx, client.Local), s, in)
 }
 
-// helpText returns the names of all commands by group, or with their parameters and descriptions.
+// helpText returns the names of all commands by group, or with their parameters
+// and descriptions.
 func helpText(detailed bool) string {
 	var b strings.Builder
 	group := ""

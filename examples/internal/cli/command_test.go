@@ -33,7 +33,8 @@ func newTestUser(t *testing.T, c *chattest.Cluster) *testUser {
 	return u
 }
 
-// enter executes a line, and expects a text in the output until one second later.
+// enter executes a line, and expects a text in the output until one second
+// later.
 func (u *testUser) enter(line, want string) {
 	u.t.Helper()
 	ctx, cancel := context.WithTimeout(u.t.Context(), time.Minute)
@@ -52,7 +53,8 @@ func (u *testUser) enter(line, want string) {
 	u.buf.text.Reset()
 }
 
-// withDirectory lets users list all users and public rooms, as in examples/standalone.
+// withDirectory lets users list all users and public rooms, as in
+// examples/standalone.
 var withDirectory = chattest.WithOptions(func(_ int, o *chat.Options) { o.PublicDirectory = true })
 
 // TestCommands executes all commands in the conversations of two users.
@@ -195,7 +197,8 @@ func TestCommands(t *testing.T) {
 	})
 }
 
-// TestCommands_WithoutMajority checks that lists show the state of one node, and say so.
+// TestCommands_WithoutMajority checks that lists show the state of one node,
+// and say so.
 func TestCommands_WithoutMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, withDirectory)
@@ -211,7 +214,8 @@ func TestCommands_WithoutMajority(t *testing.T) {
 	})
 }
 
-// TestListen checks that listen prints each event as a JSON object, and resumes after a cursor.
+// TestListen checks that listen prints each event as a JSON object, and resumes
+// after a cursor.
 func TestListen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1, withDirectory)
@@ -248,7 +252,8 @@ func TestListen(t *testing.T) {
 	})
 }
 
-// TestTyping checks that the prompt shows who is typing a message, until the message arrives or the user pauses.
+// TestTyping checks that the prompt shows who is typing a message, until the
+// message arrives or the user pauses.
 func TestTyping(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1)

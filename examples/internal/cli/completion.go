@@ -11,11 +11,13 @@ import (
 )
 
 const (
-	// maxNames is the number of names for completion, and maxLines the number of lines in the history.
+	// maxNames is the number of names for completion, and maxLines the number
+	// of lines in the history.
 	maxNames, maxLines = 1000, 200
 )
 
-// nameList contains the printed names of users and rooms, for completion. It is safe for concurrent use.
+// nameList contains the printed names of users and rooms, for completion. It is
+// safe for concurrent use.
 type nameList struct {
 	mu    sync.Mutex // guards list
 	names []string   // rooms with roomMark; the latest name is the last
@@ -46,10 +48,11 @@ func (n *nameList) all() []string {
 	return slices.Clone(n.names)
 }
 
-// complete completes the word before the cursor position pos when the user presses Tab: the first word to a command,
-// and others to a name. In an open conversation, commands begin with a slash. If there are several candidates, it adds
-// their common prefix. It returns the new line and position, and false for all keys except Tab. It implements
-// term.Terminal.AutoCompleteCallback.
+// complete completes the word before the cursor position pos when the user
+// presses Tab: the first word to a command, and others to a name. In an open
+// conversation, commands begin with a slash. If there are several candidates,
+// it adds their common prefix. It returns the new line and position, and false
+// for all keys except Tab. It implements term.Terminal.AutoCompleteCallback.
 func (s *session) complete(line string, pos int, key rune) (string, int, bool) {
 	if key != '\t' {
 		return "", 0, false
@@ -86,7 +89,8 @@ func (s *session) complete(line string, pos int, key rune) (string, int, bool) {
 	return before[:start] + common + line[pos:], start + len(common), true
 }
 
-// history contains the typed lines, except for those with passwords. It implements term.History.
+// history contains the typed lines, except for those with passwords. It
+// implements term.History.
 type history struct{ lines []string }
 
 // Add adds a line, unless it is empty or contains a password.
@@ -103,7 +107,8 @@ func (h *history) Len() int { return len(h.lines) }
 // At returns a line. The latest line has index 0.
 func (h *history) At(i int) string { return h.lines[len(h.lines)-1-i] }
 
-// containsPassword reports whether a command has an argument that may be a password.
+// containsPassword reports whether a command has an argument that may be a
+// password.
 func containsPassword(words []string) bool {
 	switch strings.TrimPrefix(words[0], "/") {
 	case "register", "login":
@@ -115,7 +120,8 @@ func containsPassword(words []string) bool {
 	}
 }
 
-// nameColours contains ANSI colours that are readable on dark and light backgrounds.
+// nameColours contains ANSI colours that are readable on dark and light
+// backgrounds.
 var nameColours = []int{31, 32, 33, 34, 35, 36, 91, 92, 94, 95, 96}
 
 // colourName returns a name in a colour that depends only on the name.
@@ -125,19 +131,21 @@ func colourName(name string) trustedText {
 	return trustedText(fmt.Sprintf("\x1b[%dm%s\x1b[0m", nameColours[h.Sum32()%uint32(len(nameColours))], name))
 }
 
-// colourEnabled returns false if NO_COLOR is set or the terminal has no colours.
+// colourEnabled returns false if NO_COLOR is set or the terminal has no
+// colours.
 func colourEnabled() bool { return os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" }
 
-// completionScripts contains a script for each shell. They complete commands at any position, because flags may precede
-// the command.
+// completionScripts contains a script for each shell. They complete commands at
+// any position, because flags may precede the command.
 var completionScripts = map[string]string{
 	"bash": "complete -W '%[2]s' %[1]s",
 	"zsh":  "_chat_%[1]s() { _arguments '*: :(%[2]s)' }\ncompdef _chat_%[1]s %[1]s",
 	"fish": "complete -c %[1]s -f -a '%[2]s'",
 }
 
-// printCompletion prints a script with which a shell completes the commands of this program. The name of the program
-// may have two words, such as "standalone client".
+// printCompletion prints a script with which a shell completes the commands of
+// this program. The name of the program may have two words, such as "standalone
+// client".
 func printCompletion(_ context.Context, s *session, in arguments) error {
 	text, ok := completionScripts[in.args[0]]
 	if !ok {

@@ -13,7 +13,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// TestComplete checks that the first word is completed to a command and others to names, up to the common prefix.
+// TestComplete checks that the first word is completed to a command and others
+// to names, up to the common prefix.
 func TestComplete(t *testing.T) {
 	s := &session{out: newPrinter(io.Discard, false)}
 	n := s.out.names
@@ -75,7 +76,8 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-// TestCompletion checks that the scripts for all shells contain the commands, and that the command needs no server.
+// TestCompletion checks that the scripts for all shells contain the commands,
+// and that the command needs no server.
 func TestCompletion(t *testing.T) {
 	for _, shell := range []string{"bash", "zsh", "fish"} {
 		var out strings.Builder
@@ -92,7 +94,8 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-// TestColourName checks that a name always has the same colour, and that NO_COLOR and TERM=dumb disable colours.
+// TestColourName checks that a name always has the same colour, and that
+// NO_COLOR and TERM=dumb disable colours.
 func TestColourName(t *testing.T) {
 	if a := colourName("alice"); a != colourName("alice") || a == colourName("bob") || !strings.HasSuffix(string(a), "malice\x1b[0m") {
 		t.Errorf("got %q and %q", a, colourName("bob"))
@@ -112,7 +115,8 @@ func TestColourName(t *testing.T) {
 	}
 }
 
-// TestKeyboard checks that Ctrl-C interrupts a running command, and is passed on as input while no command runs.
+// TestKeyboard checks that Ctrl-C interrupts a running command, and is passed
+// on as input while no command runs.
 func TestKeyboard(t *testing.T) {
 	in, typing := io.Pipe()
 	k := newKeyboard(in)
@@ -138,7 +142,8 @@ func TestKeyboard(t *testing.T) {
 	}
 }
 
-// TestPrinter_EscapeCodes checks that escape codes in the text of other users do not reach the terminal.
+// TestPrinter_EscapeCodes checks that escape codes in the text of other users
+// do not reach the terminal.
 func TestPrinter_EscapeCodes(t *testing.T) {
 	var out strings.Builder
 	p := newPrinter(&out, false)
@@ -167,7 +172,8 @@ func TestHelp_Alone(t *testing.T) {
 	}
 }
 
-// TestMessageText checks the short form of everything that a message can contain.
+// TestMessageText checks the short form of everything that a message can
+// contain.
 func TestMessageText(t *testing.T) {
 	for want, m := range map[string]client.Message{
 		"hello":                  {Text: "hello"},
@@ -185,7 +191,8 @@ func TestMessageText(t *testing.T) {
 	}
 }
 
-// TestWrapText checks that lines are broken at spaces, and that wide characters and escape codes count correctly.
+// TestWrapText checks that lines are broken at spaces, and that wide characters
+// and escape codes count correctly.
 func TestWrapText(t *testing.T) {
 	for text, want := range map[string]string{
 		"one two three":              "one two\n    three",

@@ -14,8 +14,8 @@ type usageError struct{ error }
 
 func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
-// explanations contains a sentence about each error, and the next step of the user. Without a sentence, the text of the
-// error contains details.
+// explanations contains a sentence about each error, and the next step of the
+// user. Without a sentence, the text of the error contains details.
 var explanations = []struct {
 	err        error
 	text, next string
@@ -49,7 +49,8 @@ var explanations = []struct {
 	{client.ErrLimit, "", ""},
 }
 
-// explain returns a sentence about an error, and the next step of the user, which may be empty.
+// explain returns a sentence about an error, and the next step of the user,
+// which may be empty.
 func explain(err error) (text, next string) {
 	for _, e := range explanations {
 		if !errors.Is(err, e.err) {
@@ -57,7 +58,8 @@ func explain(err error) (text, next string) {
 		}
 		text, details, ok := strings.Cut(err.Error(), e.err.Error()+": ")
 		switch {
-		case ok && e.err == client.ErrNotAllowed: // the host program or the node has given its own reason
+		case ok && e.err == client.ErrNotAllowed:
+			// the host program or the node has given its own reason
 			return "not allowed: " + details, ""
 		case e.text != "":
 			return e.text, e.next

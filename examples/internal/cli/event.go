@@ -11,10 +11,13 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// conversation is an open conversation: each line that the user types is a message to it.
+// conversation is an open conversation: each line that the user types is a
+// message to it.
 type conversation struct {
-	room       client.Room
-	shown      uint64    // the number of the last message that was shown when the conversation was opened
+	room client.Room
+	// the number of the last message that was shown when the conversation was
+	// opened
+	shown      uint64
 	typingTime time.Time // when sendTyping has last sent a signal
 }
 
@@ -37,7 +40,8 @@ func openDirect(ctx context.Context, s *session, in arguments) error {
 	return s.openConversation(ctx, r)
 }
 
-// openConversation shows the latest messages of a conversation, and opens it if the client is interactive.
+// openConversation shows the latest messages of a conversation, and opens it if
+// the client is interactive.
 func (s *session) openConversation(ctx context.Context, r client.Room) error {
 	last := uint64(0)
 	if r.LastSeq > 0 {
@@ -83,7 +87,8 @@ func (s *session) startListening(ctx context.Context) error {
 	return nil
 }
 
-// reportConnection reports that the subscription is live again, or that it is interrupted.
+// reportConnection reports that the subscription is live again, or that it is
+// interrupted.
 func (s *session) reportConnection(live bool) {
 	if s.prompt.setReconnecting(!live) {
 		word := map[bool]string{true: "back", false: "lost"}[live]
@@ -184,7 +189,8 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 	}
 }
 
-// changeObject returns the fields of an event for JSON, except for a new message.
+// changeObject returns the fields of an event for JSON, except for a new
+// message.
 func changeObject(e client.Event, r client.Room) map[string]any {
 	switch e.Kind {
 	case client.MessageChanged:
@@ -208,8 +214,8 @@ func changeObject(e client.Event, r client.Room) map[string]any {
 	}
 }
 
-// describeChange returns a sentence about an event, except for a new message. It is empty if the event concerns only
-// the devices of this user.
+// describeChange returns a sentence about an event, except for a new message.
+// It is empty if the event concerns only the devices of this user.
 func describeChange(e client.Event, r client.Room, v view) string {
 	m, id := e.Message, v.messageID(e.Message, r)
 	switch {

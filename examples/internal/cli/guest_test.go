@@ -13,7 +13,8 @@ import (
 	"example.com/chat/rpc/chattest"
 )
 
-// TestCommands_GuestsAndSettings executes the commands whose results depend on the decisions of an operator.
+// TestCommands_GuestsAndSettings executes the commands whose results depend on
+// the decisions of an operator.
 func TestCommands_GuestsAndSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1, withDirectory)

@@ -21,15 +21,18 @@ import (
 type commandInput struct {
 	readLine     func() (string, error) // returns io.EOF at the end
 	readPassword func(prompt string) (string, error)
-	updateSize   func()                             // adapts the line editor to the size of the terminal
-	endLine      func()                             // moves the cursor below the current line
-	setInterrupt func(interrupt context.CancelFunc) // sets the function that Ctrl-C calls; nil while no command runs
+	// adapts the line editor to the size of the terminal
+	updateSize func()
+	endLine    func() // moves the cursor below the current line
+	// sets the function that Ctrl-C calls; nil while no command runs
+	setInterrupt func(interrupt context.CancelFunc)
 }
 
 func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 
-// newPasswordReader returns a function that reads a password. In a terminal, it shows a prompt and does not echo the
-// password. Otherwise, the password is the next one of lines.
+// newPasswordReader returns a function that reads a password. In a terminal, it
+// shows a prompt and does not echo the password. Otherwise, the password is the
+// next one of lines.
 func newPasswordReader(ctx context.Context, in *os.File, lines *bufio.Reader, out io.Writer) func(string) (string, error) {
 	return func(prompt string) (string, error) {
 		if !isTerminal(in) {
@@ -62,9 +65,11 @@ func newPasswordReader(ctx context.Context, in *os.File, lines *bufio.Reader, ou
 	}
 }
 
-// waitForEchoOff waits until ReadPassword, on another goroutine, has changed the state of the terminal and so disabled the
-// echo. Otherwise, the password could be visible, or ReadPassword could change the state after it has been restored. If the
-// echo was already disabled, the state does not change, and the function returns after about 250 ms.
+// waitForEchoOff waits until ReadPassword, on another goroutine, has changed
+// the state of the terminal and so disabled the echo. Otherwise, the password
+// could be visible, or ReadPassword could change the state after it has been
+// restored. If the echo was already disabled, the state does not change, and
+// the function returns after about 250 ms.
 func waitForEchoOff(fd int, before *term.State, done <-chan struct{}) {
 	for range 250 {
 		if now, err := term.GetState(fd); err != nil || !reflect.DeepEqual(now, before) {
@@ -86,8 +91,9 @@ func readLine(r *bufio.Reader) (string, error) {
 	return strings.TrimRight(text, "\r\n"), err
 }
 
-// openInput returns the input and a function that restores the terminal. In a terminal, the keys come from typed, and the
-// output goes through the line editor, which prints messages above the line that the user is typing.
+// openInput returns the input and a function that restores the terminal. In a
+// terminal, the keys come from typed, and the output goes through the line
+// editor, which prints messages above the line that the user is typing.
 func openInput(ctx context.Context, s *session, typed io.Reader, in *os.File, out io.Writer) (commandInput, func(), error) {
 	display, ok := out.(*os.File)
 	if !isTerminal(in) || !ok || !isTerminal(display) {
@@ -110,7 +116,8 @@ func openInput(ctx context.Context, s *session, typed io.Reader, in *os.File, ou
 		io.Writer
 	}{keys, out}, "")
 	t.History = &history{}
-	t.AutoCompleteCallback = func(line string, pos int, key rune) (string, int, bool) { // for every key, except in passwords
+	// for every key, except in passwords
+	t.AutoCompleteCallback = func(line string, pos int, key rune) (string, int, bool) {
 		s.sendTyping(ctx, line, key)
 		return s.complete(line, pos, key)
 	}
@@ -137,8 +144,8 @@ func openInput(ctx context.Context, s *session, typed io.Reader, in *os.File, ou
 	}), nil
 }
 
-// keyboard reads a terminal continuously, so that Ctrl-C can interrupt a running command. While no command runs, the line
-// editor receives Ctrl-C.
+// keyboard reads a terminal continuously, so that Ctrl-C can interrupt a
+// running command. While no command runs, the line editor receives Ctrl-C.
 type keyboard struct {
 	beforeEnter func() // is called before Read returns a line break; may be nil
 	chunks      chan []byte
@@ -177,7 +184,8 @@ func newKeyboard(in io.Reader) *keyboard {
 	return k
 }
 
-// setInterrupt sets the function that Ctrl-C calls, and returns the previous one.
+// setInterrupt sets the function that Ctrl-C calls, and returns the previous
+// one.
 func (k *keyboard) setInterrupt(interrupt context.CancelFunc) (before context.CancelFunc) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -210,15 +218,17 @@ type ChatOptions struct {
 	In, Out    *os.File  // the terminal
 }
 
-// Chat runs the interactive client in a public room until exit, Ctrl-D or the end of ctx. Then it logs the user out.
+// Chat runs the interactive client in a public room until exit, Ctrl-D or the
+// end of ctx. Then it logs the user out.
 func Chat(ctx context.Context, o ChatOptions) error {
 	s := &session{program: "chat", servers: o.Client.Endpoints(), client: o.Client, user: o.User, out: newPrinter(o.Out, false)}
 	s.out.setWidth(o.Out)
 	return runInteractive(ctx, s, "join "+o.Room, o.Keys, o.In, o.Out)
 }
 
-// runInteractive executes commands until exit, the end of the input or the end of ctx. Then it logs the user out. If the user
-// is logged in already, it begins with the command first.
+// runInteractive executes commands until exit, the end of the input or the end
+// of ctx. Then it logs the user out. If the user is logged in already, it
+// begins with the command first.
 func runInteractive(ctx context.Context, s *session, first string, typed io.Reader, in *os.File, out io.Writer) error {
 	input, restore, err := openInput(ctx, s, typed, in, out)
 	if err != nil {
@@ -274,8 +284,8 @@ func runInteractive(ctx context.Context, s *session, first string, typed io.Read
 // logoutTimeout limits the logout at the end.
 const logoutTimeout = 5 * time.Second
 
-// callWithContext returns the result of f, or an error if ctx ends first. In that case, f continues to run in the
-// background.
+// callWithContext returns the result of f, or an error if ctx ends first. In
+// that case, f continues to run in the background.
 func callWithContext(ctx context.Context, f func() (string, error)) (string, error) {
 	type result struct {
 		text string
@@ -294,8 +304,8 @@ func callWithContext(ctx context.Context, f func() (string, error)) (string, err
 	}
 }
 
-// executeLine sends a line to the open conversation, or executes it. A message can begin with a slash if the line has
-// two.
+// executeLine sends a line to the open conversation, or executes it. A message
+// can begin with a slash if the line has two.
 func (s *session) executeLine(ctx context.Context, text string) error {
 	open := s.open.Load()
 	if open == nil || strings.HasPrefix(text, "/") && !strings.HasPrefix(text, "//") {

@@ -13,7 +13,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// newDraft returns a message with a text, which mentions the users after each @.
+// newDraft returns a message with a text, which mentions the users after each
+// @.
 func newDraft(text string) client.Draft {
 	d := client.Draft{Text: text}
 	for word := range strings.FieldsSeq(text) {
@@ -70,10 +71,12 @@ func (s *session) send(ctx context.Context, to client.Target, name string, d cli
 	return nil
 }
 
-// messageID returns the ID of a message. place is the ID or the name of its conversation.
+// messageID returns the ID of a message. place is the ID or the name of its
+// conversation.
 func messageID(place string, seq uint64) string { return place + ":" + strconv.FormatUint(seq, 10) }
 
-// findMessage returns the room and the number of a message. In the open conversation, the number is enough.
+// findMessage returns the room and the number of a message. In the open
+// conversation, the number is enough.
 func (s *session) findMessage(ctx context.Context, id string) (roomID string, seq uint64, err error) {
 	i := strings.LastIndexByte(id, ':')
 	if seq, err = strconv.ParseUint(id[i+1:], 10, 64); err != nil || i == 0 || seq == 0 {
@@ -98,7 +101,8 @@ func editMessage(ctx context.Context, s *session, in arguments) error {
 			return client.ErrNoSuchMessage
 		}
 		d := newDraft(in.args[1])
-		d.Attachments, d.Data, d.Revision = old[0].Attachments, old[0].Data, &old[0].Revision // Edit replaces all
+		// Edit replaces all
+		d.Attachments, d.Data, d.Revision = old[0].Attachments, old[0].Data, &old[0].Revision
 		_, err = s.client.Edit(ctx, room, seq, d)
 		return err
 	})
@@ -137,7 +141,8 @@ func saveMessage(ctx context.Context, s *session, in arguments) error {
 	return s.changeMessage(ctx, in, "saved", private, func(room string, seq uint64) error { return save(ctx, room, seq) })
 }
 
-// visibility says who sees a change of a message. The listener shows public changes in the open conversation.
+// visibility says who sees a change of a message. The listener shows public
+// changes in the open conversation.
 type visibility int
 
 const (
@@ -145,7 +150,8 @@ const (
 	public
 )
 
-// changeMessage calls change with the message that the first argument names, and prints what is done.
+// changeMessage calls change with the message that the first argument names,
+// and prints what is done.
 func (s *session) changeMessage(ctx context.Context, in arguments, done string, v visibility, change func(room string, seq uint64) error) error {
 	room, seq, err := s.findMessage(ctx, in.args[0])
 	if err == nil {
@@ -184,8 +190,8 @@ func hideMessages(ctx context.Context, s *session, in arguments) error {
 	return s.forEachRoom(ctx, in.args, "hidden for you only", s.client.Hide)
 }
 
-// deleteMessages only hides received messages unless the line has the flag, so that moderators who empty their inbox do not
-// delete the messages of others.
+// deleteMessages only hides received messages unless the line has the flag, so
+// that moderators who empty their inbox do not delete the messages of others.
 func deleteMessages(ctx context.Context, s *session, in arguments) error {
 	var toDelete, toHide []string
 	for _, id := range in.args {
@@ -208,8 +214,9 @@ func deleteMessages(ctx context.Context, s *session, in arguments) error {
 	return hideMessages(ctx, s, arguments{args: toHide})
 }
 
-// forEachRoom groups messages by room, calls do for each room, and prints done, whose first word is the key in JSON. It finds all
-// messages before the first call.
+// forEachRoom groups messages by room, calls do for each room, and prints done,
+// whose first word is the key in JSON. It finds all messages before the first
+// call.
 func (s *session) forEachRoom(ctx context.Context, ids []string, done string, do func(context.Context, string, ...uint64) error) error {
 	var rooms []string
 	seqs := map[string][]uint64{}
@@ -253,11 +260,13 @@ func showMessages(ctx context.Context, s *session, in arguments) error {
 	return err
 }
 
-// defaultCount is the number of messages that the client shows. maxUnread is the limit if more are unread.
+// defaultCount is the number of messages that the client shows. maxUnread is
+// the limit if more are unread.
 const defaultCount, maxUnread = 10, 100
 
-// showConversation shows the latest messages of one conversation, by default at least the unread ones, and marks them
-// as read. It returns the number of the last message.
+// showConversation shows the latest messages of one conversation, by default at
+// least the unread ones, and marks them as read. It returns the number of the
+// last message.
 func (s *session) showConversation(ctx context.Context, r client.Room, count int) (last uint64, err error) {
 	if count == 0 {
 		count = min(max(defaultCount, int(r.Unread)), maxUnread)
@@ -285,7 +294,8 @@ func (s *session) showAll(ctx context.Context, q client.Query) error {
 	return err
 }
 
-// show shows the latest messages of some rooms, the oldest first. It returns the highest number.
+// show shows the latest messages of some rooms, the oldest first. It returns
+// the highest number.
 func (s *session) show(ctx context.Context, rooms []client.Room, q client.Query, v view) (last uint64, err error) {
 	type line struct {
 		client.Message

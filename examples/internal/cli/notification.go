@@ -67,7 +67,8 @@ func settingsObject(r client.Room) map[string]any {
 	return object
 }
 
-// notifies reports whether the interactive client shows a new message of a conversation that is not open.
+// notifies reports whether the interactive client shows a new message of a
+// conversation that is not open.
 func notifies(n client.NotificationSettings, m client.Message, user string) bool {
 	return !n.Muted() && (n.Level != client.NotifyMentions || m.MentionsEveryone || slices.Contains(m.Mentions, user))
 }

@@ -24,7 +24,8 @@ func showPresence(ctx context.Context, s *session, in arguments) error {
 	return err
 }
 
-// sendTyping tells the open conversation that the user is typing, if the key continues a message and not a command. It does not wait.
+// sendTyping tells the open conversation that the user is typing, if the key
+// continues a message and not a command. It does not wait.
 func (s *session) sendTyping(ctx context.Context, line string, key rune) {
 	open := s.open.Load()
 	if open == nil || !unicode.IsPrint(key) || strings.HasPrefix(line+string(key), "/") || time.Since(open.typingTime) < client.TypingInterval {
@@ -34,6 +35,7 @@ func (s *session) sendTyping(ctx context.Context, line string, key rune) {
 	go func(c *client.Client) {
 		ctx, cancel := context.WithTimeout(ctx, client.TypingInterval)
 		defer cancel()
-		_ = c.SendSignal(ctx, client.ToRoom(open.room.ID), client.Typing, nil) // the user can write without it
+		// the user can write without it
+		_ = c.SendSignal(ctx, client.ToRoom(open.room.ID), client.Typing, nil)
 	}(s.client)
 }

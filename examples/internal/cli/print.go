@@ -51,11 +51,12 @@ func (s *screen) setWidth(terminal *os.File) {
 	}
 }
 
-// trustedText is text of this program. It may contain escape codes for the terminal.
+// trustedText is text of this program. It may contain escape codes for the
+// terminal.
 type trustedText string
 
-// print prints the object as JSON, or the text. Arguments of type string may contain text of other users, so print removes
-// escape codes from them.
+// print prints the object as JSON, or the text. Arguments of type string may
+// contain text of other users, so print removes escape codes from them.
 func (p printer) print(object map[string]any, format string, args ...any) {
 	for i, a := range args {
 		switch text := a.(type) {
@@ -84,8 +85,8 @@ func (s *screen) recordEnter() {
 	s.entered = s.printed
 }
 
-// eraseTyped erases the line that the user has typed, with its prompt, if it is the last text on the screen and the
-// number of its rows is certain.
+// eraseTyped erases the line that the user has typed, with its prompt, if it is
+// the last text on the screen and the number of its rows is certain.
 func (s *screen) eraseTyped(line string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,8 +104,8 @@ func (p printer) hint(format string, args ...any) {
 	}
 }
 
-// commandText returns a text of this program in which commands have the form that the user types: /help in the
-// interactive client, and help in a shell.
+// commandText returns a text of this program in which commands have the form
+// that the user types: /help in the interactive client, and help in a shell.
 func (p printer) commandText(text string) string {
 	if p.interactive {
 		return text
@@ -121,7 +122,8 @@ var slashCommand = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(^|\s)/(` + strings.Join(names, "|") + `)\b`)
 })
 
-// wrapText breaks lines at spaces, so that they fit into a number of columns. Continued lines are indented.
+// wrapText breaks lines at spaces, so that they fit into a number of columns.
+// Continued lines are indented.
 func wrapText(text string, width int) string {
 	const indent = "    "
 	if width <= 2*len(indent) {
@@ -147,7 +149,8 @@ func wrapText(text string, width int) string {
 	return b.String()
 }
 
-// textWidth returns the number of columns of a text, without escape codes for colours.
+// textWidth returns the number of columns of a text, without escape codes for
+// colours.
 func textWidth(text string) (n int) {
 	inEscape := false
 	for _, r := range text {
@@ -179,7 +182,8 @@ func (v view) messageID(m client.Message, r client.Room) string {
 	return messageID(placeName(r), m.Seq)
 }
 
-// printMessage prints a message for a user. object contains more fields for JSON.
+// printMessage prints a message for a user. object contains more fields for
+// JSON.
 func (p printer) printMessage(m client.Message, r client.Room, user string, v view, object map[string]any) {
 	mark, to := " ", ""
 	if object["unread"] == true {
@@ -201,7 +205,8 @@ func (p printer) printMessage(m client.Message, r client.Room, user string, v vi
 	p.print(o, "%s %s%s: %s", head, from, to, text)
 }
 
-// messageText returns the text of a message with its other content in a short form.
+// messageText returns the text of a message with its other content in a short
+// form.
 func messageText(m client.Message) string {
 	if !m.DeleteTime.IsZero() {
 		return "(deleted)"
@@ -273,7 +278,8 @@ func messageObject(m client.Message, r client.Room) map[string]any {
 	return o
 }
 
-// sanitize replaces control characters, so that the text of other users cannot contain escape codes for the terminal.
+// sanitize replaces control characters, so that the text of other users cannot
+// contain escape codes for the terminal.
 func sanitize(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r == '\n' || r == '\t' {

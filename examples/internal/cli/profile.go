@@ -34,7 +34,8 @@ func profileObject(a client.Account) map[string]any {
 	}
 }
 
-// parseAccountUpdate parses words of the form KEY=VALUE. A display name continues in the words after it.
+// parseAccountUpdate parses words of the form KEY=VALUE. A display name
+// continues in the words after it.
 func parseAccountUpdate(words []string) (u client.AccountUpdate, err error) {
 	switches := map[string]**bool{"hide_presence": &u.HidePresence, "hide_read_markers": &u.HideReadMarkers, "refuse_new_contacts": &u.RefuseNewContacts}
 	for _, word := range words {

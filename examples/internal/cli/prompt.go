@@ -9,20 +9,25 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// prompt is the text before the input line. It shows the user, the open conversation, who is typing there, and whether the
-// subscription to new messages is interrupted. It is safe for concurrent use. Without a terminal, it only stores its state.
+// prompt is the text before the input line. It shows the user, the open
+// conversation, who is typing there, and whether the subscription to new
+// messages is interrupted. It is safe for concurrent use. Without a terminal,
+// it only stores its state.
 type prompt struct {
-	mu           sync.Mutex // guards the fields below
-	terminal     *term.Terminal
-	user, place  string // the sender and the recipient; empty without a session or an open conversation
-	reconnecting bool   // the subscription is interrupted
-	hidden       bool   // the password prompt replaces it
+	mu       sync.Mutex // guards the fields below
+	terminal *term.Terminal
+	// the sender and the recipient; empty without a session or an open
+	// conversation
+	user, place  string
+	reconnecting bool // the subscription is interrupted
+	hidden       bool // the password prompt replaces it
 	shown        string
 	typist       string // who has last typed in the open conversation
 	typingEnd    time.Time
 }
 
-// update changes the state with change, and draws the prompt again if its text is different.
+// update changes the state with change, and draws the prompt again if its text
+// is different.
 func (p *prompt) update(change func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -84,7 +89,8 @@ func (p *prompt) current() string {
 
 func (p *prompt) setHidden(hidden bool) { p.update(func() { p.hidden = hidden }) }
 
-// setReconnecting returns true if the state has changed and there is no terminal that shows it.
+// setReconnecting returns true if the state has changed and there is no
+// terminal that shows it.
 func (p *prompt) setReconnecting(reconnecting bool) (report bool) {
 	p.update(func() {
 		report = p.reconnecting != reconnecting && p.terminal == nil

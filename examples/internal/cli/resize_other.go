@@ -2,5 +2,6 @@
 
 package cli
 
-// onResize does nothing, because this system has no signal for a new size. The next prompt uses the new size.
+// onResize does nothing, because this system has no signal for a new size. The
+// next prompt uses the new size.
 func onResize(func()) (stop func()) { return func() {} }

@@ -9,7 +9,8 @@ import (
 	"syscall"
 )
 
-// onResize calls f after each change of the terminal's size, until stop is called.
+// onResize calls f after each change of the terminal's size, until stop is
+// called.
 func onResize(f func()) (stop func()) {
 	resized := make(chan os.Signal, 1)
 	signal.Notify(resized, syscall.SIGWINCH)

@@ -16,8 +16,8 @@ import (
 // roomMark precedes the names of rooms, to distinguish them from users.
 const roomMark = "#"
 
-// placeName returns the name by which commands call a conversation: #support for a room, bob for the conversation with
-// bob, and #support:5 for a thread.
+// placeName returns the name by which commands call a conversation: #support
+// for a room, bob for the conversation with bob, and #support:5 for a thread.
 func placeName(r client.Room) string {
 	switch {
 	case r.Kind == client.Thread:
@@ -31,10 +31,12 @@ func placeName(r client.Room) string {
 	}
 }
 
-// endsWithNumber matches the ID of a message, which is also the name of its thread.
+// endsWithNumber matches the ID of a message, which is also the name of its
+// thread.
 var endsWithNumber = regexp.MustCompile(`.:[1-9]\d*$`)
 
-// findConversation returns the conversation of this user with a name, or with an ID.
+// findConversation returns the conversation of this user with a name, or with
+// an ID.
 func (s *session) findConversation(ctx context.Context, name string) (found client.Room, err error) {
 	for r, err := range s.client.Rooms(ctx) {
 		if err != nil || r.ID == strings.TrimPrefix(name, roomMark) {
@@ -54,7 +56,8 @@ func (s *session) findConversation(ctx context.Context, name string) (found clie
 	if endsWithNumber.MatchString(name) {
 		return s.findThread(ctx, name)
 	}
-	if r, err := s.client.Room(ctx, strings.TrimPrefix(name, roomMark)); err == nil { // the ID of a thread
+	// the ID of a thread
+	if r, err := s.client.Room(ctx, strings.TrimPrefix(name, roomMark)); err == nil {
 		return s.nameThread(ctx, r), nil
 	}
 	if strings.HasPrefix(name, roomMark) {
@@ -66,7 +69,8 @@ func (s *session) findConversation(ctx context.Context, name string) (found clie
 	return found, client.ErrNoSuchRoom
 }
 
-// findRoom returns the room of this user with a name. The name may lack roomMark.
+// findRoom returns the room of this user with a name. The name may lack
+// roomMark.
 func (s *session) findRoom(ctx context.Context, name string) (client.Room, error) {
 	r, err := s.findConversation(ctx, roomMark+strings.TrimPrefix(name, roomMark))
 	if r.Kind == client.Thread {
@@ -168,7 +172,8 @@ func deleteRoom(ctx context.Context, s *session, in arguments) error {
 	return nil
 }
 
-// listRooms lists the rooms of the user, or the public rooms that match a pattern.
+// listRooms lists the rooms of the user, or the public rooms that match a
+// pattern.
 func listRooms(ctx context.Context, s *session, in arguments) error {
 	all := s.client.Rooms(ctx)
 	if len(in.args) == 1 {
@@ -236,7 +241,8 @@ func listMembers(ctx context.Context, s *session, in arguments) error {
 	if err != nil {
 		return err
 	}
-	for _, role := range []client.Role{0, client.RoleInvited, client.RoleBanned} { // 0 for all members
+	// 0 for all members
+	for _, role := range []client.Role{0, client.RoleInvited, client.RoleBanned} {
 		for m, err := range s.client.MembersWithRole(ctx, r.ID, role) {
 			if role != 0 && client.Reason(err) == "NOT_ALLOWED" {
 				break // only some members see banned users
@@ -310,7 +316,8 @@ func endBan(ctx context.Context, s *session, in arguments) error {
 	return nil
 }
 
-// findBan returns a room, and whether a user is banned from it. RoleNone ends both a membership and a ban, so commands check first.
+// findBan returns a room, and whether a user is banned from it. RoleNone ends
+// both a membership and a ban, so commands check first.
 func (s *session) findBan(ctx context.Context, room, user string) (r client.Room, banned bool, err error) {
 	if r, err = s.findRoom(ctx, room); err != nil {
 		return r, false, err

@@ -37,7 +37,8 @@ func searchMessages(ctx context.Context, s *session, in arguments) error {
 	return nil
 }
 
-// parseSearch separates the words of a search from the arguments in:ROOM and from:NAME.
+// parseSearch separates the words of a search from the arguments in:ROOM and
+// from:NAME.
 func (s *session) parseSearch(ctx context.Context, args []string) (words string, q client.SearchQuery, err error) {
 	for _, arg := range args {
 		if name, ok := strings.CutPrefix(arg, "in:"); ok {

@@ -17,14 +17,15 @@ import (
 
 // session is the state of the client during one run of the program.
 type session struct {
-	client          *client.Client
-	dialOptions     []client.Option // for more clients
-	program         string
-	servers         []string // from the command line
-	out             printer  // of the current command
-	events          printer  // of the listener
-	readPassword    func(prompt string) (string, error)
-	confirmPassword bool                   // ask twice for new passwords, because a terminal does not show them
+	client       *client.Client
+	dialOptions  []client.Option // for more clients
+	program      string
+	servers      []string // from the command line
+	out          printer  // of the current command
+	events       printer  // of the listener
+	readPassword func(prompt string) (string, error)
+	// ask twice for new passwords, because a terminal does not show them
+	confirmPassword bool
 	readLine        func() (string, error) // reads standard input; nil if it contains commands
 	user            string                 // empty if no user is logged in
 	interactive     bool                   // show new messages
@@ -32,13 +33,15 @@ type session struct {
 	isStale         bool                   // the current command reads the state of one node
 	prompt          prompt
 	open            atomic.Pointer[conversation] // nil if there is none
-	rooms           sync.Map                     // client.Room by ID, for the names of conversations
+	// client.Room by ID, for the names of conversations
+	rooms sync.Map
 
 	cancelListening context.CancelFunc // stops the listener; nil if there is none
 	listener        sync.WaitGroup
 }
 
-// room returns a room with its name. Without access to the room, it has only an ID.
+// room returns a room with its name. Without access to the room, it has only an
+// ID.
 func (s *session) room(ctx context.Context, id string) client.Room {
 	if r, ok := s.rooms.Load(id); ok {
 		return r.(client.Room)
@@ -52,14 +55,16 @@ func (s *session) room(ctx context.Context, id string) client.Room {
 	return r
 }
 
-// confirm prints the result of a command, unless the listener shows the change in the open conversation.
+// confirm prints the result of a command, unless the listener shows the change
+// in the open conversation.
 func (s *session) confirm(roomID string, object map[string]any, format string, args ...any) {
 	if s.openName() != roomID {
 		s.out.print(object, format, args...)
 	}
 }
 
-// savedSession is a session that is stored between calls of the program, in a file that only its owner can read.
+// savedSession is a session that is stored between calls of the program, in a
+// file that only its owner can read.
 type savedSession struct {
 	file    string
 	User    string   `json:"user"`
@@ -68,12 +73,14 @@ type savedSession struct {
 	TLS     bool     `json:"tls"`
 }
 
-// belongsTo reports whether the flags name the cluster of the session. Another one must not receive its token.
+// belongsTo reports whether the flags name the cluster of the session. Another
+// one must not receive its token.
 func (k savedSession) belongsTo(f flags) bool {
 	return (f.tls != nil || !k.TLS) && slices.ContainsFunc(f.servers, func(addr string) bool { return slices.Contains(k.Servers, addr) })
 }
 
-// knownServers returns the addresses from the command line, and those that the cluster reports.
+// knownServers returns the addresses from the command line, and those that the
+// cluster reports.
 func (s *session) knownServers(ctx context.Context) []string {
 	addrs := slices.Clone(s.servers)
 	status, _ := s.client.Status(ctx) // the session also works without further addresses
@@ -84,7 +91,8 @@ func (s *session) knownServers(ctx context.Context) []string {
 	return slices.Compact(addrs)
 }
 
-// loadSession reads a session from a file. The session is empty if the file does not exist.
+// loadSession reads a session from a file. The session is empty if the file
+// does not exist.
 func loadSession(file string) (savedSession, error) {
 	if file == "" {
 		dir, err := os.UserConfigDir()
@@ -107,7 +115,8 @@ func loadSession(file string) (savedSession, error) {
 	return k, nil
 }
 
-// save writes the session to its file, or deletes the file if no user is logged in.
+// save writes the session to its file, or deletes the file if no user is logged
+// in.
 func (k savedSession) save() error {
 	if k.Token == "" {
 		if err := os.Remove(k.file); !errors.Is(err, fs.ErrNotExist) {
@@ -122,7 +131,8 @@ func (k savedSession) save() error {
 	if err := os.MkdirAll(filepath.Dir(k.file), 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(k.file), filepath.Base(k.file)+".*") // only this user can read it, and no other process has its name
+	// only this user can read it, and no other process has its name
+	f, err := os.CreateTemp(filepath.Dir(k.file), filepath.Base(k.file)+".*")
 	if err != nil {
 		return err
 	}

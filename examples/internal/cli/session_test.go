@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// TestSavedSession checks that concurrent programs always leave a complete session file, which only its owner can read even
-// if it replaces a file that others could read. No temporary files may remain.
+// TestSavedSession checks that concurrent programs always leave a complete
+// session file, which only its owner can read even if it replaces a file that
+// others could read. No temporary files may remain.
 func TestSavedSession(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -41,7 +42,8 @@ func TestSavedSession(t *testing.T) {
 	if err := (savedSession{file: file}).save(); err != nil {
 		t.Error(err)
 	}
-	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 || left[0].Name() != "session.json.tmp" { // the file that this test has created
+	// the file that this test has created
+	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 || left[0].Name() != "session.json.tmp" {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openTerminal opens a pseudo-terminal. The program reads from tty what the test writes to keyboard.
+// openTerminal opens a pseudo-terminal. The program reads from tty what the
+// test writes to keyboard.
 func openTerminal(t *testing.T) (keyboard, tty *os.File) {
 	t.Helper()
 	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
@@ -34,8 +35,9 @@ func openTerminal(t *testing.T) (keyboard, tty *os.File) {
 	return keyboard, tty
 }
 
-// TestRun_Interrupted checks that a password is not echoed, that an interrupt at the password prompt ends the program, and
-// that the terminal then echoes again.
+// TestRun_Interrupted checks that a password is not echoed, that an interrupt
+// at the password prompt ends the program, and that the terminal then echoes
+// again.
 func TestRun_Interrupted(t *testing.T) {
 	t.Parallel()
 	addr := startNode(t)
@@ -70,8 +72,9 @@ func TestRun_Interrupted(t *testing.T) {
 	}
 }
 
-// TestRun_Terminal checks that a new message appears above the line that the user is typing, that completion, history and
-// the prompt work, and that passwords are not visible.
+// TestRun_Terminal checks that a new message appears above the line that the
+// user is typing, that completion, history and the prompt work, and that
+// passwords are not visible.
 func TestRun_Terminal(t *testing.T) {
 	t.Setenv("TERM", "xterm")
 	t.Setenv("NO_COLOR", "")
@@ -121,7 +124,8 @@ func TestRun_Terminal(t *testing.T) {
 	if err := unix.IoctlSetWinsize(int(tty.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 40}); err != nil {
 		t.Fatal(err)
 	}
-	if err := unix.Kill(os.Getpid(), unix.SIGWINCH); err != nil { // the terminal is not that of this process, so the kernel sends no signal
+	// the terminal is not that of this process, so the kernel sends no signal
+	if err := unix.Kill(os.Getpid(), unix.SIGWINCH); err != nil {
 		t.Fatal(err)
 	}
 	out.waitFor(t, "(alice) half a li")
@@ -139,8 +143,8 @@ func TestRun_Terminal(t *testing.T) {
 	}
 }
 
-// TestRun_InterruptedLine checks that Ctrl-C in an incomplete line ends the program, with its last output below that line
-// and without another prompt.
+// TestRun_InterruptedLine checks that Ctrl-C in an incomplete line ends the
+// program, with its last output below that line and without another prompt.
 func TestRun_InterruptedLine(t *testing.T) {
 	t.Parallel()
 	addr := startNode(t)

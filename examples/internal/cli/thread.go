@@ -8,7 +8,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// nameThread gives a thread the ID of its root message as its name, such as #lobby:5. It does not change other rooms.
+// nameThread gives a thread the ID of its root message as its name, such as
+// #lobby:5. It does not change other rooms.
 func (s *session) nameThread(ctx context.Context, r client.Room) client.Room {
 	if r.Kind == client.Thread {
 		r.Name = messageID(placeName(s.room(ctx, r.ParentID)), r.RootSeq)
@@ -22,7 +23,8 @@ func (s *session) findThread(ctx context.Context, id string) (client.Room, error
 	if err != nil {
 		return client.Room{}, err
 	}
-	for thread, err := range s.client.Threads(ctx, room) { // the root message may be hidden or expired
+	// the root message may be hidden or expired
+	for thread, err := range s.client.Threads(ctx, room) {
 		if err != nil || thread.RootSeq == seq {
 			return s.nameThread(ctx, thread), err
 		}

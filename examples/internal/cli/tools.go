@@ -7,9 +7,11 @@ import (
 	"os"
 )
 
-// The functions in this file are for the tools of an operator, which treat the terminal as the client does.
+// The functions in this file are for the tools of an operator, which treat the
+// terminal as the client does.
 
-// ReadNewPassword returns the first line of in. If in is a terminal, it writes prompts, and reads the password twice without an echo.
+// ReadNewPassword returns the first line of in. If in is a terminal, it writes
+// prompts, and reads the password twice without an echo.
 func ReadNewPassword(ctx context.Context, in io.Reader, prompts io.Writer) (string, error) {
 	lines := bufio.NewReader(in)
 	s := &session{readPassword: func(string) (string, error) { return readLine(lines) }}
@@ -19,5 +21,6 @@ func ReadNewPassword(ctx context.Context, in io.Reader, prompts io.Writer) (stri
 	return s.readPasswordFor(true)
 }
 
-// Sanitize returns the text of a user as one line without tabs and without escape codes for the terminal.
+// Sanitize returns the text of a user as one line without tabs and without
+// escape codes for the terminal.
 func Sanitize(text string) string { return sanitize(text) }

@@ -1,5 +1,6 @@
-// Package config reads the configuration of programs that run nodes or connect to them: files with the addresses of a
-// cluster's nodes and values for the flags of a node, environment variables, and the flags for connections.
+// Package config reads the configuration of programs that run nodes or connect
+// to them: files with the addresses of a cluster's nodes and values for the
+// flags of a node, environment variables, and the flags for connections.
 package config
 
 import (
@@ -23,7 +24,8 @@ const servers = "servers"
 
 // File is the content of a configuration file.
 type File struct {
-	// Servers maps the IDs of the nodes that form the cluster to their addresses, host:port.
+	// Servers maps the IDs of the nodes that form the cluster to their
+	// addresses, host:port.
 	Servers map[string]string
 	// Flags maps the names of flags to their values.
 	Flags map[string]string
@@ -32,7 +34,8 @@ type File struct {
 // Addrs returns the sorted addresses of the servers.
 func (f File) Addrs() []string { return slices.Sorted(maps.Values(f.Servers)) }
 
-// Read reads a file, such as {"servers":{"server1":"localhost:8001"},"id":"server1","data-dir":"/var/lib/chat"}.
+// Read reads a file, such as
+// {"servers":{"server1":"localhost:8001"},"id":"server1","data-dir":"/var/lib/chat"}.
 // All keys except "servers" are the names of flags. Their values are strings,
 // numbers, booleans, or lists of them, which stand for values with commas.
 func Read(name string) (File, error) {

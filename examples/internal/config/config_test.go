@@ -29,7 +29,8 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// TestRead_Refuses: the error describes the mistake and contains the name of the file.
+// TestRead_Refuses: the error describes the mistake and contains the name of
+// the file.
 func TestRead_Refuses(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"severs":{}}`:         `(did you mean "servers"?)`,

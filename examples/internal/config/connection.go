@@ -44,7 +44,8 @@ func (c Connection) Servers() ([]string, error) {
 // TLS contains the names of PEM files. All of them are empty without TLS.
 type TLS struct {
 	ca, cert, key string
-	// OnError receives an error if a renewed certificate cannot be used, or lacks a host of the old one. nil ignores it.
+	// OnError receives an error if a renewed certificate cannot be used, or
+	// lacks a host of the old one. nil ignores it.
 	OnError func(error)
 }
 
@@ -55,8 +56,8 @@ func (t *TLS) AddFlags(s *flag.FlagSet) {
 	s.StringVar(&t.key, "tls-key", "", "the PEM `file` with the private key of --tls-cert")
 }
 
-// Config returns a configuration for clients and servers, or nil without TLS. It reads the certificate and its key again when
-// the files change.
+// Config returns a configuration for clients and servers, or nil without TLS.
+// It reads the certificate and its key again when the files change.
 func (t TLS) Config() (*tls.Config, error) {
 	if t.ca == "" && t.cert == "" && t.key == "" {
 		return nil, nil
@@ -89,9 +90,10 @@ func (t TLS) Config() (*tls.Config, error) {
 // TLSError is a mistake in the flags for TLS. Its text names the flag.
 type TLSError struct{ error }
 
-// CheckServers returns nil as soon as one server accepts a connection, with TLS if c is not nil. If none does, the
-// error has the reason of each server, or is a TLSError. Without this check, a client would try again until its
-// timeout, because servers may start later. A person prefers an error.
+// CheckServers returns nil as soon as one server accepts a connection, with TLS
+// if c is not nil. If none does, the error has the reason of each server, or is
+// a TLSError. Without this check, a client would try again until its timeout,
+// because servers may start later. A person prefers an error.
 func CheckServers(ctx context.Context, addrs []string, c *tls.Config) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the remaining checks
@@ -124,7 +126,8 @@ func checkServer(ctx context.Context, addr string, c *tls.Config) error {
 	defer func() { _ = conn.Close() }() // nothing was written
 	expectsTLS := c != nil
 	if !expectsTLS {
-		c = &tls.Config{InsecureSkipVerify: true} // the handshake only shows whether the server uses TLS
+		// the handshake only shows whether the server uses TLS
+		c = &tls.Config{InsecureSkipVerify: true}
 	}
 	c = c.Clone()
 	c.ServerName, _, _ = net.SplitHostPort(addr)
@@ -157,8 +160,8 @@ func rootCause(err error) error {
 	return err
 }
 
-// SetFromEnvironment sets those of the named flags that are not on the command line from the environment, such as
-// --data-dir from CHAT_DATA_DIR.
+// SetFromEnvironment sets those of the named flags that are not on the command
+// line from the environment, such as --data-dir from CHAT_DATA_DIR.
 func SetFromEnvironment(s *flag.FlagSet, names ...string) error {
 	given := givenFlags(s)
 	for _, name := range names {

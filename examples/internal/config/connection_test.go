@@ -12,7 +12,8 @@ import (
 	"testing"
 )
 
-// TestCheckServers checks that one server that answers is enough, and that the error names the wrong flag for TLS.
+// TestCheckServers checks that one server that answers is enough, and that the
+// error names the wrong flag for TLS.
 func TestCheckServers(t *testing.T) {
 	plain, secure := httptest.NewServer(nil), httptest.NewTLSServer(nil)
 	defer plain.Close()
@@ -45,7 +46,8 @@ func TestCheckServers(t *testing.T) {
 	}
 }
 
-// TestTLS_Refuses checks the errors for files that are missing or have another format.
+// TestTLS_Refuses checks the errors for files that are missing or have another
+// format.
 func TestTLS_Refuses(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, []byte("text"), 0o600); err != nil {

@@ -10,20 +10,24 @@ import (
 	"time"
 )
 
-// keyPair is a certificate with its key. It reads the files again when they have changed, so that a program need not be restarted
-// when its certificate is renewed.
+// keyPair is a certificate with its key. It reads the files again when they
+// have changed, so that a program need not be restarted when its certificate is
+// renewed.
 type keyPair struct {
 	certFile, keyFile string
 	roots             *x509.CertPool // nil means those of the system
 	onError           func(error)    // receives the problems of changed files; may be nil
 
-	mu                sync.Mutex       // guards the fields below
-	cert              *tls.Certificate // from the last files that were valid
-	certInfo, keyInfo os.FileInfo      // of the last files that were read; nil for a file that was missing
+	mu   sync.Mutex       // guards the fields below
+	cert *tls.Certificate // from the last files that were valid
+	// of the last files that were read; nil for a file that was missing
+	certInfo, keyInfo os.FileInfo
 }
 
-// load returns the certificate. If the files have changed but cannot be used, for example because only one of them is new, it
-// returns the previous certificate. It fails only if there is none. A trusted certificate is replaced only by a trusted one.
+// load returns the certificate. If the files have changed but cannot be used,
+// for example because only one of them is new, it returns the previous
+// certificate. It fails only if there is none. A trusted certificate is
+// replaced only by a trusted one.
 func (k *keyPair) load() (*tls.Certificate, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -38,7 +42,8 @@ func (k *keyPair) load() (*tls.Certificate, error) {
 	}
 	switch {
 	case err == nil:
-		if lost := lostHosts(k.cert, &cert); len(lost) > 0 && k.onError != nil { // may be intended, and the old one will expire
+		// may be intended, and the old one will expire
+		if lost := lostHosts(k.cert, &cert); len(lost) > 0 && k.onError != nil {
 			k.onError(fmt.Errorf("the new certificate is in use, but new connections to the hosts %q will fail", lost))
 		}
 		k.cert = &cert
@@ -51,7 +56,8 @@ func (k *keyPair) load() (*tls.Certificate, error) {
 	return k.cert, nil
 }
 
-// lostHosts returns the host names and IP addresses for which only the old certificate is valid. old may be nil.
+// lostHosts returns the host names and IP addresses for which only the old
+// certificate is valid. old may be nil.
 func lostHosts(old, renewed *tls.Certificate) []string {
 	if old == nil || old.Leaf == nil {
 		return nil
@@ -63,7 +69,8 @@ func lostHosts(old, renewed *tls.Certificate) []string {
 	return slices.DeleteFunc(hosts, func(host string) bool { return renewed.Leaf.VerifyHostname(host) == nil })
 }
 
-// verifyChain returns an error if a certificate has expired or is from an unknown authority.
+// verifyChain returns an error if a certificate has expired or is from an
+// unknown authority.
 func (k *keyPair) verifyChain(cert *tls.Certificate) error {
 	chain, err := x509.ParseCertificates(slices.Concat(cert.Certificate...))
 	if err != nil {
@@ -82,7 +89,8 @@ func (k *keyPair) verifyChain(cert *tls.Certificate) error {
 	return nil
 }
 
-// isUnchanged reports whether a file is the same as before. Its time alone is not exact enough. Both can be nil.
+// isUnchanged reports whether a file is the same as before. Its time alone is
+// not exact enough. Both can be nil.
 func isUnchanged(before, now os.FileInfo) bool {
 	if before == nil || now == nil {
 		return before == nil && now == nil

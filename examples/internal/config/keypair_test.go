@@ -16,7 +16,8 @@ import (
 	"time"
 )
 
-// newCertificate returns a certificate with a serial number, and its key, in PEM format.
+// newCertificate returns a certificate with a serial number, and its key, in
+// PEM format.
 func newCertificate(t *testing.T, serial int64, moreHosts ...string) (cert, key []byte) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -36,8 +37,8 @@ func newCertificate(t *testing.T, serial int64, moreHosts ...string) (cert, key 
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
 }
 
-// TestTLS_Renewed replaces the files of a certificate one after the other. Connections use the old certificate until both files
-// are new.
+// TestTLS_Renewed replaces the files of a certificate one after the other.
+// Connections use the old certificate until both files are new.
 func TestTLS_Renewed(t *testing.T) {
 	dir := t.TempDir()
 	problems := 0
@@ -65,7 +66,8 @@ func TestTLS_Renewed(t *testing.T) {
 	server.ClientAuth = tls.RequireAnyClientCert
 	client := c.Clone()
 	client.InsecureSkipVerify = true
-	// want checks the serial numbers of the certificates of both sides of a new connection.
+	// want checks the serial numbers of the certificates of both sides of a new
+	// connection.
 	want := func(serial int64, wantProblems int) {
 		t.Helper()
 		a, b := net.Pipe()

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Name returns the name that is most similar to a word, or "" if none is similar.
+// Name returns the name that is most similar to a word, or "" if none is
+// similar.
 func Name(word string, names []string) (best string) {
 	least := len(word)/3 + 2
 	for _, n := range names {
@@ -18,7 +19,8 @@ func Name(word string, names []string) (best string) {
 	return best
 }
 
-// Flag adds the most similar flag of a set to an error of its Parse, if the error is about an unknown flag.
+// Flag adds the most similar flag of a set to an error of its Parse, if the
+// error is about an unknown flag.
 func Flag(s *flag.FlagSet, err error) error {
 	_, name, ok := strings.Cut(err.Error(), "not defined: -")
 	if !ok {
@@ -32,7 +34,8 @@ func Flag(s *flag.FlagSet, err error) error {
 	return err
 }
 
-// distance returns the Levenshtein distance: the number of letters to add, remove or change.
+// distance returns the Levenshtein distance: the number of letters to add,
+// remove or change.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

@@ -1,4 +1,5 @@
-// Package statetest generates random commands for tests of the replicated state.
+// Package statetest generates random commands for tests of the replicated
+// state.
 package statetest
 
 import (
@@ -16,21 +17,25 @@ import (
 // userCount is the number of names for accounts.
 const userCount = 5
 
-// Generator generates random commands of every kind that users cause. It uses few accounts and rooms, so that the
-// commands affect each other. Most commands succeed, and there are some for each reason to refuse one. The same
-// seed and the same results lead to the same commands.
+// Generator generates random commands of every kind that users cause. It uses
+// few accounts and rooms, so that the commands affect each other. Most commands
+// succeed, and there are some for each reason to refuse one. The same seed and
+// the same results lead to the same commands.
 type Generator struct {
 	*rand.Rand
-	// KeepAccounts disables the deletion of accounts. Set it before the first call of Next.
+	// KeepAccounts disables the deletion of accounts. Set it before the first
+	// call of Next.
 	KeepAccounts bool
-	// Accounts lists the accounts that are not deleted, in the order of registration.
+	// Accounts lists the accounts that are not deleted, in the order of
+	// registration.
 	Accounts []uint64
 
-	sessions        []session
-	endedSession    session
-	publicRooms     []uint64
-	threads         []uint64
-	rooms           map[uint64][]uint64 // rooms that an account has used; a room may be in the list several times
+	sessions     []session
+	endedSession session
+	publicRooms  []uint64
+	threads      []uint64
+	// rooms that an account has used; a room may be in the list several times
+	rooms           map[uint64][]uint64
 	deletedAccounts []uint64
 	passwords       map[uint64]uint64 // password version of each account
 	messages        map[uint64]uint64 // number of the last message in each room
@@ -48,8 +53,8 @@ func NewGenerator(seed uint64) *Generator {
 	}
 }
 
-// Next returns the payload of the next command, and the account and session that propose it. They are 0 for a
-// command that needs no session.
+// Next returns the payload of the next command, and the account and session
+// that propose it. They are 0 for a command that needs no session.
 func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	if n := len(g.Accounts); n == 0 || n < userCount && g.IntN(4) == 0 || g.IntN(40) == 0 {
 		if !g.KeepAccounts && g.IntN(3) == 0 { // a guest may expire
@@ -84,7 +89,8 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	return s.account, s.id, g.payload(s.account)
 }
 
-// serverPayload returns the payload of a command that marks servers for removal, or keeps them.
+// serverPayload returns the payload of a command that marks servers for
+// removal, or keeps them.
 func (g *Generator) serverPayload() proto.Message {
 	var ids []string
 	for range g.IntN(4) { // sometimes none, which is invalid
@@ -129,9 +135,11 @@ func (g *Generator) tokenHash() []byte {
 	return hash[:]
 }
 
-// sinkPayload returns the payload of a command for sinks or reports that the leader proposes.
+// sinkPayload returns the payload of a command for sinks or reports that the
+// leader proposes.
 func (g *Generator) sinkPayload() proto.Message {
-	name, index := fmt.Sprint("sink", g.IntN(2)), g.index+1-min(g.index, g.Uint64N(30)) // sometimes too high
+	// sometimes too high
+	name, index := fmt.Sprint("sink", g.IntN(2)), g.index+1-min(g.index, g.Uint64N(30))
 	switch g.IntN(7) {
 	case 0, 1:
 		return &fsmpb.RegisterSink{Name: name, MaxLagMs: g.Int64N(10)}
@@ -146,7 +154,8 @@ func (g *Generator) sinkPayload() proto.Message {
 	}
 }
 
-// cleanupPayload returns the payload of a command that removes a part of the data of a room or a deleted account.
+// cleanupPayload returns the payload of a command that removes a part of the
+// data of a room or a deleted account.
 func (g *Generator) cleanupPayload() proto.Message {
 	room, account := pick(g, g.publicRooms), pick(g, g.deletedAccounts)
 	if g.IntN(3) == 0 {
@@ -174,7 +183,8 @@ func (g *Generator) payload(account uint64) proto.Message {
 	} else if g.IntN(10) == 0 {
 		room = pick(g, g.threads)
 	}
-	seq := func() uint64 { return min(g.Uint64N(g.messages[room]+2), 1+g.Uint64N(100)) } // sometimes a wrong number
+	// sometimes a wrong number
+	seq := func() uint64 { return min(g.Uint64N(g.messages[room]+2), 1+g.Uint64N(100)) }
 	text := fmt.Sprint(g.Uint32())
 	switch g.IntN(78) {
 	case 0:
@@ -254,7 +264,8 @@ func (g *Generator) payload(account uint64) proto.Message {
 	}
 }
 
-// Learn records the results of commands, so that later commands use the same accounts, sessions and rooms.
+// Learn records the results of commands, so that later commands use the same
+// accounts, sessions and rooms.
 func (g *Generator) Learn(commands []*fsmpb.Command, results []*fsmpb.Result) {
 	for i, r := range results {
 		if r.Reason == fsmpb.Reason_REASON_UNSPECIFIED && !r.Duplicate {
@@ -310,7 +321,8 @@ func (g *Generator) addAccount(account uint64) {
 	g.passwords[account] = 1
 }
 
-// dropSessions drops the sessions of an account except one. They may not have ended.
+// dropSessions drops the sessions of an account except one. They may not have
+// ended.
 func (g *Generator) dropSessions(account, except uint64) {
 	g.sessions = slices.DeleteFunc(g.sessions, func(s session) bool {
 		drop := s.account == account && s.id != except
@@ -323,12 +335,14 @@ func (g *Generator) dropSessions(account, except uint64) {
 
 func (g *Generator) userName() string { return fmt.Sprint("user", g.IntN(userCount)) }
 
-// passwordVersion returns the password version of an account, and sometimes a wrong one.
+// passwordVersion returns the password version of an account, and sometimes a
+// wrong one.
 func (g *Generator) passwordVersion(account uint64) uint64 {
 	return g.passwords[account] + uint64(g.IntN(8)/7)
 }
 
-// pick returns one of the last elements of a list, or the zero value if the list is empty.
+// pick returns one of the last elements of a list, or the zero value if the
+// list is empty.
 func pick[T any](g *Generator, list []T) (element T) {
 	if len(list) > 0 {
 		element = list[len(list)-1-g.IntN(min(len(list), 8))]

@@ -15,8 +15,9 @@ import (
 // publicPackages are the packages that other modules use.
 var publicPackages = []string{module, module + "/rpc/client", module + "/rpc/chattest", module + "/rpc/chatpb", module + "/rpc/adminpb", module + "/rpc/web", module + "/membership/cluster"}
 
-// privateTypes lists the exported identifiers of a package that have a type of another package of this module, unless that
-// package is public. go doc does not show the fields of such types.
+// privateTypes lists the exported identifiers of a package that have a type of
+// another package of this module, unless that package is public. go doc does
+// not show the fields of such types.
 func privateTypes(pkg *types.Package) (uses []string) {
 	scope := pkg.Scope()
 	for _, name := range scope.Names() {
@@ -29,13 +30,15 @@ func privateTypes(pkg *types.Package) (uses []string) {
 	return uses
 }
 
-// typeChecker collects the private types that the declaration of an identifier contains.
+// typeChecker collects the private types that the declaration of an identifier
+// contains.
 type typeChecker struct {
 	identifier string
 	uses       []string
 }
 
-// checkObject checks the type of a constant, variable or function, or the declaration of a type.
+// checkObject checks the type of a constant, variable or function, or the
+// declaration of a type.
 func (c *typeChecker) checkObject(o types.Object) {
 	_, isType := o.(*types.TypeName)
 	named, isNamed := o.Type().(*types.Named)
@@ -91,7 +94,8 @@ func isPrivate(path string) bool {
 	return strings.HasPrefix(path, module+"/") && !slices.Contains(publicPackages, path)
 }
 
-// loadPackages returns the type information that the compiler has written for packages.
+// loadPackages returns the type information that the compiler has written for
+// packages.
 func loadPackages(t *testing.T, paths ...string) (pkgs []*types.Package) {
 	t.Helper()
 	files := map[string]string{}
@@ -110,8 +114,9 @@ func loadPackages(t *testing.T, paths ...string) (pkgs []*types.Package) {
 	return pkgs
 }
 
-// TestPublicAPI_NoPrivateTypes expects that the API of the public packages has only types that a host program can
-// import, and whose fields go doc shows. Package fsm is not public, and shows that the test finds private types in
+// TestPublicAPI_NoPrivateTypes expects that the API of the public packages has
+// only types that a host program can import, and whose fields go doc shows.
+// Package fsm is not public, and shows that the test finds private types in
 // functions, fields and methods.
 func TestPublicAPI_NoPrivateTypes(t *testing.T) {
 	fsm := module + "/fsm"

@@ -1,5 +1,6 @@
-// Package archtest checks the imports of each package of this module: it may import only the listed packages of this module,
-// and must not depend on the forbidden ones.
+// Package archtest checks the imports of each package of this module: it may
+// import only the listed packages of this module, and must not depend on the
+// forbidden ones.
 package archtest
 
 import (
@@ -15,8 +16,9 @@ const module = "example.com/chat"
 // sharedImports have only errors and data types, and depend on nothing.
 var sharedImports = []string{"internal/chaterr", "membership/cluster"}
 
-// allowedImports lists the packages of this module that each package may import. These are always packages of lower layers.
-// Every package must be listed. All of them may also import the sharedImports.
+// allowedImports lists the packages of this module that each package may
+// import. These are always packages of lower layers. Every package must be
+// listed. All of them may also import the sharedImports.
 var allowedImports = map[string][]string{
 	// The library, from the top layer down.
 	"": {
@@ -89,7 +91,8 @@ var allowedImports = map[string][]string{
 	"internal/dev/simnet":               {},
 	"fsm/state/statetest":               {"fsm/fsmpb"},
 	"internal/dev/simtest":              {},
-	"rpc/chattest":                      {"", "rpc/client", "internal/testenv", "internal/memdisk", "internal/dev/simnet"}, // for the tests of host programs
+	// for the tests of host programs
+	"rpc/chattest": {"", "rpc/client", "internal/testenv", "internal/memdisk", "internal/dev/simnet"},
 }
 
 const (
@@ -100,7 +103,8 @@ const (
 	grpcPkg   = "google.golang.org/grpc"
 )
 
-// forbiddenDependencies lists packages that a package must not import, not even indirectly.
+// forbiddenDependencies lists packages that a package must not import, not even
+// indirectly.
 var forbiddenDependencies = map[string][]string{
 	"rpc/client":   {raftPkg, gossipPkg, boltPkg, pebblePkg, "testing"},
 	"rpc/web":      {raftPkg, gossipPkg, boltPkg, pebblePkg, "testing"},
@@ -111,14 +115,16 @@ var forbiddenDependencies = map[string][]string{
 	"membership":   {raftPkg, grpcPkg},
 }
 
-// forbiddenImports lists packages that a package must not import directly. Package state must return the same results
-// on every node, so it has no access to anything that differs between nodes. TestState_NoClock restricts its use of
-// package time.
+// forbiddenImports lists packages that a package must not import directly.
+// Package state must return the same results on every node, so it has no access
+// to anything that differs between nodes. TestState_NoClock restricts its use
+// of package time.
 var forbiddenImports = map[string][]string{
 	"fsm/state": {"math/rand", "math/rand/v2", "crypto/rand", "net", "os", "runtime", "unicode", "context", "sync"},
 }
 
-// findViolations checks lines of the form "path|imports|dependencies", which go list prints.
+// findViolations checks lines of the form "path|imports|dependencies", which go
+// list prints.
 func findViolations(list string) []string {
 	var violations []string
 	for line := range strings.Lines(list) {
@@ -180,7 +186,8 @@ func TestRootPackage_Files(t *testing.T) {
 	}
 }
 
-// TestState_NoClock expects that package state uses durations and never the current time.
+// TestState_NoClock expects that package state uses durations and never the
+// current time.
 func TestState_NoClock(t *testing.T) {
 	dir := strings.TrimSpace(goList(t, "-f", "{{.Dir}}", module+"/fsm/state"))
 	files := strings.Fields(goList(t, "-f", `{{join .GoFiles " "}}`, module+"/fsm/state"))

@@ -1,6 +1,8 @@
 package archtest
 
-// cockroachdb/errors requires a version of google.golang.org/genproto that still contains googleapis/api. A host program that
-// uses googleapis/api as well, for example with grpc-gateway, would find its packages in two modules, and go mod tidy would
-// fail there. This import keeps the first version without these packages in go.mod. TestGoGet checks it.
+// cockroachdb/errors requires a version of google.golang.org/genproto that
+// still contains googleapis/api. A host program that uses googleapis/api as
+// well, for example with grpc-gateway, would find its packages in two modules,
+// and go mod tidy would fail there. This import keeps the first version without
+// these packages in go.mod. TestGoGet checks it.
 import _ "google.golang.org/genproto/protobuf/field_mask"

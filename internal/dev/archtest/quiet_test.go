@@ -11,7 +11,8 @@ import (
 	"testing"
 )
 
-// forbiddenInLibrary lists functions and packages that end the process, print, or handle signals, and the global loggers.
+// forbiddenInLibrary lists functions and packages that end the process, print,
+// or handle signals, and the global loggers.
 var forbiddenInLibrary = []string{
 	"os.Exit", "os.Stdout", "os.Stderr", "fmt.Print", "fmt.Printf", "fmt.Println", "print", "println", "os/signal",
 	"log.Fatal", "log.Fatalf", "log.Fatalln", "log.Panic", "log.Panicf", "log.Panicln", "log.Print", "log.Printf", "log.Println",
@@ -50,7 +51,8 @@ func findForbiddenUses(t *testing.T, name string) (uses []string) {
 	return uses
 }
 
-// TestLibrary_Quiet expects that no package that a host program links ends the process, prints, or handles signals.
+// TestLibrary_Quiet expects that no package that a host program links ends the
+// process, prints, or handles signals.
 func TestLibrary_Quiet(t *testing.T) {
 	// Package chattest is not included, because it runs in tests and may print.
 	list := goList(t, "-deps", "-f", "{{.ImportPath}}|{{.Dir}}|{{join .GoFiles \" \"}}", module, module+"/rpc/client", module+"/rpc/web")

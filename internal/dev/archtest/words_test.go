@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// retiredWords matches the words that the table in CONTRIBUTING.md replaces, except those with other meanings, such as "file".
+// retiredWords matches the words that the table in CONTRIBUTING.md replaces,
+// except those with other meanings, such as "file".
 var retiredWords = []string{
 	`sign(s|ed|ing)?[ -](in|out)`,
 	`direct conversations?|conversations? of two`,

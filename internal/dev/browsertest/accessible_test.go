@@ -11,10 +11,12 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// axeVersion is the version of the npm package axe-core, which has the rules for accessible pages.
+// axeVersion is the version of the npm package axe-core, which has the rules
+// for accessible pages.
 const axeVersion = "4.11.0"
 
-// TestPage_Accessible: the page follows the rules of axe-core in all states and in both color schemes.
+// TestPage_Accessible: the page follows the rules of axe-core in all states and
+// in both color schemes.
 func TestPage_Accessible(t *testing.T) {
 	axe := installAxe(t)
 	alice, bob := openPair(t)
@@ -78,7 +80,8 @@ func TestPage_Accessible(t *testing.T) {
 	check(demo, "demo")
 }
 
-// checkAccessible runs the script of installAxe in both color schemes. state names the state of the page in errors.
+// checkAccessible runs the script of installAxe in both color schemes. state
+// names the state of the page in errors.
 func (a person) checkAccessible(axe, state string) {
 	t := a.t
 	t.Helper()
@@ -90,7 +93,8 @@ func (a person) checkAccessible(axe, state string) {
 		if _, err := chromedp.Call(a, emulation.SetEmulatedMedia, media); err != nil {
 			t.Fatal(err)
 		}
-		// Frames are focusable, but axe-core does not know that a region with frames is.
+		// Frames are focusable, but axe-core does not know that a region with
+		// frames is.
 		for _, violation := range eval[[]string](t, a, `axe.run({ iframes: false, rules: { "scrollable-region-focusable": { enabled: `+strconv.FormatBool(state != "demo")+` } } })
 			  .then((r) => r.violations.flatMap((v) => v.nodes.map((n) => v.id + ": " + n.target + ": " + (n.any[0]?.message ?? v.help))))`) {
 			t.Errorf("%s, %s: %s", state, scheme, violation)

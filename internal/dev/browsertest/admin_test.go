@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// adminTest is the state of TestAdmin. olga is an operator, and ben owns the room lobby. Both are empty pages with clients and
-// the variable roomId.
+// adminTest is the state of TestAdmin. olga is an operator, and ben owns the
+// room lobby. Both are empty pages with clients and the variable roomId.
 type adminTest struct {
 	cluster
 	t         *testing.T
@@ -16,8 +16,8 @@ type adminTest struct {
 	page      person // the page for operators, with the session of olga
 }
 
-// TestAdmin uses the page for operators, and checks the effects in the cluster and in the chat. The steps share a cluster, and
-// depend on the earlier ones.
+// TestAdmin uses the page for operators, and checks the effects in the cluster
+// and in the chat. The steps share a cluster, and depend on the earlier ones.
 func TestAdmin(t *testing.T) {
 	p := newProfile(t)
 	c := startCluster(t)
@@ -79,7 +79,8 @@ func (a adminTest) testAccounts() {
 	a.act("deploy", "End sessions")
 	a.olga.expect(`bot.messages.send({ target: toRoom(roomId), text: "again" }).catch(reason)`, "UNAUTHENTICATED")
 
-	// The answer to the first attempt is lost. Without an operation ID, the second one would fail with NAME_TAKEN.
+	// The answer to the first attempt is lost. Without an operation ID, the
+	// second one would fail with NAME_TAKEN.
 	a.page.run(`const request = fetch;
 	  globalThis.fetch = async (url, o) => {
 	    const response = await request(url, o);
@@ -116,7 +117,8 @@ func (a adminTest) testRetention() {
 	const times = `admin.getSettings({}).then(({ settings: s }) => [s.retention?.seconds ?? 0, s.editWindow.seconds])`
 	a.page.click("nav a", "Settings")
 	a.page.sees(".value", "1 day")
-	a.olga.run(`await admin.updateSettings({ editWindow: { seconds: 3600n } })`) // the page must not undo it
+	// the page must not undo it
+	a.olga.run(`await admin.updateSettings({ editWindow: { seconds: 3600n } })`)
 	a.changeSetting("Retention", "unit", "86400", "amount", "30")
 	a.page.sees("dialog", "older than 30 days")
 	a.olga.expect(times, "0,3600")
@@ -261,7 +263,8 @@ func (a adminTest) waitUntilLoaded() {
 	waitFor(a.t, a.page, `!document.querySelector("main > .loader > .waiting")`)
 }
 
-// submit waits for a dialog, sets fields from pairs of name and value, submits it, and waits until it has closed.
+// submit waits for a dialog, sets fields from pairs of name and value, submits
+// it, and waits until it has closed.
 func (a person) submit(title string, fields ...string) {
 	a.t.Helper()
 	a.sees("dialog h2", title)

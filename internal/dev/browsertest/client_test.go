@@ -15,8 +15,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// openClient opens an empty page with a client of a user of the demo in the variable chat. It counts the subscriptions of the
-// page in the variable subscriptions.
+// openClient opens an empty page with a client of a user of the demo in the
+// variable chat. It counts the subscriptions of the page in the variable
+// subscriptions.
 func openClient(t *testing.T, p profile, user string) (tab context.Context) {
 	t.Helper()
 	tab = p.openTab(t, "/me/session.json")
@@ -33,8 +34,9 @@ func openClient(t *testing.T, p profile, user string) (tab context.Context) {
 	return tab
 }
 
-// readEvents collects the numbers of new messages whose text is text in the variable seqs, and the reason of an error in the
-// variable ended. It returns when a node has accepted the subscription.
+// readEvents collects the numbers of new messages whose text is text in the
+// variable seqs, and the reason of an error in the variable ended. It returns
+// when a node has accepted the subscription.
 func readEvents(t *testing.T, tab context.Context, text string) {
 	t.Helper()
 	eval[any](t, tab, fmt.Sprintf(`new Promise((resolve) => {
@@ -48,9 +50,10 @@ func readEvents(t *testing.T, tab context.Context, text string) {
 	})`, text))
 }
 
-// TestTabs_Shared: eight tabs share one connection for events, because a browser opens only six connections to a server with
-// HTTP/1.1. The tab with the connection closes while messages arrive. Each other tab gets all messages once and in order, and
-// one of them has the new connection.
+// TestTabs_Shared: eight tabs share one connection for events, because a
+// browser opens only six connections to a server with HTTP/1.1. The tab with
+// the connection closes while messages arrive. Each other tab gets all messages
+// once and in order, and one of them has the new connection.
 func TestTabs_Shared(t *testing.T) {
 	p := newProfile(t)
 	const n = 200
@@ -97,8 +100,9 @@ func TestTabs_Shared(t *testing.T) {
 	}
 }
 
-// TestTabs_Frozen: the browser suspends the tab with the connection, as phones do in the background. Another tab takes over the
-// connection, and the first tab has all messages after its return.
+// TestTabs_Frozen: the browser suspends the tab with the connection, as phones
+// do in the background. Another tab takes over the connection, and the first
+// tab has all messages after its return.
 func TestTabs_Frozen(t *testing.T) {
 	p := newProfile(t)
 	tabs := []context.Context{openClient(t, p, "carol"), openClient(t, p, "carol")}
@@ -118,7 +122,8 @@ func TestTabs_Frozen(t *testing.T) {
 	waitFor(t, tabs[0], `seqs.length === 1`)
 }
 
-// TestTabs_SessionEnds: when a session ends, the events end in all tabs that use it.
+// TestTabs_SessionEnds: when a session ends, the events end in all tabs that
+// use it.
 func TestTabs_SessionEnds(t *testing.T) {
 	p := newProfile(t)
 	first := openClient(t, p, "")
@@ -146,7 +151,8 @@ func TestTabs_SessionEnds(t *testing.T) {
 	}
 }
 
-// TestClient_LeaderDies: calls without an answer from a killed leader take effect once.
+// TestClient_LeaderDies: calls without an answer from a killed leader take
+// effect once.
 func TestClient_LeaderDies(t *testing.T) {
 	tab := openClient(t, newProfile(t), "carol")
 	eval[any](t, tab, `void (globalThis.done = (async () => {
@@ -182,8 +188,8 @@ func TestClient_LeaderDies(t *testing.T) {
 	}
 }
 
-// TestEventSource: a page without a library gets the events with the cookies of the host program, also those that it has missed
-// while it was disconnected.
+// TestEventSource: a page without a library gets the events with the cookies of
+// the host program, also those that it has missed while it was disconnected.
 func TestEventSource(t *testing.T) {
 	p := newProfile(t)
 	waitForLeader(t) // an earlier test may have killed the node that this test uses

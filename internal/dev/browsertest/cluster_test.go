@@ -14,7 +14,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// cluster is a cluster of three nodes for a test that would disturb the other users of the demo.
+// cluster is a cluster of three nodes for a test that would disturb the other
+// users of the demo.
 type cluster struct {
 	url        string // of the first node
 	addrs      []string
@@ -22,7 +23,8 @@ type cluster struct {
 	nodes      []*exec.Cmd
 }
 
-// startCluster starts a cluster with a sink, and waits until all nodes are ready.
+// startCluster starts a cluster with a sink, and waits until all nodes are
+// ready.
 func startCluster(t *testing.T) cluster {
 	t.Helper()
 	dir := t.TempDir()
@@ -68,7 +70,8 @@ func freeAddrs(t *testing.T, n int) (addrs []string) {
 	return addrs
 }
 
-// register opens an empty page with the client of a new user in the variable chat, and that for operators in admin.
+// register opens an empty page with the client of a new user in the variable
+// chat, and that for operators in admin.
 func (c cluster) register(t *testing.T, p profile, name string) person {
 	t.Helper()
 	a := person{p.openTab(t, c.url+"/session.json"), t, name}

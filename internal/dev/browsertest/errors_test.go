@@ -35,12 +35,14 @@ func refuse(reason string, retryDelay byte) response {
 	if retryDelay > 0 {
 		details = append(details, detail{"google.rpc.RetryInfo", encode([]byte{0x0a, 2, 0x08, retryDelay})})
 	}
-	body, _ := json.Marshal(map[string]any{"code": "internal", "message": "text of " + reason, "details": details}) // cannot fail
+	// cannot fail
+	body, _ := json.Marshal(map[string]any{"code": "internal", "message": "text of " + reason, "details": details})
 	return response{500, "application/json", string(body)}
 }
 
-// TestClient_Errors: the client repeats a call, with the same operation ID, after the same errors as the Go client. It returns the
-// reason and the text of all others.
+// TestClient_Errors: the client repeats a call, with the same operation ID,
+// after the same errors as the Go client. It returns the reason and the text of
+// all others.
 func TestClient_Errors(t *testing.T) {
 	type test struct {
 		name       string
@@ -110,7 +112,8 @@ func TestClient_Errors(t *testing.T) {
 	}
 }
 
-// TestClient_ExpectedUser: a call with cookies names its user, so that the node can refuse the cookies of another one.
+// TestClient_ExpectedUser: a call with cookies names its user, so that the node
+// can refuse the cookies of another one.
 func TestClient_ExpectedUser(t *testing.T) {
 	got := eval[string](t, newProfile(t).openTab(t, "/me/session.json"), `(async () => {
 	  const { Client } = await import("/chat/client.js");

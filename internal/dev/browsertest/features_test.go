@@ -14,7 +14,8 @@ func TestPage_Features(t *testing.T) {
 	alice, bob := openPair(t)
 	room := fmt.Sprintf("plans-%d", time.Now().UnixNano())
 
-	// Alice creates a private room. Bob declines the first invitation, and accepts the second one.
+	// Alice creates a private room. Bob declines the first invitation, and
+	// accepts the second one.
 	alice.click("#rooms [title='Add rooms']", "")
 	alice.click(".menu button", "Create room")
 	eval[any](t, alice, `document.querySelector("dialog [name=isPrivate]").click()`)
@@ -85,7 +86,8 @@ func TestPage_Features(t *testing.T) {
 	alice.misses("#rooms li", room)
 }
 
-// TestPage_Account: a person creates an account, changes the password, logs in again and deletes the account.
+// TestPage_Account: a person creates an account, changes the password, logs in
+// again and deletes the account.
 func TestPage_Account(t *testing.T) {
 	carl := person{newProfile(t).openTab(t, "/me/"), t, "carl"}
 	name := fmt.Sprintf("carl-%d", time.Now().UnixNano())

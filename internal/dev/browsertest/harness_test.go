@@ -1,9 +1,11 @@
-// Package browsertest tests the JavaScript client and the web page in Chromium, against the demo of examples/standalone. It is
-// a module of its own, so that programs that import the library do not depend on the tools.
+// Package browsertest tests the JavaScript client and the web page in Chromium,
+// against the demo of examples/standalone. It is a module of its own, so that
+// programs that import the library do not depend on the tools.
 //
 //	go test -C internal/dev/browsertest .
 //
-// All tests share one browser and one demo. Each test opens its tabs in a browser profile of its own:
+// All tests share one browser and one demo. Each test opens its tabs in a
+// browser profile of its own:
 //
 //	p := newProfile(t)
 //	alice := p.openTab(t, "/me/?as=alice")
@@ -87,8 +89,10 @@ func runTests(m *testing.M) (code int, err error) {
 	return m.Run(), nil
 }
 
-// startDemo builds the demo as a file, starts it, and sets demoURL. The demo needs the file until its end. It also ends with this
-// process, for example after a timeout. stop returns an error if the demo has lost or duplicated a message.
+// startDemo builds the demo as a file, starts it, and sets demoURL. The demo
+// needs the file until its end. It also ends with this process, for example
+// after a timeout. stop returns an error if the demo has lost or duplicated a
+// message.
 func startDemo(file string) (stop func() error, err error) {
 	build := exec.Command("go", "build", "-o", file, "./examples/standalone")
 	build.Dir = "../../.."
@@ -125,10 +129,12 @@ func startDemo(file string) (stop func() error, err error) {
 	}
 }
 
-// profile is a browser profile. Its tabs share storage, locks and connections with each other, and nothing with other profiles.
+// profile is a browser profile. Its tabs share storage, locks and connections
+// with each other, and nothing with other profiles.
 type profile struct{ context.Context }
 
-// newProfile returns a profile for one test. It skips the test if there is no browser.
+// newProfile returns a profile for one test. It skips the test if there is no
+// browser.
 func newProfile(t *testing.T) profile {
 	t.Helper()
 	if browser == nil {
@@ -142,8 +148,8 @@ func newProfile(t *testing.T) profile {
 	return profile{ctx}
 }
 
-// openTab opens a page of the demo, such as "/me/?as=alice", or a URL in a new tab. The test fails if the page throws an
-// exception that nothing catches.
+// openTab opens a page of the demo, such as "/me/?as=alice", or a URL in a new
+// tab. The test fails if the page throws an exception that nothing catches.
 func (p profile) openTab(t *testing.T, path string) (tab context.Context) {
 	t.Helper()
 	if strings.HasPrefix(path, "/") {
@@ -175,7 +181,8 @@ func (p profile) openTab(t *testing.T, path string) (tab context.Context) {
 	return tab
 }
 
-// offlineScript defines setOffline in each page. The emulation of the browser would not end the requests in progress.
+// offlineScript defines setOffline in each page. The emulation of the browser
+// would not end the requests in progress.
 const offlineScript = `{
   const request = fetch;
   let network = new AbortController();
@@ -184,13 +191,15 @@ const offlineScript = `{
     request(url, { ...options, signal: AbortSignal.any([network.signal, options?.signal].filter(Boolean)) });
 }`
 
-// setOffline ends all requests of a tab and lets new ones fail, or ends this state.
+// setOffline ends all requests of a tab and lets new ones fail, or ends this
+// state.
 func setOffline(t *testing.T, tab context.Context, offline bool) {
 	t.Helper()
 	eval[any](t, tab, fmt.Sprintf(`void setOffline(%t)`, offline))
 }
 
-// eval evaluates a JavaScript expression in a tab, and returns its value or that of its promise.
+// eval evaluates a JavaScript expression in a tab, and returns its value or
+// that of its promise.
 func eval[T any](t *testing.T, tab context.Context, js string) T {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(tab, evalLimit)
@@ -202,14 +211,16 @@ func eval[T any](t *testing.T, tab context.Context, js string) T {
 	return v
 }
 
-// waitFor waits until a JavaScript expression is true in a tab. The page may load again meanwhile.
+// waitFor waits until a JavaScript expression is true in a tab. The page may
+// load again meanwhile.
 func waitFor(t *testing.T, tab context.Context, js string) {
 	t.Helper()
 	waitUntil(t, js, func() bool {
 		ctx, cancel := context.WithTimeout(tab, evalLimit)
 		defer cancel()
 		ok, err := chromedp.Run(ctx, chromedp.Evaluate[bool](js, chromedp.EvalAwaitPromise))
-		if err != nil && !strings.Contains(err.Error(), "(-32000)") { // the code of the DevTools protocol for a navigation
+		// the code of the DevTools protocol for a navigation
+		if err != nil && !strings.Contains(err.Error(), "(-32000)") {
 			t.Fatalf("%s: %v", js, err)
 		}
 		return ok
@@ -238,7 +249,8 @@ func demoNodes(t *testing.T) []node {
 	return requestDemo(t, http.MethodGet, "/demo/status")
 }
 
-// waitForLeader waits until all nodes run and one leads. It returns the ID of the leader.
+// waitForLeader waits until all nodes run and one leads. It returns the ID of
+// the leader.
 func waitForLeader(t *testing.T) (id string) {
 	t.Helper()
 	var nodes []node
@@ -258,7 +270,8 @@ func waitForLeader(t *testing.T) (id string) {
 	return id
 }
 
-// killLeader waits until all nodes run and one leads, and kills the leader. The demo restarts it after some seconds.
+// killLeader waits until all nodes run and one leads, and kills the leader. The
+// demo restarts it after some seconds.
 func killLeader(t *testing.T) {
 	t.Helper()
 	id := waitForLeader(t)

@@ -6,8 +6,10 @@ import (
 	"testing"
 )
 
-// openMirror opens a page with a Mirror of alice in the variable mirror. Another page has clients of alice and bob, who are in a
-// new room with the messages one and two. The expression texts has the texts of the mirrored messages of this room.
+// openMirror opens a page with a Mirror of alice in the variable mirror.
+// Another page has clients of alice and bob, who are in a new room with the
+// messages one and two. The expression texts has the texts of the mirrored
+// messages of this room.
 func openMirror(t *testing.T) (tab, other context.Context, texts string) {
 	t.Helper()
 	other = openClient(t, newProfile(t), "alice")
@@ -29,8 +31,10 @@ func openMirror(t *testing.T) (tab, other context.Context, texts string) {
 	return tab, other, `mirror.get(roomId)?.messages.map((m) => m.text).join()`
 }
 
-// TestMirror_JoinedAgain: the mirror has no connection while the user leaves a room and joins it again. It can still load the
-// message that was sent between, although no event contains it, and the only event of the user has another role than MEMBER.
+// TestMirror_JoinedAgain: the mirror has no connection while the user leaves a
+// room and joins it again. It can still load the message that was sent between,
+// although no event contains it, and the only event of the user has another
+// role than MEMBER.
 func TestMirror_JoinedAgain(t *testing.T) {
 	tab, other, texts := openMirror(t)
 	eval[any](t, tab, `mirror.loadEarlier(roomId)`)
@@ -45,7 +49,8 @@ func TestMirror_JoinedAgain(t *testing.T) {
 	waitFor(t, tab, texts+` === "one,two,three,four"`)
 }
 
-// TestMirror_Quoted: a new message replies to one that the mirror does not hold. The mirror loads it, and tells the page.
+// TestMirror_Quoted: a new message replies to one that the mirror does not
+// hold. The mirror loads it, and tells the page.
 func TestMirror_Quoted(t *testing.T) {
 	tab, other, texts := openMirror(t)
 	if got := eval[string](t, tab, texts); got != "two" {

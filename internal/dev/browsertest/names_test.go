@@ -2,7 +2,8 @@ package browsertest
 
 import "testing"
 
-// TestPage_DisplayNames: a user can be recognized and found by the display name, because host programs may use IDs as names.
+// TestPage_DisplayNames: a user can be recognized and found by the display
+// name, because host programs may use IDs as names.
 func TestPage_DisplayNames(t *testing.T) {
 	ann, ben := register(t, "ann"), register(t, "u2")
 	ben.run(`await chat.accounts.updateAccount({ displayName: "Quentin Acme" });

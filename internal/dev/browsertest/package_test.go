@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// program sends a message to its own user, and prints the text of the event. Its argument is session.json of the page.
+// program sends a message to its own user, and prints the text of the event.
+// Its argument is session.json of the page.
 const program = `import { Client, toUser, type Event } from "chat-client";
 
 declare const process: { argv: string[] };
@@ -29,8 +30,9 @@ for await (const event of chat.events({ onLive, signal: closed.signal })) {
 }
 `
 
-// TestPackage: an empty project installs the npm package. The examples of its README and a program compile, and the program runs
-// in Node.js with and without a bundler.
+// TestPackage: an empty project installs the npm package. The examples of its
+// README and a program compile, and the program runs in Node.js with and
+// without a bundler.
 func TestPackage(t *testing.T) {
 	alice := eval[string](t, newProfile(t).openTab(t, "/me/session.json"), `fetch("/me/session.json?as=alice").then((r) => r.text())`)
 	dir := t.TempDir()

@@ -9,8 +9,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// register creates an account whose name begins with prefix, and opens an empty page with its client in a new profile. The
-// users of the demo are not suitable for presence and settings, because all tests share them.
+// register creates an account whose name begins with prefix, and opens an empty
+// page with its client in a new profile. The users of the demo are not suitable
+// for presence and settings, because all tests share them.
 func register(t *testing.T, prefix string) person {
 	t.Helper()
 	a := person{openClient(t, newProfile(t), ""), t, prefix + "-" + strings.ToLower(rand.Text()[:6])}
@@ -21,7 +22,8 @@ func register(t *testing.T, prefix string) person {
 	return a
 }
 
-// registerPair registers two users who are members of a new room. Their pages have its ID in the variable roomId.
+// registerPair registers two users who are members of a new room. Their pages
+// have its ID in the variable roomId.
 func registerPair(t *testing.T) (ann, ben person, room string) {
 	t.Helper()
 	ann, ben = register(t, "ann"), register(t, "ben")
@@ -59,7 +61,8 @@ func (a person) choose(button, item string) {
 	a.click(".menu button", item)
 }
 
-// typeFor types in a view until another person sees it there. Single signals may be lost.
+// typeFor types in a view until another person sees it there. Single signals
+// may be lost.
 func (a person) typeFor(other person, view string) {
 	a.t.Helper()
 	waitUntil(a.t, other.name+" sees "+a.name+" type", func() bool {
@@ -68,8 +71,8 @@ func (a person) typeFor(other person, view string) {
 	})
 }
 
-// TestPage_Presence: two people in two browsers see each other type, read and leave while the leader is killed. No message moves
-// because of that.
+// TestPage_Presence: two people in two browsers see each other type, read and
+// leave while the leader is killed. No message moves because of that.
 func TestPage_Presence(t *testing.T) {
 	ann, ben, _ := registerPair(t)
 	room := eval[string](t, ann, fmt.Sprintf(`chat.rooms.openDirectRoom({ name: %q }).then((r) => r.room.id)`, ben.name))
@@ -117,7 +120,8 @@ func TestPage_Presence(t *testing.T) {
 	waitForLeader(t) // for the next test
 }
 
-// TestPage_Block: ann reports and blocks ben. His messages disappear and make no room unread, until she ends the block.
+// TestPage_Block: ann reports and blocks ben. His messages disappear and make
+// no room unread, until she ends the block.
 func TestPage_Block(t *testing.T) {
 	ann, ben, room := registerPair(t)
 	ann.loadPage(room)
@@ -144,7 +148,8 @@ func TestPage_Block(t *testing.T) {
 	ann.hasOnce("last offer")
 }
 
-// TestPage_Notifications: the settings of a room determine which messages the title counts, and where the room is listed.
+// TestPage_Notifications: the settings of a room determine which messages the
+// title counts, and where the room is listed.
 func TestPage_Notifications(t *testing.T) {
 	ann, ben, room := registerPair(t)
 	const bell = "[title=Notifications]"
@@ -170,7 +175,8 @@ func TestPage_Notifications(t *testing.T) {
 	ann.misses("#favorites .unread", "")
 }
 
-// TestPage_Profile: a display name does not hide the unique name, and a picture causes no request that its user chooses.
+// TestPage_Profile: a display name does not hide the unique name, and a picture
+// causes no request that its user chooses.
 func TestPage_Profile(t *testing.T) {
 	ann, ben, room := registerPair(t)
 	ben.run(`await chat.accounts.updateAccount({ displayName: "@alice\u202e " + "W".repeat(200), avatarUri: "avatars/../../logout.png" });
@@ -210,8 +216,9 @@ func TestPage_Sessions(t *testing.T) {
 	phone.sees("#login .error", "Your session has ended")
 }
 
-// TestTabs_Presence: tabs that share a stream watch different users. Each one receives only its own, also after the tab with the
-// connection has closed. The user is away only while all tabs are hidden.
+// TestTabs_Presence: tabs that share a stream watch different users. Each one
+// receives only its own, also after the tab with the connection has closed. The
+// user is away only while all tabs are hidden.
 func TestTabs_Presence(t *testing.T) {
 	ann, ben := register(t, "ann"), register(t, "ben")
 	watch := func(a person, user string) {
@@ -227,7 +234,8 @@ func TestTabs_Presence(t *testing.T) {
 	}
 	p := newProfile(t)
 	var tabs []person
-	for _, user := range []string{ann.name, ben.name, ann.name} { // the stream has the third one already
+	// the stream has the third one already
+	for _, user := range []string{ann.name, ben.name, ann.name} {
 		tab := person{openClient(t, p, "dave"), t, "dave"}
 		watch(tab, user)
 		expect(tab, user, "OFFLINE")

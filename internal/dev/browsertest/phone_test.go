@@ -21,7 +21,8 @@ func (a person) setSize(width, height int64) {
 	}
 }
 
-// TestPhone_Actions: the buttons of a short message are on the screen, for the sender and for the reader.
+// TestPhone_Actions: the buttons of a short message are on the screen, for the
+// sender and for the reader.
 func TestPhone_Actions(t *testing.T) {
 	alice, bob := openPair(t)
 	alice.say("?")
@@ -37,8 +38,8 @@ func TestPhone_Actions(t *testing.T) {
 	}
 }
 
-// TestPhone_Views: a phone shows either a room or the conversations. The room reports a lost connection, and the conversations
-// have their newest messages.
+// TestPhone_Views: a phone shows either a room or the conversations. The room
+// reports a lost connection, and the conversations have their newest messages.
 func TestPhone_Views(t *testing.T) {
 	alice, bob := openPair(t)
 	bob.usePhone()

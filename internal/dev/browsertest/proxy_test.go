@@ -25,7 +25,8 @@ func TestClient_Proxy(t *testing.T) {
 	var streams atomic.Int32
 	for name, change := range map[string]func(*http.Response) error{
 		"pages": func(r *http.Response) error {
-			if n := int(streams.Add(1)); n == 1 { // the proxy ends the first stream after its first frame
+			// the proxy ends the first stream after its first frame
+			if n := int(streams.Add(1)); n == 1 {
 				first := make([]byte, 4096)
 				size, _ := r.Body.Read(first)
 				defer r.Body.Close()
@@ -80,7 +81,8 @@ func TestClient_Proxy(t *testing.T) {
 			if got, ended := eval[[]int](t, tab, `seqs`), eval[string](t, tab, `ended`); !slices.Equal(got, want) || ended != "" {
 				t.Errorf("got %v and the error %q, want %v", got, ended, want)
 			}
-			if err := chromedp.Do(tab, chromedp.Navigate("about:blank")); err != nil { // ends the requests
+			// ends the requests
+			if err := chromedp.Do(tab, chromedp.Navigate("about:blank")); err != nil {
 				t.Fatal(err)
 			}
 		})

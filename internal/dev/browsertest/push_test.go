@@ -11,8 +11,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// pushScript replaces the subscription, for which Chromium needs the service of its vendor. It also adds a key to session.json,
-// and records the last request of UpdateSession that the node has accepted.
+// pushScript replaces the subscription, for which Chromium needs the service of
+// its vendor. It also adds a key to session.json, and records the last request
+// of UpdateSession that the node has accepted.
 const pushScript = `{
   const subscription = { endpoint: "https://push.example/1", unsubscribe: async () => (window.subscribedKey = "") };
   PushManager.prototype.subscribe = async (o) => ((window.subscribedKey = o.applicationServerKey), subscription);
@@ -27,7 +28,8 @@ const pushScript = `{
   };
 }`
 
-// TestPage_Push: alice turns notifications on, receives one, and turns them off.
+// TestPage_Push: alice turns notifications on, receives one, and turns them
+// off.
 func TestPage_Push(t *testing.T) {
 	newProfile(t) // skips the test without a browser; only the default profile has notifications
 	tab, cancel := context.WithTimeout(profile{browser}.openTab(t, "/me/?as=alice"), 2*evalLimit)
@@ -57,7 +59,8 @@ func TestPage_Push(t *testing.T) {
 	check(chromedp.Call(tab, serviceworker.Enable, cdp.Empty{}))
 	for e, err := range updates {
 		if check(nil, err); len(e.Registrations) > 0 {
-			// A notification can be missing if the page lists the notifications while the browser shows it.
+			// A notification can be missing if the page lists the notifications
+			// while the browser shows it.
 			waitUntil(t, "the browser shows the notification", func() bool {
 				check(chromedp.Call(tab, serviceworker.DeliverPushMessage, serviceworker.DeliverPushMessageParams{
 					Origin: demoURL, RegistrationID: e.Registrations[0].RegistrationID,

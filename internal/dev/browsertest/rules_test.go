@@ -2,7 +2,8 @@ package browsertest
 
 import "testing"
 
-// TestPage_Rules: the dialog keeps the values that its lists lack, and asks before a shorter retention removes messages.
+// TestPage_Rules: the dialog keeps the values that its lists lack, and asks
+// before a shorter retention removes messages.
 func TestPage_Rules(t *testing.T) {
 	ann, _, room := registerPair(t)
 	ann.run(`const rules = { send: 4, slowMode: { seconds: 7n, nanos: 5e8 }, retention: { seconds: 365n * 86400n } };

@@ -10,7 +10,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestPage_Search: results lead to an old message, and on a phone to a thread that the user does not follow.
+// TestPage_Search: results lead to an old message, and on a phone to a thread
+// that the user does not follow.
 func TestPage_Search(t *testing.T) {
 	ann, ben, room := registerPair(t)
 	ann.run(`const { toRoom, toThread, toUser } = await import("/chat/client.js");

@@ -2,7 +2,8 @@ package browsertest
 
 import "testing"
 
-// TestPage_Thread: two people discuss a message in a thread, with and without following it.
+// TestPage_Thread: two people discuss a message in a thread, with and without
+// following it.
 func TestPage_Thread(t *testing.T) {
 	ann, ben, room := registerPair(t)
 	ann.setSize(1440, 900)

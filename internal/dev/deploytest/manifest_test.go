@@ -1,6 +1,6 @@
 // Package deploytest checks the deployment files with the types of the API of
-// Kubernetes, with systemd-analyze and with promtool. It is a module of its own,
-// so that programs that import the library do not depend on Kubernetes.
+// Kubernetes, with systemd-analyze and with promtool. It is a module of its
+// own, so that programs that import the library do not depend on Kubernetes.
 //
 //	go test -C internal/dev/deploytest -count=1 .
 //
@@ -25,8 +25,9 @@ import (
 
 const deployDir = "../../../examples/standalone/deploy/"
 
-// TestManifest decodes the manifest without unknown fields, and checks that its objects refer to each other, and that the
-// probes and services use the port of the node.
+// TestManifest decodes the manifest without unknown fields, and checks that its
+// objects refer to each other, and that the probes and services use the port of
+// the node.
 func TestManifest(t *testing.T) {
 	text, err := os.ReadFile(deployDir + "chat.yaml")
 	if err != nil {

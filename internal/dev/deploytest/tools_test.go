@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// runTool runs a program and returns its output. The test fails if the program fails.
+// runTool runs a program and returns its output. The test fails if the program
+// fails.
 func runTool(t *testing.T, program string, args ...string) string {
 	t.Helper()
 	if _, err := exec.LookPath(program); err != nil && os.Getenv("CHAT_DEPLOY") != "required" {
@@ -29,7 +30,8 @@ func TestUnit(t *testing.T) {
 		t.Fatal(err)
 	}
 	unit := filepath.Join(t.TempDir(), "chat.service")
-	text = bytes.Replace(text, []byte("/usr/local/bin/standalone"), []byte("/bin/true"), 1) // verify looks for the program
+	// verify looks for the program
+	text = bytes.Replace(text, []byte("/usr/local/bin/standalone"), []byte("/bin/true"), 1)
 	if err := os.WriteFile(unit, text, 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +41,8 @@ func TestUnit(t *testing.T) {
 	runTool(t, "systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
 }
 
-// TestAlerts checks that each rule fires for the one of two clusters that has the problem.
+// TestAlerts checks that each rule fires for the one of two clusters that has
+// the problem.
 func TestAlerts(t *testing.T) {
 	runTool(t, "promtool", "test", "rules", "testdata/alerts_test.yaml")
 }

@@ -28,8 +28,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// TestLimitListener opens more connections from one address than the process of a node may have. Users at other addresses can
-// send messages and connect.
+// TestLimitListener opens more connections from one address than the process of
+// a node may have. Users at other addresses can send messages and connect.
 func TestLimitListener(t *testing.T) {
 	if os.Getenv("CHAT_LIMITED_NODE") != "" {
 		runLimitedNode(t)
@@ -46,7 +46,8 @@ func TestLimitListener(t *testing.T) {
 	if _, err := alice.Login(ctx, "alice", "correct horse"); err != nil {
 		t.Fatal(err)
 	}
-	events, err := alice.Subscribe(ctx, client.SubscribeOptions{}) // fails if its connection does not last
+	// fails if its connection does not last
+	events, err := alice.Subscribe(ctx, client.SubscribeOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,8 +56,10 @@ func TestLimitListener(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer func() { _ = conn.Close() }()                                                     // the node may have closed it
-		_, _ = io.WriteString(conn, http2.ClientPreface+"\x00\x00\x00\x04\x00\x00\x00\x00\x00") // a connection without a call
+		// the node may have closed it
+		defer func() { _ = conn.Close() }()
+		// a connection without a call
+		_, _ = io.WriteString(conn, http2.ClientPreface+"\x00\x00\x00\x04\x00\x00\x00\x00\x00")
 		if i%100 == 0 {
 			if _, err := alice.Send(ctx, client.ToUser("alice"), client.Draft{Text: fmt.Sprint(i)}); err != nil {
 				t.Errorf("with %d connections: %v", i, err)
@@ -78,7 +81,8 @@ func TestLimitListener(t *testing.T) {
 	}
 }
 
-// TestLimitListener_ManyAddresses: a new address can connect although as many others as the node allows have one connection each.
+// TestLimitListener_ManyAddresses: a new address can connect although as many
+// others as the node allows have one connection each.
 func TestLimitListener_ManyAddresses(t *testing.T) {
 	heavy.OrRace(t)
 	addr := startLimitedNode(t)
@@ -89,8 +93,9 @@ func TestLimitListener_ManyAddresses(t *testing.T) {
 	}
 }
 
-// TestLimitListener_Memory: a stranger sends data on streams whose responses it does not read. gRPC keeps this data, although the
-// calls have ended. The node closes this connection, and no other.
+// TestLimitListener_Memory: a stranger sends data on streams whose responses it
+// does not read. gRPC keeps this data, although the calls have ended. The node
+// closes this connection, and no other.
 func TestLimitListener_Memory(t *testing.T) {
 	heavy.Only(t)
 	t.Setenv("GOMEMLIMIT", "192MiB")
@@ -101,10 +106,12 @@ func TestLimitListener_Memory(t *testing.T) {
 		{":method", "POST"}, {":scheme", "http"}, {":path", "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"},
 		{":authority", "node"}, {"content-type", "application/grpc"},
 	} {
-		_ = hpack.NewEncoder(&header).WriteField(hpack.HeaderField{Name: f[0], Value: f[1]}) // cannot fail
+		// cannot fail
+		_ = hpack.NewEncoder(&header).WriteField(hpack.HeaderField{Name: f[0], Value: f[1]})
 	}
 	listServices, invalidRequests := []byte{0, 0, 0, 0, 2, 0x3a, 0}, make([]byte, 16<<10)
-	for id := uint32(1); id < 2*256; id += 2 { // writes fail after the node has closed the connection
+	// writes fail after the node has closed the connection
+	for id := uint32(1); id < 2*256; id += 2 {
 		_ = stranger.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: header.Bytes(), EndHeaders: true})
 		_ = stranger.WriteData(id, false, listServices)
 		for range 80 {
@@ -119,7 +126,8 @@ func TestLimitListener_Memory(t *testing.T) {
 	}
 }
 
-// dialHTTP2 opens a connection whose streams accept no data. It is closed at the end of the test.
+// dialHTTP2 opens a connection whose streams accept no data. It is closed at
+// the end of the test.
 func dialHTTP2(t *testing.T, from net.IP, to string) *http2.Framer {
 	t.Helper()
 	conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}).Dial("tcp", to)
@@ -129,7 +137,8 @@ func dialHTTP2(t *testing.T, from net.IP, to string) *http2.Framer {
 	t.Cleanup(func() { _ = conn.Close() }) // the node may have closed it
 	f := http2.NewFramer(conn, conn)
 	_, err = io.WriteString(conn, http2.ClientPreface)
-	deadline := time.Now().Add(time.Minute) // before the node closes a connection that answers no ping
+	// before the node closes a connection that answers no ping
+	deadline := time.Now().Add(time.Minute)
 	if err := errors.Join(err, f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize}), conn.SetDeadline(deadline)); err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +154,8 @@ func readUntilPingAck(f *http2.Framer) error {
 	}
 }
 
-// dialFrom connects a client from an address of this machine. It is closed at the end of the test.
+// dialFrom connects a client from an address of this machine. It is closed at
+// the end of the test.
 func dialFrom(t *testing.T, ctx context.Context, from, to string) *client.Client {
 	t.Helper()
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
@@ -158,7 +168,8 @@ func dialFrom(t *testing.T, ctx context.Context, from, to string) *client.Client
 	return c
 }
 
-// startLimitedNode starts a node in a process of its own with 1,024 file descriptors. It ends with the test.
+// startLimitedNode starts a node in a process of its own with 1,024 file
+// descriptors. It ends with the test.
 func startLimitedNode(t *testing.T) (addr string) {
 	node := exec.Command(os.Args[0], "-test.run=^TestLimitListener$")
 	node.Env = append(os.Environ(), "CHAT_LIMITED_NODE="+t.TempDir())

@@ -20,8 +20,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// TestDescriptors expects that a node waits while its process has no free file descriptors, and continues afterwards.
-// The test runs in a process of its own, because it lowers the limit of the process.
+// TestDescriptors expects that a node waits while its process has no free file
+// descriptors, and continues afterwards. The test runs in a process of its own,
+// because it lowers the limit of the process.
 func TestDescriptors(t *testing.T) {
 	if os.Getenv("CHAT_FEW_DESCRIPTORS") == "" {
 		child := exec.Command(os.Args[0], "-test.run=^TestDescriptors$", "-test.v")
@@ -78,7 +79,8 @@ func TestDescriptors(t *testing.T) {
 	}
 }
 
-// takeDescriptors opens all free file descriptors until release is called, including those that become free meanwhile.
+// takeDescriptors opens all free file descriptors until release is called,
+// including those that become free meanwhile.
 func takeDescriptors() (release func()) {
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	var taken []*os.File

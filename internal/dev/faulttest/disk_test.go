@@ -26,7 +26,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// testTimeout limits each operation. It is long, so that the tests do not depend on the speed of the machine.
+// testTimeout limits each operation. It is long, so that the tests do not
+// depend on the speed of the machine.
 const testTimeout = time.Minute
 
 // volume is a file system on a loop device.
@@ -40,7 +41,8 @@ func runCommand(t *testing.T, name string, args ...string) {
 	}
 }
 
-// newVolume creates an ext4 file system of 64 MiB. It skips the test if the machine does not allow that.
+// newVolume creates an ext4 file system of 64 MiB. It skips the test if the
+// machine does not allow that.
 func newVolume(t *testing.T) *volume {
 	t.Helper()
 	if os.Getuid() != 0 {
@@ -70,7 +72,8 @@ func newVolume(t *testing.T) *volume {
 	return v
 }
 
-// diskTimeout is longer than an fsync takes while other tests fill the same disk. Otherwise a second node could fail.
+// diskTimeout is longer than an fsync takes while other tests fill the same
+// disk. Otherwise a second node could fail.
 const diskTimeout = 5 * time.Second
 
 // clusterNode is a node with its own gRPC server and volume.
@@ -127,7 +130,8 @@ func newCluster(t *testing.T) (members []*clusterNode) {
 	return members
 }
 
-// findNode waits until there is a leader, and returns it or, if isLeader is false, a follower.
+// findNode waits until there is a leader, and returns it or, if isLeader is
+// false, a follower.
 func findNode(t *testing.T, members []*clusterNode, isLeader bool) *clusterNode {
 	t.Helper()
 	for start := time.Now(); time.Since(start) < testTimeout; time.Sleep(10 * time.Millisecond) {
@@ -141,8 +145,10 @@ func findNode(t *testing.T, members []*clusterNode, isLeader bool) *clusterNode 
 	return nil
 }
 
-// TestDisk fills the disk of a leader while a client sends. With the build tag long, it breaks the disk of a leader or follower in
-// four ways. The node fails and reports why, its streams end, the other nodes continue, and all acknowledged messages exist once.
+// TestDisk fills the disk of a leader while a client sends. With the build tag
+// long, it breaks the disk of a leader or follower in four ways. The node fails
+// and reports why, its streams end, the other nodes continue, and all
+// acknowledged messages exist once.
 func TestDisk(t *testing.T) {
 	type breakFunc = func(*testing.T, *volume) (repair func())
 	for name, breakVolume := range heavy.Choose(
@@ -213,7 +219,8 @@ func TestDisk(t *testing.T) {
 	}
 }
 
-// longText returns a long message, because the files of raft's log can take several MiB after the volume has become full.
+// longText returns a long message, because the files of raft's log can take
+// several MiB after the volume has become full.
 func longText(i int) string { return fmt.Sprintf("%d%8000s", i, "") }
 
 // createUserAndRoom registers a user, logs in, and creates a room.
@@ -232,7 +239,8 @@ func createUserAndRoom(ctx context.Context, t *testing.T, c *client.Client) (roo
 	return r.ID
 }
 
-// subscribe opens a subscription at one node. disconnected is closed when the node has ended the stream.
+// subscribe opens a subscription at one node. disconnected is closed when the
+// node has ended the stream.
 func subscribe(ctx context.Context, t *testing.T, addr, token string) (disconnected chan struct{}) {
 	t.Helper()
 	c, err := client.Dial(ctx, []string{addr}, client.WithToken(token), client.WithoutDiscovery())
@@ -275,13 +283,16 @@ func fillVolume(t *testing.T, v *volume) func() {
 	return func() {}
 }
 
-// remountReadOnly makes a volume read-only while it is in use, as ext4 does after it has found damage.
+// remountReadOnly makes a volume read-only while it is in use, as ext4 does
+// after it has found damage.
 func remountReadOnly(_ *testing.T, v *volume) func() {
-	_ = exec.Command("mount", "-o", "remount,abort", v.dir).Run() // the volume is read-only even if the command fails
+	// the volume is read-only even if the command fails
+	_ = exec.Command("mount", "-o", "remount,abort", v.dir).Run()
 	return func() {}
 }
 
-// shutDownVolume makes all further writes and fsyncs fail. It uses EXT4_IOC_SHUTDOWN without a flush of the journal.
+// shutDownVolume makes all further writes and fsyncs fail. It uses
+// EXT4_IOC_SHUTDOWN without a flush of the journal.
 func shutDownVolume(t *testing.T, v *volume) func() {
 	directory, err := os.Open(v.dir)
 	if err != nil {

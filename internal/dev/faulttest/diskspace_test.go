@@ -17,8 +17,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// TestDisk_Space: while two of three disks are almost full, the cluster refuses messages, and accepts reads, logins and deletions.
-// No node fails, and messages are accepted again when there is space.
+// TestDisk_Space: while two of three disks are almost full, the cluster refuses
+// messages, and accepts reads, logins and deletions. No node fails, and
+// messages are accepted again when there is space.
 func TestDisk_Space(t *testing.T) {
 	heavy.Only(t)
 	members := newCluster(t)
@@ -39,7 +40,8 @@ func TestDisk_Space(t *testing.T) {
 	sendUntil := func(want error) {
 		t.Helper()
 		for {
-			_, err := c.Send(ctx, room, client.Draft{Text: "x"}) // short, so that the disks do not fill up
+			// short, so that the disks do not fill up
+			_, err := c.Send(ctx, room, client.Draft{Text: "x"})
 			if errors.Is(err, want) {
 				return
 			}
@@ -83,7 +85,8 @@ func TestDisk_Space(t *testing.T) {
 	}
 }
 
-// occupySpace writes a file that leaves 5 MiB of a volume free, which is less than a tenth.
+// occupySpace writes a file that leaves 5 MiB of a volume free, which is less
+// than a tenth.
 func occupySpace(t *testing.T, v *volume) (remove func()) {
 	t.Helper()
 	name := filepath.Join(v.dir, "filler")

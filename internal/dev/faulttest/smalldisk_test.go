@@ -24,11 +24,12 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// nodeEnv is an environment variable with the arguments of runNode: node ID, directory and the addresses of all nodes.
+// nodeEnv is an environment variable with the arguments of runNode: node ID,
+// directory and the addresses of all nodes.
 const nodeEnv = "CHAT_NODE"
 
-// runNode runs a node on the listener in file descriptor 3 until standard input ends. It prints a line when the node
-// is ready, and another one if it fails.
+// runNode runs a node on the listener in file descriptor 3 until standard input
+// ends. It prints a line when the node is ready, and another one if it fails.
 func runNode(args string) error {
 	id, rest, _ := strings.Cut(args, " ")
 	dir, addrs, _ := strings.Cut(rest, " ")
@@ -115,8 +116,9 @@ func (p *process) stop(t *testing.T) {
 	}
 }
 
-// TestSmallDisks fills the disks of three processes with messages. No process ends or hangs, and each failed node
-// names its disk. After a restart with free space the cluster has all acknowledged messages and accepts new ones.
+// TestSmallDisks fills the disks of three processes with messages. No process
+// ends or hangs, and each failed node names its disk. After a restart with free
+// space the cluster has all acknowledged messages and accepts new ones.
 func TestSmallDisks(t *testing.T) {
 	heavy.Only(t) // TestDisk fills a disk, too
 	if args := os.Getenv(nodeEnv); args != "" {
@@ -172,7 +174,9 @@ func TestSmallDisks(t *testing.T) {
 	room := createUserAndRoom(ctx, t, c)
 
 	sendCtx, stop := context.WithCancel(ctx)
-	go func() { // returns when two nodes have failed, because the third one cannot acknowledge messages alone
+	// returns when two nodes have failed, because the third one cannot
+	// acknowledge messages alone
+	go func() {
 		defer stop()
 		for remaining := 2; remaining > 0; {
 			for i, n := range nodes {
@@ -216,7 +220,8 @@ func TestSmallDisks(t *testing.T) {
 		t.Error(err)
 	}
 	n := 0
-	for m, err := range c.History(ctx, client.ToRoom(room), client.Query{}) { // the newest message comes first
+	// the newest message comes first
+	for m, err := range c.History(ctx, client.ToRoom(room), client.Query{}) {
 		if err != nil {
 			t.Fatal(err)
 		}

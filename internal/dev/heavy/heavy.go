@@ -5,14 +5,15 @@
 //	go test -tags heavy ./... runs them, too, as .ci/run does
 //	go test -tags long ./...  uses more random schedules and longer loads, as make long does
 //
-// An environment variable would not do: go test reuses the result of an earlier run if it does not notice that a variable
-// has changed, and it does not notice variables that decide the default of a flag.
+// An environment variable would not do: go test reuses the result of an earlier
+// run if it does not notice that a variable has changed, and it does not notice
+// variables that decide the default of a flag.
 package heavy
 
 import "testing"
 
-// Choose returns the size of a test: full with the build tag long, and otherwise
-// small.
+// Choose returns the size of a test: full with the build tag long, and
+// otherwise small.
 func Choose[T any](small, full T) T {
 	if isLong {
 		return full
@@ -38,7 +39,8 @@ func OnlyLong(t testing.TB) {
 	}
 }
 
-// OrRace is Only for tests of some seconds that also run with the race detector.
+// OrRace is Only for tests of some seconds that also run with the race
+// detector.
 func OrRace(t testing.TB) {
 	t.Helper()
 	if !hasRaceDetector {

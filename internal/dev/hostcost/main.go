@@ -1,5 +1,5 @@
-// Command hostcost measures what chat adds to a program: linked modules, size of the binary, and the memory and processor
-// time of an idle node.
+// Command hostcost measures what chat adds to a program: linked modules, size
+// of the binary, and the memory and processor time of an idle node.
 //
 //	go run ./internal/dev/hostcost
 package main
@@ -51,7 +51,8 @@ func run(out io.Writer) error {
 	return measureIdleNodes(filepath.Join(dir, "chatserver"), dir, out)
 }
 
-// countModules returns the number of modules that a program links, without its own.
+// countModules returns the number of modules that a program links, without its
+// own.
 func countModules(pkg string) (int, error) {
 	list, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}", pkg).Output()
 	if err != nil {
@@ -62,7 +63,8 @@ func countModules(pkg string) (int, error) {
 	return len(slices.Compact(all)), nil
 }
 
-// buildProgram builds a binary without debug information and returns its size in MiB.
+// buildProgram builds a binary without debug information and returns its size
+// in MiB.
 func buildProgram(to, pkg string) (float64, error) {
 	if out, err := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", to, pkg).CombinedOutput(); err != nil {
 		return 0, fmt.Errorf("%w\n%s", err, out)

@@ -19,9 +19,11 @@ const slowApply = 50 * time.Millisecond
 // applyTimes describes the batches of log entries that nodes have applied.
 type applyTimes struct {
 	Batches int
-	Entry   durationStats // elapsed time of the slowest entry of each batch, with the commit of the batch
-	Batch   durationStats // elapsed time of each batch
-	CPU     durationStats // processor time of each batch
+	// elapsed time of the slowest entry of each batch, with the commit of the
+	// batch
+	Entry durationStats
+	Batch durationStats // elapsed time of each batch
+	CPU   durationStats // processor time of each batch
 }
 
 func (a *applyTimes) merge(b applyTimes) {
@@ -31,7 +33,8 @@ func (a *applyTimes) merge(b applyTimes) {
 	a.CPU.merge(b.CPU)
 }
 
-// durationStats has the longest of some durations, and the number of those above slowApply.
+// durationStats has the longest of some durations, and the number of those
+// above slowApply.
 type durationStats struct {
 	Max  time.Duration
 	Slow int
@@ -60,19 +63,22 @@ func (r *applyRecorder) attach(n *chat.Node) {
 	n.Collector().(*metrics.Metrics).OnApply = r.recordBatch
 }
 
-// recordBatch runs on the goroutine that applies entries. It binds this goroutine to its thread, so that the processor
-// time of the thread between two calls is that of a batch.
+// recordBatch runs on the goroutine that applies entries. It binds this
+// goroutine to its thread, so that the processor time of the thread between two
+// calls is that of a batch.
 func (r *applyRecorder) recordBatch(batch, slowestEntry time.Duration) {
 	runtime.LockOSThread()
 	var now unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &now) // the time stays 0 if the system does not report it
+	// the time stays 0 if the system does not report it
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &now)
 	cpu := time.Duration(now.Nano())
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.times.Batches++
 	r.times.Entry.add(slowestEntry)
 	r.times.Batch.add(batch)
-	r.times.CPU.add(min(cpu-r.threadCPU, batch)) // before the first batch, the thread has had other work
+	// before the first batch, the thread has had other work
+	r.times.CPU.add(min(cpu-r.threadCPU, batch))
 	r.threadCPU = cpu
 }
 

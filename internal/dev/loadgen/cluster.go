@@ -18,15 +18,17 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// cluster is the cluster under test. Its nodes run in this process, in processes of their own, or elsewhere.
+// cluster is the cluster under test. Its nodes run in this process, in
+// processes of their own, or elsewhere.
 type cluster struct {
-	addrs         []string
-	nodes         []*node        // nodes in this process
-	processes     []*nodeProcess // nodes in processes of their own
-	createdUsers  int            // number of created users, which makes their names unique
-	accounts      string
-	retention     time.Duration    // of the nodes in processes of their own
-	namePrefix    string           // prefix of all names, so that runs against one cluster do not conflict
+	addrs        []string
+	nodes        []*node        // nodes in this process
+	processes    []*nodeProcess // nodes in processes of their own
+	createdUsers int            // number of created users, which makes their names unique
+	accounts     string
+	retention    time.Duration // of the nodes in processes of their own
+	// prefix of all names, so that runs against one cluster do not conflict
+	namePrefix    string
 	dir           string           // parent of the nodes' data directories
 	removeDir     bool             // whether close removes dir
 	statusClients []*client.Client // by node
@@ -34,7 +36,8 @@ type cluster struct {
 	history       *filledHistory // messages that the profile load has stored
 }
 
-// openCluster connects to the servers that the flags name, or starts a new cluster.
+// openCluster connects to the servers that the flags name, or starts a new
+// cluster.
 func openCluster(ctx context.Context, f flags, progress io.Writer) (c *cluster, err error) {
 	c = &cluster{accounts: f.Accounts, retention: f.Retention, namePrefix: fmt.Sprintf("%x", time.Now().UnixNano()&0xffffff), dir: f.dir, progress: progress, history: &filledHistory{}}
 	defer func() {
@@ -160,8 +163,8 @@ func (c *cluster) status(ctx context.Context, i int) (client.ClusterStatus, erro
 	return c.statusClients[i].Status(ctx)
 }
 
-// leader waits for a leader and returns its index. If several nodes claim to lead, the one with the highest term
-// counts.
+// leader waits for a leader and returns its index. If several nodes claim to
+// lead, the one with the highest term counts.
 func (c *cluster) leader(ctx context.Context) (leader int, term uint64, err error) {
 	for {
 		leader = -1

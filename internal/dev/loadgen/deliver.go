@@ -12,8 +12,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// deliver runs p.N publishers at one node, each of which sends a message every p.Every. It measures the time until a
-// subscriber at another node receives the message.
+// deliver runs p.N publishers at one node, each of which sends a message every
+// p.Every. It measures the time until a subscriber at another node receives the
+// message.
 func deliver(ctx context.Context, c *cluster, p params) (r result, err error) {
 	users, err := c.createUsers(ctx, p)
 	defer func() { err = errors.Join(err, closeAll(users)) }()
@@ -74,7 +75,8 @@ func createSharedRoom(ctx context.Context, c *cluster, users []*user, others ...
 	return r.ID, err
 }
 
-// handleEvents subscribes a user and calls f with each event until stop is called.
+// handleEvents subscribes a user and calls f with each event until stop is
+// called.
 func handleEvents(ctx context.Context, u *user, f func(client.Event)) (stop func(), err error) {
 	s, err := u.Subscribe(ctx, client.SubscribeOptions{})
 	if err != nil {
@@ -95,8 +97,9 @@ func handleEvents(ctx context.Context, u *user, f func(client.Event)) (stop func
 	}, nil
 }
 
-// fanout runs p.N subscribers in one room, up to 32 for each client. It measures the time until all of them have
-// received a message. p.Window messages are in flight.
+// fanout runs p.N subscribers in one room, up to 32 for each client. It
+// measures the time until all of them have received a message. p.Window
+// messages are in flight.
 func fanout(ctx context.Context, c *cluster, p params) (r result, err error) {
 	users, err := c.createUsers(ctx, p)
 	defer func() { err = errors.Join(err, closeAll(users)) }()
@@ -143,8 +146,8 @@ type deliverySlot struct {
 	complete chan struct{} // receives a value when all subscribers have the message
 }
 
-// newDeliveryCounter returns a counter for n subscribers. It has more slots than messages in flight, so that a slot is
-// free when its turn comes again.
+// newDeliveryCounter returns a counter for n subscribers. It has more slots
+// than messages in flight, so that a slot is free when its turn comes again.
 func newDeliveryCounter(n int64, window int) *deliveryCounter {
 	t := &deliveryCounter{subscribers: n, slots: make([]deliverySlot, 16*window)}
 	for i := range t.slots {
@@ -160,7 +163,9 @@ func (t *deliveryCounter) countDelivery(seq uint64) {
 		p.count.Store(0)
 		select {
 		case p.complete <- struct{}{}:
-		default: // the send of the previous message in this slot failed, so no caller has waited for it
+		default:
+			// the send of the previous message in this slot failed, so no
+			// caller has waited for it
 		}
 	}
 }

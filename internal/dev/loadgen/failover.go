@@ -11,14 +11,17 @@ import (
 )
 
 const (
-	// sendsBetweenFailovers is the number of messages that are sent before each failover.
+	// sendsBetweenFailovers is the number of messages that are sent before each
+	// failover.
 	sendsBetweenFailovers = 50
-	// outageTimeout limits the time from the end of the leader to the next receipt.
+	// outageTimeout limits the time from the end of the leader to the next
+	// receipt.
 	outageTimeout = time.Minute
 )
 
-// failover kills the leader's process p.N times, and measures the time until a client that sends at once gets its
-// receipt. The node restarts before the next round.
+// failover kills the leader's process p.N times, and measures the time until a
+// client that sends at once gets its receipt. The node restarts before the next
+// round.
 func failover(ctx context.Context, c *cluster, p params) (r result, err error) {
 	users, err := c.createUsers(ctx, p)
 	defer func() { err = errors.Join(err, closeAll(users)) }()

@@ -19,18 +19,22 @@ import (
 )
 
 const (
-	// operationWindow is the age at which a cluster deletes the record of an operation.
+	// operationWindow is the age at which a cluster deletes the record of an
+	// operation.
 	operationWindow = 24 * time.Hour
-	// frameTimeout limits the wait for the outcomes of a frame, and for each repeated send.
+	// frameTimeout limits the wait for the outcomes of a frame, and for each
+	// repeated send.
 	frameTimeout = 30 * time.Second
 	// mentionEvery is the number of messages of which one mentions everyone.
 	mentionEvery = 100
-	// reactEvery is the number of frames of which one is accompanied by a reaction.
+	// reactEvery is the number of frames of which one is accompanied by a
+	// reaction.
 	reactEvery = 16
 )
 
-// frameSender sends the messages of a user in the profile long. It writes frames to a Connect stream itself, because a
-// goroutine for each message in the Go client would take a quarter of the processor time of the run.
+// frameSender sends the messages of a user in the profile long. It writes
+// frames to a Connect stream itself, because a goroutine for each message in
+// the Go client would take a quarter of the processor time of the run.
 type frameSender struct {
 	run         *longRun
 	user        *user
@@ -41,7 +45,8 @@ type frameSender struct {
 	stream chatpb.EventService_ConnectClient
 }
 
-// sendFrames sends one frame after the other, until the run has all its messages or ctx ends.
+// sendFrames sends one frame after the other, until the run has all its
+// messages or ctx ends.
 func (s *frameSender) sendFrames(ctx context.Context) error {
 	defer s.closeStream()
 	calls := withUser(context.WithoutCancel(ctx), s.user.name)
@@ -75,16 +80,19 @@ func (s *frameSender) newSend() *chatpb.SendRequest {
 	}
 }
 
-// newOperationID returns an ID with a time in the past, so that its record expires together with the message. With the
-// current time, no record would expire in a run of less than a day.
+// newOperationID returns an ID with a time in the past, so that its record
+// expires together with the message. With the current time, no record would
+// expire in a run of less than a day.
 func (s *frameSender) newOperationID() string {
 	var id ulid.ULID
 	binary.BigEndian.PutUint64(id[8:], s.run.operations.Add(1))
-	_ = id.SetTime(ulid.Timestamp(time.Now().Add(min(s.run.Retention-operationWindow, 0)))) // fails only after the year 10889
+	// fails only after the year 10889
+	_ = id.SetTime(ulid.Timestamp(time.Now().Add(min(s.run.Retention-operationWindow, 0))))
 	return id.String()
 }
 
-// sendFrame returns nil if all sends have receipts. Meanwhile it may react to the last message of the previous frame.
+// sendFrame returns nil if all sends have receipts. Meanwhile it may react to
+// the last message of the previous frame.
 func (s *frameSender) sendFrame(ctx context.Context, sends []*chatpb.SendRequest) error {
 	if s.conn == nil {
 		if err := s.openStream(ctx); err != nil {
@@ -92,7 +100,8 @@ func (s *frameSender) sendFrame(ctx context.Context, sends []*chatpb.SendRequest
 		}
 	}
 	conn := s.conn
-	defer time.AfterFunc(frameTimeout, func() { _ = conn.Close() }).Stop() // the calls below then fail
+	// the calls below then fail
+	defer time.AfterFunc(frameTimeout, func() { _ = conn.Close() }).Stop()
 	if err := s.stream.Send(&chatpb.ConnectRequest{Sends: sends}); err != nil {
 		return err
 	}
@@ -117,7 +126,8 @@ func (s *frameSender) sendFrame(ctx context.Context, sends []*chatpb.SendRequest
 	return nil
 }
 
-// repeatSends uses the Go client, which finds a working node. The operation IDs prevent duplicates.
+// repeatSends uses the Go client, which finds a working node. The operation IDs
+// prevent duplicates.
 func (s *frameSender) repeatSends(ctx context.Context, sends []*chatpb.SendRequest) error {
 	s.run.failed.Add(int64(len(sends)))
 	return runConcurrently(ctx, len(sends), func(ctx context.Context, i int) error {
@@ -154,7 +164,8 @@ func (s *frameSender) closeStream() {
 // checksumSize is the length of the checksum in a text, in hexadecimal digits.
 const checksumSize = 8
 
-// newCheckedText returns a random text that begins with a checksum of the room and of the rest of the text.
+// newCheckedText returns a random text that begins with a checksum of the room
+// and of the rest of the text.
 func newCheckedText(room string, size int) string {
 	at := rand.IntN(len(filler) - size)
 	return prependChecksum(room, filler[at:at+size-checksumSize])

@@ -16,21 +16,24 @@ import (
 )
 
 const (
-	// fillParts is the number of parts of the filling. The first and the last one are compared.
+	// fillParts is the number of parts of the filling. The first and the last
+	// one are compared.
 	fillParts = 10
-	// pageReads is the number of history pages that are read, and pageSize the number of messages in each.
+	// pageReads is the number of history pages that are read, and pageSize the
+	// number of messages in each.
 	pageReads, pageSize = 2000, 50
 )
 
-// filledHistory contains the users and the number of messages that the profile load has stored so far.
+// filledHistory contains the users and the number of messages that the profile
+// load has stored so far.
 type filledHistory struct {
 	users       []*user
 	messages    int
 	receiptGaps receiptGapRecorder
 }
 
-// load fills p.Rooms rooms with p.N messages in total, and then measures size, reads, snapshots, restarts and the
-// catch-up of a follower.
+// load fills p.Rooms rooms with p.N messages in total, and then measures size,
+// reads, snapshots, restarts and the catch-up of a follower.
 func load(ctx context.Context, c *cluster, p params) (r result, err error) {
 	h := c.history
 	if h.users == nil {
@@ -61,7 +64,8 @@ func load(ctx context.Context, c *cluster, p params) (r result, err error) {
 	return r, nil
 }
 
-// addNodeSizes adds the memory and disk usage of the nodes, each time the highest value of all nodes.
+// addNodeSizes adds the memory and disk usage of the nodes, each time the
+// highest value of all nodes.
 func (c *cluster) addNodeSizes(r *result) {
 	for _, p := range c.processes {
 		state, log, snapshots := nodeDiskMiB(p.dir)
@@ -74,7 +78,8 @@ func (c *cluster) addNodeSizes(r *result) {
 	}
 }
 
-// fillRooms sends the missing messages, and compares the first part of them with the last one.
+// fillRooms sends the missing messages, and compares the first part of them
+// with the last one.
 func (h *filledHistory) fillRooms(ctx context.Context, p params) (result, error) {
 	c := p.cluster
 	before, start := c.readUsage(), time.Now()
@@ -233,7 +238,8 @@ func (b *receiptGapRecorder) reset() {
 	b.gaps = nil
 }
 
-// longestGaps returns the longest gap that overlaps one of the snapshots, and the longest of the other gaps.
+// longestGaps returns the longest gap that overlaps one of the snapshots, and
+// the longest of the other gaps.
 func (b *receiptGapRecorder) longestGaps(snapshots []nodeEvent) (during, others time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

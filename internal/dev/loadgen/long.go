@@ -16,8 +16,9 @@ import (
 // longRun is a run of the profile long.
 type longRun struct {
 	params
-	senders    []*frameSender
-	reserved   atomic.Int64  // messages that senders have begun, or would have begun without the limit N
+	senders []*frameSender
+	// messages that senders have begun, or would have begun without the limit N
+	reserved   atomic.Int64
 	sent       atomic.Int64  // messages with a receipt
 	operations atomic.Uint64 // operation IDs, which end with this number
 	failed     atomic.Int64  // sends that were repeated, and reactions that have failed
@@ -33,8 +34,9 @@ type checkpoint struct {
 	usage resourceUsage
 }
 
-// long sends p.N messages through a cluster with retention and prints a curve. Then it restores a backup and checks its
-// data. The end of ctx stops only the sending.
+// long sends p.N messages through a cluster with retention and prints a curve.
+// Then it restores a backup and checks its data. The end of ctx stops only the
+// sending.
 func long(ctx context.Context, c *cluster, p params) (r result, err error) {
 	users, err := c.createUsers(ctx, p)
 	defer func() { err = errors.Join(err, closeAll(users)) }()
@@ -56,7 +58,8 @@ func long(ctx context.Context, c *cluster, p params) (r result, err error) {
 	return r, nil
 }
 
-// sendMessages runs the senders and prints the curve. When ctx ends, the senders still wait for their receipts.
+// sendMessages runs the senders and prints the curve. When ctx ends, the
+// senders still wait for their receipts.
 func (l *longRun) sendMessages(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -92,7 +95,8 @@ func (l *longRun) newCheckpoint() checkpoint {
 	return checkpoint{time.Now(), l.sent.Load(), l.cluster.readUsage()}
 }
 
-// ratesSince returns the messages per second, and the processor time of a message in microseconds.
+// ratesSince returns the messages per second, and the processor time of a
+// message in microseconds.
 func (c checkpoint) ratesSince(earlier checkpoint) (perSecond, cpuUS float64) {
 	n := float64(c.sent - earlier.sent)
 	return n / c.time.Sub(earlier.time).Seconds(), (c.usage.cpuSeconds - earlier.usage.cpuSeconds) / max(n, 1) * 1e6
@@ -156,7 +160,8 @@ func (l *longRun) readRooms(ctx context.Context) (map[string]client.Room, error)
 
 // printComment prints a line that is no result.
 func (l *longRun) printComment(format string, args ...any) {
-	_, _ = fmt.Fprintf(l.out, "# "+format+"\n", args...) // printing the result reports a failed output
+	// printing the result reports a failed output
+	_, _ = fmt.Fprintf(l.out, "# "+format+"\n", args...)
 }
 
 func (l *longRun) summarize() result {

@@ -23,8 +23,8 @@ func (w lineWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// runLong runs the profile long, in which no message expires. It passes the number of messages in each line of the curve to
-// onLine.
+// runLong runs the profile long, in which no message expires. It passes the
+// number of messages in each line of the curve to onLine.
 func runLong(ctx context.Context, t *testing.T, n string, onLine func(messages string)) (r result) {
 	t.Helper()
 	args := quickArgs(t, "long", "-n", n, "-conc", "16", "-clients", "2", "-rooms", "3", "-every", "50ms", "-retention", "1h")
@@ -54,7 +54,8 @@ func TestLong_Complete(t *testing.T) {
 	}
 }
 
-// TestLong_Interrupted expects a result and a checked backup also after an interrupt.
+// TestLong_Interrupted expects a result and a checked backup also after an
+// interrupt.
 func TestLong_Interrupted(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()

@@ -1,8 +1,9 @@
 //go:build unix
 
-// Command loadgen measures the performance of a cluster. By default it starts three nodes on loopback, which use gRPC,
-// sync each message to a majority of disks before its receipt, and have all features enabled. It prints a JSON line
-// for each result, and shows its progress if standard error is a terminal.
+// Command loadgen measures the performance of a cluster. By default it starts
+// three nodes on loopback, which use gRPC, sync each message to a majority of
+// disks before its receipt, and have all features enabled. It prints a JSON
+// line for each result, and shows its progress if standard error is a terminal.
 //
 //	go run ./internal/dev/loadgen -profile send -n 1,16,64,256,1024 -cpuprofile cpu.out
 //	go run ./internal/dev/loadgen -profile stream
@@ -14,11 +15,13 @@
 //	go run ./internal/dev/loadgen -profile long -size 40 -dir /disk/to/measure
 //	go run ./internal/dev/loadgen -profile send -servers host1:8443,host2:8443,host3:8443
 //
-// The nodes run in this process, or in processes of their own with -processes and in the profiles load, long and failover.
-// DESIGN.md describes the profiles and the fields of the results.
+// The nodes run in this process, or in processes of their own with -processes
+// and in the profiles load, long and failover. DESIGN.md describes the profiles
+// and the fields of the results.
 //
-// Results of different machines, or of different times on one machine, are not comparable. The command compare runs
-// this program and those for NATS JetStream and etcd in turn.
+// Results of different machines, or of different times on one machine, are not
+// comparable. The command compare runs this program and those for NATS
+// JetStream and etcd in turn.
 package main
 
 import (
@@ -108,7 +111,8 @@ type flags struct {
 	cpuProfile string
 }
 
-// parseArgs reads the arguments, adds the defaults of the profile, and validates all of them.
+// parseArgs reads the arguments, adds the defaults of the profile, and
+// validates all of them.
 func parseArgs(args []string) (f flags, err error) {
 	set := flag.NewFlagSet("loadgen", flag.ContinueOnError)
 	set.StringVar(&f.Profile, "profile", "send", profileNames())

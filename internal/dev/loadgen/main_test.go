@@ -40,7 +40,8 @@ func TestSummarize(t *testing.T) {
 	}
 }
 
-// TestResult_Version expects the commit of the source, which the build information of a test lacks.
+// TestResult_Version expects the commit of the source, which the build
+// information of a test lacks.
 func TestResult_Version(t *testing.T) {
 	commit, err := exec.Command("git", "rev-parse", "HEAD").Output()
 	if err != nil {
@@ -67,7 +68,8 @@ func TestMessageAge(t *testing.T) {
 	}
 }
 
-// TestReceiptGapRecorder_LongestGaps expects that a gap belongs to a snapshot if they overlap.
+// TestReceiptGapRecorder_LongestGaps expects that a gap belongs to a snapshot
+// if they overlap.
 func TestReceiptGapRecorder_LongestGaps(t *testing.T) {
 	at := func(s int) time.Time { return time.Unix(int64(s), 0) }
 	b := receiptGapRecorder{gaps: []gap{{at(1), at(3)}, {at(5), at(6)}, {at(10), at(14)}}}
@@ -151,7 +153,8 @@ func TestRun_Servers(t *testing.T) {
 	}
 }
 
-// TestRun_UsedDir expects that a directory with nodes of an earlier run is refused.
+// TestRun_UsedDir expects that a directory with nodes of an earlier run is
+// refused.
 func TestRun_UsedDir(t *testing.T) {
 	args := []string{"-dir", t.TempDir(), "-nodes", "1", "-accounts", "host", "-warm", "1ms", "-for", "20ms", "-n", "1", "-clients", "1", "-rooms", "1"}
 	if err := run(t.Context(), args, io.Discard, io.Discard); err != nil {
@@ -198,8 +201,8 @@ func TestParseArgs_Errors(t *testing.T) {
 	}
 }
 
-// TestTargetChooser_Distribution expects mostly direct messages, none to the sender, and more messages to the first
-// rooms and users.
+// TestTargetChooser_Distribution expects mostly direct messages, none to the
+// sender, and more messages to the first rooms and users.
 func TestTargetChooser_Distribution(t *testing.T) {
 	all := population{smallRooms: [][]string{{"s1", "s2", "s3"}}, bigRooms: []string{"b1", "b2"}, active: []*user{{}}}
 	for i := range 1000 {

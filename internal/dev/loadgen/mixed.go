@@ -21,9 +21,11 @@ const (
 	smallRoomSize    = 50
 	bigRoomCount     = 5
 	bigRoomSize      = 5000
-	// directPeers is the number of users to whom one user sends direct messages.
+	// directPeers is the number of users to whom one user sends direct
+	// messages.
 	directPeers = 500
-	// zipfExponent is the exponent of Zipf's law, by which a few rooms and users get most of the messages.
+	// zipfExponent is the exponent of Zipf's law, by which a few rooms and
+	// users get most of the messages.
 	zipfExponent = 1.1
 )
 
@@ -35,8 +37,8 @@ type population struct {
 	bigRooms   []string   // all active users are members
 }
 
-// mixed runs p.N senders, which share p.Clients users, in a cluster of p.Users accounts. All these users subscribe to
-// their events.
+// mixed runs p.N senders, which share p.Clients users, in a cluster of p.Users
+// accounts. All these users subscribe to their events.
 func mixed(ctx context.Context, c *cluster, p params) (r result, err error) {
 	c.showProgress("mixed: creating %d accounts", p.Users)
 	all, err := c.createPopulation(ctx, p)
@@ -79,7 +81,8 @@ func mixed(ctx context.Context, c *cluster, p params) (r result, err error) {
 	return r, err
 }
 
-// targetChooser chooses the targets of one sender's messages. The sequence is the same in each run.
+// targetChooser chooses the targets of one sender's messages. The sequence is
+// the same in each run.
 type targetChooser struct {
 	population
 	sender                                  int
@@ -134,7 +137,8 @@ func (c *cluster) createPopulation(ctx context.Context, p params) (all populatio
 	}
 	defer func() { err = errors.Join(err, crowd.Close()) }()
 	err = runConcurrently(ctx, len(all.accounts), func(ctx context.Context, i int) error {
-		return firstError(crowd.Rooms(withUser(ctx, all.accounts[i]))) // the first call of a user creates the account
+		// the first call of a user creates the account
+		return firstError(crowd.Rooms(withUser(ctx, all.accounts[i])))
 	})
 	if err != nil {
 		return all, err
@@ -150,7 +154,8 @@ func firstError[T any](seq func(yield func(T, error) bool)) (err error) {
 	return nil
 }
 
-// createRooms creates small rooms, each with one active user or more, and big rooms with all active users.
+// createRooms creates small rooms, each with one active user or more, and big
+// rooms with all active users.
 func (all *population) createRooms(ctx context.Context, c *cluster, crowd *client.Client, small int) error {
 	all.smallRooms = make([][]string, len(all.active))
 	for i := range small {
@@ -188,7 +193,8 @@ func (all *population) createRooms(ctx context.Context, c *cluster, crowd *clien
 	return nil
 }
 
-// createRoom creates a room as its first member, and joins it as each of the others.
+// createRoom creates a room as its first member, and joins it as each of the
+// others.
 func (all *population) createRoom(ctx context.Context, crowd *client.Client, name string, members []int) (string, error) {
 	r, err := crowd.CreateRoom(withUser(ctx, all.accounts[members[0]]), name)
 	if err != nil {

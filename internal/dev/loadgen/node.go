@@ -25,7 +25,8 @@ import (
 	"example.com/chat"
 )
 
-// nodeCommand is the first argument of a process that startProcesses starts as a node.
+// nodeCommand is the first argument of a process that startProcesses starts as
+// a node.
 const nodeCommand = "node"
 
 var clusterSecret = bytes.Repeat([]byte("s"), 32)
@@ -48,8 +49,9 @@ func nodeOptions(i int, addrs []string, dir, accounts string) chat.Options {
 // nodeEvent is a JSON line that a node's process prints.
 type nodeEvent struct {
 	Kind string `json:"kind"`
-	// Of a snapshot: its start and end, the size of its files that the current state does not share, the bytes that
-	// the process has written to disk meanwhile, and the size of all its files.
+	// Of a snapshot: its start and end, the size of its files that the current
+	// state does not share, the bytes that the process has written to disk
+	// meanwhile, and the size of all its files.
 	Start    time.Time `json:"from,omitzero"`
 	End      time.Time `json:"to,omitzero"`
 	Unshared int64     `json:"own,omitempty"`
@@ -66,8 +68,8 @@ const (
 	appliesEvent  = "applies"
 )
 
-// runNode runs a node until in ends. Each line from in requests an event. It has the kind of the event and, for a heap
-// profile, the name of a file.
+// runNode runs a node until in ends. Each line from in requests an event. It
+// has the kind of the event and, for a heap profile, the name of a file.
 func runNode(args []string, in io.Reader, out io.Writer) error {
 	set := flag.NewFlagSet(nodeCommand, flag.ContinueOnError)
 	i := set.Int("i", 0, "index of this node's address")
@@ -170,7 +172,8 @@ func (w *logWatcher) handleEntry(e zapcore.Entry) {
 	}
 }
 
-// makeSnapshot starts a backup, because a backup begins with a new snapshot, and cancels it afterwards.
+// makeSnapshot starts a backup, because a backup begins with a new snapshot,
+// and cancels it afterwards.
 func (w *logWatcher) makeSnapshot(ctx context.Context, n *chat.Node) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -180,10 +183,11 @@ func (w *logWatcher) makeSnapshot(ctx context.Context, n *chat.Node) {
 	_ = n.Cluster().Backup(ctx, io.Discard)
 }
 
-// measureSnapshot returns the size of the newest snapshot, and the part of it in files that the current state does not
-// share.
+// measureSnapshot returns the size of the newest snapshot, and the part of it
+// in files that the current state does not share.
 func measureSnapshot(dir string) (own, size int64) {
-	names, _ := filepath.Glob(filepath.Join(dir, "fsm", "snapshots", "*")) // fails only for a malformed pattern
+	// fails only for a malformed pattern
+	names, _ := filepath.Glob(filepath.Join(dir, "fsm", "snapshots", "*"))
 	if len(names) == 0 {
 		return 0, 0
 	}
@@ -201,7 +205,8 @@ func measureSnapshot(dir string) (own, size int64) {
 	return own, size
 }
 
-// entryHook is a zap core that passes entries of level info and above to a function.
+// entryHook is a zap core that passes entries of level info and above to a
+// function.
 type entryHook struct{ handle func(zapcore.Entry) }
 
 var _ zapcore.Core = entryHook{}

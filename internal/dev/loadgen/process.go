@@ -27,8 +27,9 @@ const (
 	stopTimeout = 30 * time.Second
 )
 
-// nodeProcess is a node in a process of its own, which runs this program with nodeCommand. The process stops when its
-// standard input ends, so it does not outlive its parent.
+// nodeProcess is a node in a process of its own, which runs this program with
+// nodeCommand. The process stops when its standard input ends, so it does not
+// outlive its parent.
 type nodeProcess struct {
 	args []string
 	dir  string
@@ -74,8 +75,8 @@ func (c *cluster) waitForProcesses(ctx context.Context) error {
 	return nil
 }
 
-// findFreePorts returns n consecutive free ports. They are below the range of ephemeral ports, so no connection takes
-// the port of a node that is down.
+// findFreePorts returns n consecutive free ports. They are below the range of
+// ephemeral ports, so no connection takes the port of a node that is down.
 func findFreePorts(n int) ([]int, error) {
 next:
 	for range 1000 {
@@ -126,7 +127,8 @@ func (p *nodeProcess) start() error {
 	return nil
 }
 
-// readEvents records the events that the process prints, and closes ready when the node is ready.
+// readEvents records the events that the process prints, and closes ready when
+// the node is ready.
 func (p *nodeProcess) readEvents(r io.Reader, ready chan struct{}) {
 	for lines := bufio.NewScanner(r); lines.Scan(); {
 		var e nodeEvent

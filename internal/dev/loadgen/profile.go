@@ -15,9 +15,11 @@ import (
 )
 
 const (
-	// maxSessionSubscriptions is the number of subscriptions that the server allows for a session.
+	// maxSessionSubscriptions is the number of subscriptions that the server
+	// allows for a session.
 	maxSessionSubscriptions = 32
-	// maxStreamSends is the number of sends that a client keeps in flight on one stream.
+	// maxStreamSends is the number of sends that a client keeps in flight on
+	// one stream.
 	maxStreamSends = 1024
 	// maxUserRooms is the number of rooms that a user may join.
 	maxUserRooms = 1000
@@ -70,7 +72,8 @@ var profiles = map[string]profile{
 
 func profileNames() string { return strings.Join(slices.Sorted(maps.Keys(profiles)), ", ") }
 
-// setDefaults sets the flags that were not given, and clears those that the profile does not use.
+// setDefaults sets the flags that were not given, and clears those that the
+// profile does not use.
 func (f *flags) setDefaults(p profile) {
 	most := slices.Max(f.counts)
 	switch f.Profile {

@@ -13,15 +13,19 @@ import (
 )
 
 const (
-	// liveSenders is the number of senders that run while nodes restart or make snapshots.
+	// liveSenders is the number of senders that run while nodes restart or make
+	// snapshots.
 	liveSenders = 64
-	// restartRounds is the number of graceful and of forced restarts of a follower.
+	// restartRounds is the number of graceful and of forced restarts of a
+	// follower.
 	restartRounds = 3
-	// sequentialSize is the largest size of the file that measures the speed of the disk.
+	// sequentialSize is the largest size of the file that measures the speed of
+	// the disk.
 	sequentialSize = 512 << 20
 )
 
-// preferLeader makes all users send to the leader. They may have switched to another node while the leader was down.
+// preferLeader makes all users send to the leader. They may have switched to
+// another node while the leader was down.
 func (h *filledHistory) preferLeader(ctx context.Context, c *cluster) (leader int, term uint64, err error) {
 	leader, term, err = c.leader(ctx)
 	for _, u := range h.users {
@@ -77,8 +81,9 @@ func (s *liveLoad) measureDuring(f func() error) (result, error) {
 	return summarize(take(), time.Since(start)), err
 }
 
-// measureSnapshots makes a snapshot on an idle follower, which shows its size and what the node writes to disk, and
-// then one on each node under load, which shows how long receipts are delayed.
+// measureSnapshots makes a snapshot on an idle follower, which shows its size
+// and what the node writes to disk, and then one on each node under load, which
+// shows how long receipts are delayed.
 func (h *filledHistory) measureSnapshots(ctx context.Context, c *cluster, p params, r *result) error {
 	c.showProgress("load: making snapshots")
 	leader, _, err := h.preferLeader(ctx, c)
@@ -118,8 +123,8 @@ func (h *filledHistory) measureSnapshots(ctx context.Context, c *cluster, p para
 	return nil
 }
 
-// measureRestarts kills and restarts all nodes at once, and then restarts a follower several times, after kill -9 and
-// after a graceful stop.
+// measureRestarts kills and restarts all nodes at once, and then restarts a
+// follower several times, after kill -9 and after a graceful stop.
 func (h *filledHistory) measureRestarts(ctx context.Context, c *cluster, p params, r *result) error {
 	c.showProgress("load: restarting nodes")
 	for _, p := range c.processes {
@@ -167,7 +172,8 @@ func (h *filledHistory) measureRestarts(ctx context.Context, c *cluster, p param
 	return nil
 }
 
-// measureCatchUp empties the disk of a follower and measures its restart under load.
+// measureCatchUp empties the disk of a follower and measures its restart under
+// load.
 func (h *filledHistory) measureCatchUp(ctx context.Context, c *cluster, p params, r *result) error {
 	if len(c.processes) == 1 {
 		return nil // a single node cannot catch up from another one
@@ -212,8 +218,9 @@ func (h *filledHistory) measureCatchUp(ctx context.Context, c *cluster, p params
 	return errors.Join(err, h.waitForVoters(ctx, len(c.processes)))
 }
 
-// waitForVoters waits until the cluster has the given number of voters. A node with an empty disk is no voter at
-// first, and until it is one, the cluster may not tolerate the loss of another node.
+// waitForVoters waits until the cluster has the given number of voters. A node
+// with an empty disk is no voter at first, and until it is one, the cluster may
+// not tolerate the loss of another node.
 func (h *filledHistory) waitForVoters(ctx context.Context, want int) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
@@ -234,7 +241,8 @@ func (h *filledHistory) waitForVoters(ctx context.Context, want int) error {
 	}
 }
 
-// measureWriteSpeed returns the MiB/s at which a new file is written and synced.
+// measureWriteSpeed returns the MiB/s at which a new file is written and
+// synced.
 func measureWriteSpeed(dir string, size int) (float64, error) {
 	name := filepath.Join(dir, "sequential")
 	f, err := os.Create(name)

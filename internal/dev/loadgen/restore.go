@@ -17,8 +17,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// checkBackup writes a backup, stops the cluster, restores the backup as a new cluster, and checks its data. It adds its
-// measurements to extra.
+// checkBackup writes a backup, stops the cluster, restores the backup as a new
+// cluster, and checks its data. It adds its measurements to extra.
 func (l *longRun) checkBackup(ctx context.Context, extra map[string]float64) (err error) {
 	start := time.Now()
 	finishStep := func(name string) {
@@ -80,7 +80,8 @@ func (c *cluster) writeBackup(ctx context.Context, name string) (err error) {
 	return errors.Join(admin.Backup(ctx, f), f.Close())
 }
 
-// startRestoredNode restores a backup and starts its node in this process, without retention.
+// startRestoredNode restores a backup and starts its node in this process,
+// without retention.
 func startRestoredNode(ctx context.Context, backup, dir string) (*node, error) {
 	f, err := os.Open(backup)
 	if err != nil {
@@ -98,8 +99,9 @@ func startRestoredNode(ctx context.Context, backup, dir string) (*node, error) {
 	return startNode(ctx, l, o, nil)
 }
 
-// checkRestoredRooms reads all messages in the rooms of a sender, and sends one more to each room. original has the rooms of
-// the old cluster after the backup. It returns the number of messages that it has read.
+// checkRestoredRooms reads all messages in the rooms of a sender, and sends one
+// more to each room. original has the rooms of the old cluster after the
+// backup. It returns the number of messages that it has read.
 func checkRestoredRooms(ctx context.Context, n *node, s *frameSender, original map[string]client.Room) (total uint64, err error) {
 	c, err := n.Client(ctx, s.user.name)
 	if err != nil {
@@ -108,7 +110,8 @@ func checkRestoredRooms(ctx context.Context, n *node, s *frameSender, original m
 	defer func() { err = errors.Join(err, c.Close()) }()
 	for _, room := range s.user.rooms {
 		last := s.lastSeqs[room]
-		history := c.History(ctx, client.ToRoom(room), client.Query{Limit: math.MaxInt}) // a limit selects the largest pages
+		// a limit selects the largest pages
+		history := c.History(ctx, client.ToRoom(room), client.Query{Limit: math.MaxInt})
 		count, err := checkHistory(history, max(original[room].FirstSeq, 1), last)
 		if err != nil {
 			return 0, fmt.Errorf("room %s: %w", room, err)
@@ -125,7 +128,8 @@ func checkRestoredRooms(ctx context.Context, n *node, s *frameSender, original m
 	return total, nil
 }
 
-// checkHistory expects undamaged messages without gaps, from number last down to first or further, and returns their count.
+// checkHistory expects undamaged messages without gaps, from number last down
+// to first or further, and returns their count.
 func checkHistory(newestFirst iter.Seq2[client.Message, error], first, last uint64) (count uint64, err error) {
 	for m, err := range newestFirst {
 		switch {

@@ -33,8 +33,9 @@ func (r result) printJSON(out io.Writer, p params) error {
 	return json.NewEncoder(out).Encode(r)
 }
 
-// version returns the commit of this program. The build information lacks it after go run or with -buildvcs=false, so
-// git is asked in the source directory then. version returns "" if git does not know the commit either.
+// version returns the commit of this program. The build information lacks it
+// after go run or with -buildvcs=false, so git is asked in the source directory
+// then. version returns "" if git does not know the commit either.
 func version() string {
 	if b, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range b.Settings {
@@ -50,7 +51,8 @@ func version() string {
 	return strings.TrimSpace(string(commit))
 }
 
-// summarize computes a result from the latencies of operations and the duration of the measurement.
+// summarize computes a result from the latencies of operations and the duration
+// of the measurement.
 func summarize(latencies []time.Duration, duration time.Duration) result {
 	slices.Sort(latencies)
 	r := result{N: len(latencies), Ops: float64(len(latencies)) / duration.Seconds(), Extra: map[string]float64{}}

@@ -16,7 +16,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// send runs p.N senders, each of which waits for its receipt before it sends again.
+// send runs p.N senders, each of which waits for its receipt before it sends
+// again.
 func send(ctx context.Context, c *cluster, p params) (r result, err error) {
 	users, err := c.createUsers(ctx, p)
 	defer func() { err = errors.Join(err, closeAll(users)) }()
@@ -31,12 +32,13 @@ func send(ctx context.Context, c *cluster, p params) (r result, err error) {
 	})
 }
 
-// stream is send with a sender for each message that the streams of EventService.Connect allow in flight. A client
-// sends all messages of a session to a node on one stream.
+// stream is send with a sender for each message that the streams of
+// EventService.Connect allow in flight. A client sends all messages of a
+// session to a node on one stream.
 func stream(ctx context.Context, c *cluster, p params) (result, error) { return send(ctx, c, p) }
 
-// runCallers calls f in p.N concurrent loops, and measures the calls that begin and end within p.For after the
-// warm-up.
+// runCallers calls f in p.N concurrent loops, and measures the calls that begin
+// and end within p.For after the warm-up.
 func runCallers(ctx context.Context, p params, f func(caller, i int) error) (result, error) {
 	var goroutines sync.WaitGroup
 	var failed atomic.Int64
@@ -100,7 +102,8 @@ var filler = func() string {
 	return string(b)
 }()
 
-// newMessageText returns a text of the given size that begins with the current time.
+// newMessageText returns a text of the given size that begins with the current
+// time.
 func newMessageText(size int) string {
 	var b [8]byte
 	now := time.Now().UnixNano()

@@ -15,7 +15,8 @@ import (
 
 const mib = 1 << 20
 
-// resourceUsage is the processor time of all nodes and clients and the number of disk flushes of this machine so far.
+// resourceUsage is the processor time of all nodes and clients and the number
+// of disk flushes of this machine so far.
 type resourceUsage struct{ cpuSeconds, diskFlushes float64 }
 
 func (c *cluster) readUsage() resourceUsage {
@@ -37,7 +38,8 @@ func (c *cluster) addUsage(u resourceUsage, r *result, duration time.Duration) {
 	}
 }
 
-// cpuSeconds returns the processor time of a process, or 0 if the system does not report it.
+// cpuSeconds returns the processor time of a process, or 0 if the system does
+// not report it.
 func cpuSeconds(pid int) float64 {
 	if pid == os.Getpid() {
 		var r syscall.Rusage
@@ -48,7 +50,8 @@ func cpuSeconds(pid int) float64 {
 		return seconds(r.Utime) + seconds(r.Stime)
 	}
 	b, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-	_, after, _ := strings.Cut(string(b), ") ") // the process name in parentheses may contain spaces
+	// the process name in parentheses may contain spaces
+	_, after, _ := strings.Cut(string(b), ") ")
 	f := strings.Fields(after)
 	if len(f) < 13 {
 		return 0
@@ -58,7 +61,8 @@ func cpuSeconds(pid int) float64 {
 	return (user + system) / 100 // USER_HZ is 100 on every Linux
 }
 
-// residentMiB returns the resident memory of a process, or 0 if the system does not report it.
+// residentMiB returns the resident memory of a process, or 0 if the system does
+// not report it.
 func residentMiB(pid int) float64 {
 	b, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/statm")
 	f := strings.Fields(string(b))
@@ -69,7 +73,8 @@ func residentMiB(pid int) float64 {
 	return pages * float64(os.Getpagesize()) / mib
 }
 
-// writtenBytes returns the bytes that a process has written to disks, or 0 if the system does not report them.
+// writtenBytes returns the bytes that a process has written to disks, or 0 if
+// the system does not report them.
 func writtenBytes(pid int) int64 {
 	b, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/io")
 	_, after, _ := strings.Cut(string(b), "\nwrite_bytes: ")
@@ -78,7 +83,8 @@ func writtenBytes(pid int) int64 {
 	return n
 }
 
-// countDiskFlushes returns the number of flushes of all disks, or 0 if the system does not report it.
+// countDiskFlushes returns the number of flushes of all disks, or 0 if the
+// system does not report it.
 func countDiskFlushes() (n float64) {
 	stats, _ := filepath.Glob("/sys/block/*/stat") // fails only for a malformed pattern
 	for _, s := range stats {
@@ -91,13 +97,15 @@ func countDiskFlushes() (n float64) {
 	return n
 }
 
-// fileInfo identifies a file by its inode, because hard links give it several names.
+// fileInfo identifies a file by its inode, because hard links give it several
+// names.
 type fileInfo struct {
 	inode uint64
 	size  int64
 }
 
-// walkFiles calls f for each name of a file below a directory. It skips files that disappear meanwhile.
+// walkFiles calls f for each name of a file below a directory. It skips files
+// that disappear meanwhile.
 func walkFiles(dir string, f func(fileInfo)) {
 	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -118,8 +126,8 @@ func inodeOf(info fs.FileInfo) uint64 {
 	return 0
 }
 
-// nodeDiskMiB returns the size of the state, of raft's log, and of the files of snapshots that the state does not
-// share.
+// nodeDiskMiB returns the size of the state, of raft's log, and of the files of
+// snapshots that the state does not share.
 func nodeDiskMiB(dir string) (state, log, snapshots float64) {
 	seen := map[uint64]bool{}
 	sum := func(pattern string) (bytes float64) {
@@ -137,5 +145,6 @@ func nodeDiskMiB(dir string) (state, log, snapshots float64) {
 	return sum("fsm/state-*"), sum("log") + sum("raft.*"), sum("fsm/snapshots")
 }
 
-// ignoreInterrupt starts a process in a group of its own, to which a terminal does not send Ctrl-C.
+// ignoreInterrupt starts a process in a group of its own, to which a terminal
+// does not send Ctrl-C.
 func ignoreInterrupt(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }

@@ -16,19 +16,22 @@ import (
 )
 
 const (
-	// hostAccounts are created by a user's first call. The nodes take the name from the token, as with a host program.
+	// hostAccounts are created by a user's first call. The nodes take the name
+	// from the token, as with a host program.
 	hostAccounts = "host"
 	// passwordAccounts are created by Register, which hashes a password.
 	passwordAccounts = "passwords"
-	// setupConcurrency is the number of concurrent calls that create accounts and rooms.
+	// setupConcurrency is the number of concurrent calls that create accounts
+	// and rooms.
 	setupConcurrency = 64
 )
 
 // tokenPrefix begins the tokens that authenticateByName accepts.
 const tokenPrefix = "token of "
 
-// authenticateByName is an Authenticator that trusts the name in the token. Nodes check sessions and permissions as
-// with passwords, but no password has to be hashed.
+// authenticateByName is an Authenticator that trusts the name in the token.
+// Nodes check sessions and permissions as with passwords, but no password has
+// to be hashed.
 func authenticateByName(ctx context.Context) (string, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	name, ok := strings.CutPrefix(strings.Join(md.Get("authorization"), ""), "Bearer "+tokenPrefix)
@@ -125,8 +128,8 @@ func closeAll(users []*user) (err error) {
 	return err
 }
 
-// dialAsAnyUser returns a client whose unary calls act for the user in their context. Thousands of users share its
-// connection.
+// dialAsAnyUser returns a client whose unary calls act for the user in their
+// context. Thousands of users share its connection.
 func (c *cluster) dialAsAnyUser(ctx context.Context, addr string) (*client.Client, error) {
 	return client.Dial(ctx, []string{addr}, client.WithPerRPCCredentials(contextUserCredentials{}))
 }

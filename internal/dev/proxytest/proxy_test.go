@@ -52,9 +52,9 @@ var proxies = []proxy{
 	{"traefik", "traefik-routes.yaml", "--providers.file.filename=traefik-routes.yaml --entrypoints.https.address=:443 --global.checknewversion=false", nil, true},
 }
 
-// TestProxy kills each node in turn and reloads the proxy, while a Go client and
-// the JavaScript client send and subscribe. They know only the proxy. No send
-// may fail, and each message must arrive once at both subscribers.
+// TestProxy kills each node in turn and reloads the proxy, while a Go client
+// and the JavaScript client send and subscribe. They know only the proxy. No
+// send may fail, and each message must arrive once at both subscribers.
 func TestProxy(t *testing.T) {
 	if os.Getenv("CHAT_DEPLOY") != "required" {
 		t.Skip("needs nginx, haproxy and Node.js; set CHAT_DEPLOY=required")

@@ -45,7 +45,8 @@ type traffic struct {
 	stopped int // number of senders
 }
 
-// flowEvent is a message in a flow, a failure, or without both the end of a sender.
+// flowEvent is a message in a flow, a failure, or without both the end of a
+// sender.
 type flowEvent struct {
 	flow, text string
 	err        error

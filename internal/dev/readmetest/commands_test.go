@@ -24,8 +24,8 @@ var notRun = map[string]string{
 	"go build ./examples/standalone": "below, once for all",
 }
 
-// shell runs the commands of a document with a program that was built once, in a directory of its own, with free
-// ports in place of those in the document.
+// shell runs the commands of a document with a program that was built once, in
+// a directory of its own, with free ports in place of those in the document.
 type shell struct {
 	t     *testing.T
 	dir   string
@@ -35,8 +35,9 @@ type shell struct {
 	nodes []*exec.Cmd
 }
 
-// TestCommands runs every command of the README of examples/standalone, in its order: nodes in three terminals, chat in a
-// fourth, and the tools of an operator.
+// TestCommands runs every command of the README of examples/standalone, in its
+// order: nodes in three terminals, chat in a fourth, and the tools of an
+// operator.
 func TestCommands(t *testing.T) {
 	heavy.Only(t) // TestTools of examples/standalone runs most of these commands, too
 	s := &shell{t: t, dir: t.TempDir(), ports: map[string]string{}}
@@ -82,7 +83,8 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// operate runs a command of the table of tasks, in the situation that the table describes.
+// operate runs a command of the table of tasks, in the situation that the table
+// describes.
 func (s *shell) operate(line string) {
 	s.t.Helper()
 	switch {
@@ -169,7 +171,8 @@ func (s *shell) startNode(line string) (waitReady func()) {
 	s.nodes = append(s.nodes, c)
 	ready := make(chan struct{})
 	s.work.Go(func() {
-		_, _ = io.Copy(&waiter{word: "is ready; the leader is", found: ready}, out) // until the node ends
+		// until the node ends
+		_, _ = io.Copy(&waiter{word: "is ready; the leader is", found: ready}, out)
 	})
 	return func() {
 		select {

@@ -40,14 +40,15 @@ func TestHost(t *testing.T) {
 }
 `
 
-// hostAnnotations imports a package that dependencies of this module contained in earlier versions, see genproto_test.go in
-// package archtest.
+// hostAnnotations imports a package that dependencies of this module contained
+// in earlier versions, see genproto_test.go in package archtest.
 const hostAnnotations = `package main
 
 import _ "google.golang.org/genproto/googleapis/api/annotations"
 `
 
-// TestReadme_Program builds the programs of the README in this module, and runs them.
+// TestReadme_Program builds the programs of the README in this module, and runs
+// them.
 func TestReadme_Program(t *testing.T) {
 	heavy.Only(t)
 	if testing.Short() {
@@ -89,8 +90,9 @@ func checkHost(t *testing.T, out string) {
 	}
 }
 
-// TestGoGet serves the tree as a module. An empty module gets it, builds the programs of the README and runs them, and runs a
-// test with package chattest. The demo runs from the module, too. All this compiles the library once more.
+// TestGoGet serves the tree as a module. An empty module gets it, builds the
+// programs of the README and runs them, and runs a test with package chattest.
+// The demo runs from the module, too. All this compiles the library once more.
 func TestGoGet(t *testing.T) {
 	heavy.OnlyLong(t) // TestReadme_Program is the small form
 	files := tree(t)
@@ -157,7 +159,8 @@ next:
 				continue next
 			}
 		}
-		if info, err := os.Lstat(filepath.Join(root, f)); err == nil && info.Mode().IsRegular() { // else it was removed
+		// else it was removed
+		if info, err := os.Lstat(filepath.Join(root, f)); err == nil && info.Mode().IsRegular() {
 			files = append(files, f)
 		}
 	}
@@ -173,7 +176,8 @@ func proxy(t *testing.T) string {
 	return dir
 }
 
-// publish lays files out as a module proxy does, and returns the version, which is another one for other files.
+// publish lays files out as a module proxy does, and returns the version, which
+// is another one for other files.
 func publish(t *testing.T, files []string) (version string) {
 	t.Helper()
 	sum := sha256.New()

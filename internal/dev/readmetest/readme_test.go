@@ -1,5 +1,6 @@
-// Package readmetest tests the README and the documents that it links: it compiles and runs their programs, runs their
-// commands in order, and looks for the tests and files that they name.
+// Package readmetest tests the README and the documents that it links: it
+// compiles and runs their programs, runs their commands in order, and looks for
+// the tests and files that they name.
 package readmetest
 
 import (
@@ -43,7 +44,8 @@ func readDocument(t *testing.T, name string) string {
 	return string(text)
 }
 
-// findBlock returns the only block of the README that has a language and contains a word.
+// findBlock returns the only block of the README that has a language and
+// contains a word.
 func findBlock(t *testing.T, language, word string) string {
 	t.Helper()
 	var found []string
@@ -87,7 +89,8 @@ func TestReadme_Promises(t *testing.T) {
 	}
 }
 
-// TestReadme_Formatted compares the programs of the README with the output of gofmt.
+// TestReadme_Formatted compares the programs of the README with the output of
+// gofmt.
 func TestReadme_Formatted(t *testing.T) {
 	for _, b := range readBlocks(t, readme) {
 		if b.language != "go" {

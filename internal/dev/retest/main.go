@@ -1,10 +1,11 @@
-// Command retest runs go test, and runs the packages that fail a second time. It is for the gate: a test that fails
-// now and then does not stop it, and is not hidden either.
+// Command retest runs go test, and runs the packages that fail a second time.
+// It is for the gate: a test that fails now and then does not stop it, and is
+// not hidden either.
 //
 //	go run ./internal/dev/retest go test -race ./...
 //
-// The last argument is the packages. The output is that of go test, followed by one line for each test that has
-// failed and then passed:
+// The last argument is the packages. The output is that of go test, followed by
+// one line for each test that has failed and then passed:
 //
 //	FLAKY example.com/chat TestReady
 //
@@ -67,11 +68,13 @@ func runTests(command []string, out io.Writer) (output string, err error) {
 var (
 	// packageResult is the line that ends the output of a package.
 	packageResult = regexp.MustCompile(`^(ok  |FAIL)\t(\S+)`)
-	// failedTest is the line of a test that has failed, or that was running at a timeout.
+	// failedTest is the line of a test that has failed, or that was running at
+	// a timeout.
 	failedTest = regexp.MustCompile(`^(?:--- FAIL: |\t\t)([A-Z]\S*) \(`)
 )
 
-// parseResults reads the output of go test. failed contains the names of the tests that have failed, by package.
+// parseResults reads the output of go test. failed contains the names of the
+// tests that have failed, by package.
 func parseResults(output string) (failed map[string][]string, passed map[string]bool) {
 	failed, passed = map[string][]string{}, map[string]bool{}
 	var tests []string

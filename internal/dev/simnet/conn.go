@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// pipeCapacity is the number of unread bytes in one direction of a connection at which Write blocks.
+// pipeCapacity is the number of unread bytes in one direction of a connection
+// at which Write blocks.
 const pipeCapacity = 256 << 10
 
 // pipe is one direction of a connection.
@@ -50,8 +51,9 @@ func (p *pipe) write(b []byte, byteTime, delay time.Duration) int {
 	return n
 }
 
-// read removes bytes that have arrived. If there are none, n is 0 and untilArrival is the time until the next
-// bytes arrive, or 0 if the pipe is empty.
+// read removes bytes that have arrived. If there are none, n is 0 and
+// untilArrival is the time until the next bytes arrive, or 0 if the pipe is
+// empty.
 func (p *pipe) read(b []byte) (n int, untilArrival time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -102,7 +104,8 @@ func (n *Net) newConn(local, remote string, in, out *pipe) *conn {
 	return c
 }
 
-// Read returns data that has arrived. While the link is cut, it returns neither data nor io.EOF.
+// Read returns data that has arrived. While the link is cut, it returns neither
+// data nor io.EOF.
 func (c *conn) Read(b []byte) (int, error) {
 	for {
 		link, linksChanged := c.net.linkState(string(c.remote), string(c.local))
@@ -137,8 +140,8 @@ func (c *conn) Read(b []byte) (int, error) {
 	}
 }
 
-// timerDuration returns the time until the next data arrives or until the deadline, whichever is earlier. It is an
-// hour if there is neither.
+// timerDuration returns the time until the next data arrives or until the
+// deadline, whichever is earlier. It is an hour if there is neither.
 func timerDuration(untilArrival time.Duration, deadline time.Time) time.Duration {
 	d := time.Hour
 	if untilArrival > 0 {
@@ -197,7 +200,8 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// currentDeadline returns one of the two deadlines, and a channel that is closed when a deadline changes.
+// currentDeadline returns one of the two deadlines, and a channel that is
+// closed when a deadline changes.
 func (c *conn) currentDeadline(deadline *time.Time) (time.Time, <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

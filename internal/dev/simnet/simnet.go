@@ -1,5 +1,6 @@
-// Package simnet simulates a network for tests of several nodes in one testing/synctest bubble. Its links have a
-// delay and a bandwidth and can be cut, and its connections can be reset.
+// Package simnet simulates a network for tests of several nodes in one
+// testing/synctest bubble. Its links have a delay and a bandwidth and can be
+// cut, and its connections can be reset.
 package simnet
 
 import (
@@ -11,7 +12,8 @@ import (
 	"time"
 )
 
-// Net connects hosts. The name of a host is the address that others dial. It is safe for concurrent use.
+// Net connects hosts. The name of a host is the address that others dial. It is
+// safe for concurrent use.
 type Net struct {
 	delay time.Duration
 
@@ -40,18 +42,21 @@ func New(delay time.Duration) *Net {
 	}
 }
 
-// Cut interrupts both directions between two hosts. As with TCP, no bytes are lost: they arrive after Heal, unless
-// Reset has closed the connections. Dials wait for Heal or the end of their context.
+// Cut interrupts both directions between two hosts. As with TCP, no bytes are
+// lost: they arrive after Heal, unless Reset has closed the connections. Dials
+// wait for Heal or the end of their context.
 func (n *Net) Cut(a, b string) { n.setBothWays(cut, a, b) }
 
-// CutOneWay interrupts only the direction from a to b. Dials between them wait in both directions.
+// CutOneWay interrupts only the direction from a to b. Dials between them wait
+// in both directions.
 func (n *Net) CutOneWay(a, b string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.setLinksLocked(cut, [2]string{a, b})
 }
 
-// Refuse makes dials between two hosts fail at once. Existing connections continue to work.
+// Refuse makes dials between two hosts fail at once. Existing connections
+// continue to work.
 func (n *Net) Refuse(a, b string) { n.setBothWays(refused, a, b) }
 
 // Heal ends the effects of Cut, CutOneWay and Refuse between two hosts.
@@ -86,8 +91,8 @@ func (n *Net) Reset(a, b string) {
 	}
 }
 
-// Blackhole makes all existing connections between two hosts lose their data without an error, for good. New
-// connections work.
+// Blackhole makes all existing connections between two hosts lose their data
+// without an error, for good. New connections work.
 func (n *Net) Blackhole(a, b string) {
 	for _, c := range n.connsBetween(a, b) {
 		c.blackholed.Store(true)
@@ -118,7 +123,8 @@ type Addr string
 func (Addr) Network() string  { return "sim" }
 func (a Addr) String() string { return string(a) }
 
-// Listen returns a listener for connections to a host. It replaces an earlier listener of the host.
+// Listen returns a listener for connections to a host. It replaces an earlier
+// listener of the host.
 func (n *Net) Listen(host string) net.Listener {
 	l := &listener{net: n, host: host, accepted: make(chan net.Conn), closed: make(chan struct{})}
 	n.mu.Lock()
@@ -127,7 +133,8 @@ func (n *Net) Listen(host string) net.Listener {
 	return l
 }
 
-// Dialer returns the dial function of a host. Dials fail with syscall.ECONNREFUSED if no listener accepts them.
+// Dialer returns the dial function of a host. Dials fail with
+// syscall.ECONNREFUSED if no listener accepts them.
 func (n *Net) Dialer(from string) func(ctx context.Context, to string) (net.Conn, error) {
 	return func(ctx context.Context, to string) (net.Conn, error) {
 		for {

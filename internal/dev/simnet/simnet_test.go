@@ -31,8 +31,8 @@ func connect(t *testing.T, n *Net) (a, b net.Conn) {
 	return a, <-accepted
 }
 
-// travelTime returns how long a byte takes from one end to the other. It is 0 if the byte does not arrive within a
-// minute.
+// travelTime returns how long a byte takes from one end to the other. It is 0
+// if the byte does not arrive within a minute.
 func travelTime(t *testing.T, from, to net.Conn) time.Duration {
 	t.Helper()
 	start := time.Now()
@@ -98,7 +98,8 @@ func TestNet_LinkStates(t *testing.T) {
 	}
 }
 
-// Data that is sent while the link is cut arrives after HealAll, followed by the end of the connection.
+// Data that is sent while the link is cut arrives after HealAll, followed by
+// the end of the connection.
 func TestNet_CutLosesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(0)
@@ -118,7 +119,8 @@ func TestNet_CutLosesNothing(t *testing.T) {
 	})
 }
 
-// TestConn_WriteDeadline writes more than a connection stores, while the other end does not read.
+// TestConn_WriteDeadline writes more than a connection stores, while the other
+// end does not read.
 func TestConn_WriteDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := connect(t, New(0))

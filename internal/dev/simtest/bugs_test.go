@@ -12,9 +12,10 @@ import (
 
 var bugs = flag.Bool("bugs", false, "run TestSimulation_FindsBugs, which compiles the nodes once for each bug")
 
-// TestSimulation_FindsBugs brings back defects that the nodes once had, and expects that TestSimulation finds them. Each
-// defect is a change of one source file, which the go command compiles in the place of the real one: the nodes contain no
-// switch for it.
+// TestSimulation_FindsBugs brings back defects that the nodes once had, and
+// expects that TestSimulation finds them. Each defect is a change of one source
+// file, which the go command compiles in the place of the real one: the nodes
+// contain no switch for it.
 func TestSimulation_FindsBugs(t *testing.T) {
 	if !*bugs {
 		t.Skip("run it with -bugs")
@@ -22,7 +23,8 @@ func TestSimulation_FindsBugs(t *testing.T) {
 	const (
 		serverID = `return nodeID + "/" + instance`
 		probeOld = `running, err := m.probeServer(ctx, old)`
-		callOld  = `running, err := m.options.Peers.Probe(ctx, old.ID, old.Address)` // fails if old is the leader itself
+		// fails if old is the leader itself
+		callOld  = `running, err := m.options.Peers.Probe(ctx, old.ID, old.Address)`
 		isSafe   = `case !isSafeWithout(servers, departing, needed) || !hasSuccessor:`
 		isMarked = `if r.ServerID == n.ServerID {`
 	)
@@ -49,7 +51,8 @@ func TestSimulation_FindsBugs(t *testing.T) {
 	}
 }
 
-// replaceCode writes a file for the option -overlay of the go command, with a changed copy of a source file.
+// replaceCode writes a file for the option -overlay of the go command, with a
+// changed copy of a source file.
 func replaceCode(t *testing.T, file, code, replacement string) (overlay string) {
 	t.Helper()
 	path, err := filepath.Abs(filepath.Join("..", "..", "..", file))

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// history is the one history that all nodes of all clusters with one name must have. It receives what any node acknowledges
-// or returns, also nodes that the cluster later replaces. All messages are in one room.
+// history is the one history that all nodes of all clusters with one name must
+// have. It receives what any node acknowledges or returns, also nodes that the
+// cluster later replaces. All messages are in one room.
 type history struct {
 	start time.Time
 
@@ -24,7 +25,8 @@ func newHistory() *history {
 	return &history{start: time.Now(), texts: map[uint64]string{}, seqs: map[string]uint64{}, origins: map[uint64]string{}}
 }
 
-// maxViolations limits what one schedule reports: the first violation is usually the cause of the others.
+// maxViolations limits what one schedule reports: the first violation is
+// usually the cause of the others.
 const maxViolations = 5
 
 func (h *history) recordViolation(format string, args ...any) {
@@ -45,7 +47,8 @@ func (h *history) violated() bool {
 	return len(h.violations) > 0
 }
 
-// add checks a message that a node has returned: each sequence number has one text, and each text one sequence number.
+// add checks a message that a node has returned: each sequence number has one
+// text, and each text one sequence number.
 func (h *history) add(node string, seq uint64, text string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -14,14 +14,15 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// account sends all messages, to itself: this room exists in every cluster that a node may form.
+// account sends all messages, to itself: this room exists in every cluster that
+// a node may form.
 const account = "alice"
 
 // callTimeout limits one attempt of a client at one node.
 const callTimeout = time.Second
 
-// load is a number of clients that send and read messages. They use every node that runs, also those that the cluster has
-// replaced or refused.
+// load is a number of clients that send and read messages. They use every node
+// that runs, also those that the cluster has replaced or refused.
 type load struct {
 	history *history
 	seed    uint64
@@ -64,7 +65,8 @@ func (l *load) open(n *chattest.Node) {
 	}()
 }
 
-// close compares the messages of a node with the history a last time. The clients do not use the node afterwards.
+// close compares the messages of a node with the history a last time. The
+// clients do not use the node afterwards.
 func (l *load) close(n *chattest.Node) {
 	s := l.session(n)
 	if s == nil {
@@ -101,7 +103,8 @@ func (l *load) serves(n *chattest.Node) bool {
 	return s != nil && s.client.Load() != nil
 }
 
-// randomSession returns the access to a random node, or nil if the node has not yet served the account.
+// randomSession returns the access to a random node, or nil if the node has not
+// yet served the account.
 func (l *load) randomSession(r *rand.Rand) *session {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -114,7 +117,8 @@ func (l *load) randomSession(r *rand.Rand) *session {
 	return nil
 }
 
-// start starts clients. Each of them sends some messages quickly, and then pauses.
+// start starts clients. Each of them sends some messages quickly, and then
+// pauses.
 func (l *load) start(clients int) {
 	l.clients.Go(l.watchServers)
 	for i := range clients {
@@ -141,7 +145,8 @@ func (l *load) stop() {
 	}
 }
 
-// send sends a message until a node acknowledges it. All attempts have the same operation ID.
+// send sends a message until a node acknowledges it. All attempts have the same
+// operation ID.
 func (l *load) send(r *rand.Rand, text string) {
 	draft := client.Draft{Text: text}
 	for !l.stopped.Load() {
@@ -152,7 +157,8 @@ func (l *load) send(r *rand.Rand, text string) {
 	}
 }
 
-// trySend sends a message to one random node, and sometimes reads from it first.
+// trySend sends a message to one random node, and sometimes reads from it
+// first.
 func (l *load) trySend(r *rand.Rand, draft *client.Draft) bool {
 	l.calls.Add(1)
 	defer l.calls.Add(-1)
@@ -193,7 +199,8 @@ func (l *load) read(s *session) {
 	}
 }
 
-// compare compares all messages of a node with the history, and returns how many the node has.
+// compare compares all messages of a node with the history, and returns how
+// many the node has.
 func (l *load) compare(s *session) (messages uint64, err error) {
 	c := s.client.Load()
 	if c == nil {

@@ -12,8 +12,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// requests are the steps of an operator, with their weights. Each of them gets a random member. The operator makes them at any
-// time and in any order, and the cluster refuses some of them.
+// requests are the steps of an operator, with their weights. Each of them gets
+// a random member. The operator makes them at any time and in any order, and
+// the cluster refuses some of them.
 var requests = []weightedStep{
 	{3, func(s *simulation, n *chattest.Node) { s.remove(n) }},
 	{1, func(s *simulation, n *chattest.Node) { s.remove(n, s.randomMember()) }},
@@ -24,11 +25,12 @@ var requests = []weightedStep{
 	{2, func(s *simulation, _ *chattest.Node) { s.join(false) }},
 	{1, func(s *simulation, _ *chattest.Node) { s.join(true) }},
 	{2, (*simulation).replaceDead},
-	{1, func(s *simulation, _ *chattest.Node) { s.start(s.Nodes) }}, // also those that were removed, with their data
+	// also those that were removed, with their data
+	{1, func(s *simulation, _ *chattest.Node) { s.start(s.Nodes) }},
 }
 
-// request calls f with the access to the cluster through a random node that runs. The context often ends before the cluster has
-// finished the change.
+// request calls f with the access to the cluster through a random node that
+// runs. The context often ends before the cluster has finished the change.
 func (s *simulation) request(f func(context.Context, *chat.Cluster) error) error {
 	running := slices.DeleteFunc(slices.Clone(s.Nodes), func(n *chattest.Node) bool { return n.Node == nil })
 	if len(running) == 0 {
@@ -40,7 +42,8 @@ func (s *simulation) request(f func(context.Context, *chat.Cluster) error) error
 	return f(ctx, running[s.rng.IntN(len(running))].Cluster())
 }
 
-// remove removes members. In half of all cases in which the removal still continues, the leader fails.
+// remove removes members. In half of all cases in which the removal still
+// continues, the leader fails.
 func (s *simulation) remove(nodes ...*chattest.Node) {
 	ids := nodeIDs(nodes)
 	s.log("remove %v", ids)
@@ -52,8 +55,8 @@ func (s *simulation) remove(nodes ...*chattest.Node) {
 	s.recordRemoval(err, nodes...)
 }
 
-// recordRemoval updates the members after a request to remove some of them. If its result is unknown, the operator still wants
-// the removal.
+// recordRemoval updates the members after a request to remove some of them. If
+// its result is unknown, the operator still wants the removal.
 func (s *simulation) recordRemoval(err error, nodes ...*chattest.Node) {
 	if errors.Is(err, chat.ErrQuorumAtRisk) || errors.Is(err, chat.ErrNoSuchServer) || errors.Is(err, client.ErrNoLeader) {
 		return // nothing was changed
@@ -65,7 +68,8 @@ func (s *simulation) recordRemoval(err error, nodes ...*chattest.Node) {
 	s.members = rest
 	for _, n := range nodes {
 		isUnique := !slices.ContainsFunc(s.Nodes, func(o *chattest.Node) bool { return o != n && o.Options.NodeID == n.Options.NodeID })
-		s.removed[n] = err == nil && isUnique // the cluster may have removed another node with this ID
+		// the cluster may have removed another node with this ID
+		s.removed[n] = err == nil && isUnique
 		if err == nil && s.rng.IntN(2) == 0 {
 			s.retire(n) // the cluster does not need its disk any more
 		}
@@ -87,7 +91,8 @@ func (s *simulation) transfer(to *chattest.Node) {
 	s.log("transferred the leadership to %s: %v", id, err)
 }
 
-// leave ends a node that never returns, unless the cluster cannot do without it.
+// leave ends a node that never returns, unless the cluster cannot do without
+// it.
 func (s *simulation) leave(n *chattest.Node) {
 	if n.Node == nil {
 		return
@@ -99,8 +104,8 @@ func (s *simulation) leave(n *chattest.Node) {
 	s.recordRemoval(err, n)
 }
 
-// replaceDead loses a node with its disk, and adds one with another ID. The operator removes the old one before, afterwards, or
-// only at the end.
+// replaceDead loses a node with its disk, and adds one with another ID. The
+// operator removes the old one before, afterwards, or only at the end.
 func (s *simulation) replaceDead(n *chattest.Node) {
 	if n.Options.ReadReplica || !s.mayLoseDisk() {
 		return
@@ -120,7 +125,8 @@ func (s *simulation) replaceDead(n *chattest.Node) {
 	}
 }
 
-// correctServers repeats the requests whose result was unknown, as an operator does who reads the status of the cluster.
+// correctServers repeats the requests whose result was unknown, as an operator
+// does who reads the status of the cluster.
 func (s *simulation) correctServers() {
 	leader := s.leader()
 	if leader == nil {

@@ -11,8 +11,8 @@ import (
 	"example.com/chat/rpc/chattest"
 )
 
-// wrongServers returns how the servers of the cluster differ from the members, or "": 1, 2, 3 or 5 members vote, and nodes that
-// were removed know it.
+// wrongServers returns how the servers of the cluster differ from the members,
+// or "": 1, 2, 3 or 5 members vote, and nodes that were removed know it.
 func (s *simulation) wrongServers(leader cluster.Status) string {
 	for n, confirmed := range s.removed {
 		switch {
@@ -52,7 +52,8 @@ func describeServers(status cluster.Status) string {
 	return strings.Join(texts, ", ")
 }
 
-// watchServers checks each change that a leader makes to its servers: if most voters ran before, most voters run afterwards.
+// watchServers checks each change that a leader makes to its servers: if most
+// voters ran before, most voters run afterwards.
 func (l *load) watchServers() {
 	before := map[*session]cluster.Status{}
 	for !l.stopped.Load() {
@@ -94,7 +95,8 @@ func hasQuorum(status cluster.Status, running map[string]bool) bool {
 	return n > status.Voters/2
 }
 
-// failVoters ends as many voters of a stable cluster as it tolerates, and expects that it accepts messages.
+// failVoters ends as many voters of a stable cluster as it tolerates, and
+// expects that it accepts messages.
 func (s *simulation) failVoters() {
 	leader := s.leader()
 	if leader == nil {

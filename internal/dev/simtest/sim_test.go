@@ -1,9 +1,10 @@
-// Package simtest runs clusters of whole nodes through random schedules, in fake time. The network fails, nodes crash, and
-// operators add, remove and replace nodes, change their addresses and lose their disks. Meanwhile clients use all nodes, and
-// all nodes together must have one history.
+// Package simtest runs clusters of whole nodes through random schedules, in
+// fake time. The network fails, nodes crash, and operators add, remove and
+// replace nodes, change their addresses and lose their disks. Meanwhile clients
+// use all nodes, and all nodes together must have one history.
 //
-// A schedule follows from its seed, except for the order in which Go runs goroutines. This repeats one of them, with its
-// steps:
+// A schedule follows from its seed, except for the order in which Go runs
+// goroutines. This repeats one of them, with its steps:
 //
 //	go test ./internal/dev/simtest -run 'TestSimulation/faults/seed_17$' -seeds 18 -v
 package simtest
@@ -35,17 +36,25 @@ type simulation struct {
 	load    *load
 	steps   []string // for people
 
-	members []*chattest.Node        // one for each node ID: the nodes that the operator wants in the cluster
-	removed map[*chattest.Node]bool // nodes that the operator has removed; true if the cluster has confirmed that
+	// one for each node ID: the nodes that the operator wants in the cluster
+	members []*chattest.Node
+	// nodes that the operator has removed; true if the cluster has confirmed
+	// that
+	removed map[*chattest.Node]bool
 	retired map[*chattest.Node]bool // nodes that never start again
-	lost    int                     // voters that have lost their disk or were replaced since the cluster was stable
-	hosts   int                     // hosts that nodes have moved to
+	// voters that have lost their disk or were replaced since the cluster was
+	// stable
+	lost  int
+	hosts int // hosts that nodes have moved to
 }
 
-// schedules are what TestSimulation runs. Each of those after the first two repeats one situation that was dangerous once.
+// schedules are what TestSimulation runs. Each of those after the first two
+// repeats one situation that was dangerous once.
 var schedules = []struct {
-	name     string
-	founders []int // number of nodes that form the cluster, in turns; two others join one that has formed it alone
+	name string
+	// number of nodes that form the cluster, in turns; two others join one that
+	// has formed it alone
+	founders []int
 	run      func(*simulation)
 }{
 	{"faults", []int{1, 3, 5}, (*simulation).runFaults},
@@ -55,9 +64,11 @@ var schedules = []struct {
 	{"founders", []int{1}, (*simulation).runFounders},
 }
 
-// TestSimulation runs random schedules. At any time, no two nodes return different messages under one sequence number, no
-// linearizable read is stale, and no living server is replaced. After the faults the cluster accepts messages again, and
-// each server has every acknowledged message exactly once, in the same order.
+// TestSimulation runs random schedules. At any time, no two nodes return
+// different messages under one sequence number, no linearizable read is stale,
+// and no living server is replaced. After the faults the cluster accepts
+// messages again, and each server has every acknowledged message exactly once,
+// in the same order.
 func TestSimulation(t *testing.T) {
 	for i, schedule := range schedules {
 		n := *seeds
@@ -77,8 +88,9 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// firstMessages are sent before other nodes join the node that forms a cluster alone. They are more than the leader
-// sends in one call, so that a new node first learns of a cluster without the others.
+// firstMessages are sent before other nodes join the node that forms a cluster
+// alone. They are more than the leader sends in one call, so that a new node
+// first learns of a cluster without the others.
 const firstMessages = 150
 
 // simulate runs a schedule on a new cluster of at least three nodes.
@@ -98,7 +110,9 @@ func simulate(t *testing.T, seed uint64, founders int, schedule func(*simulation
 		s.load.open(n)
 	}
 	if alone {
-		r := rand.New(rand.NewPCG(seed, 0)) // not s.rng, because send uses a number of random values that depends on the time
+		// not s.rng, because send uses a number of random values that depends
+		// on the time
+		r := rand.New(rand.NewPCG(seed, 0))
 		for i := range firstMessages {
 			s.load.send(r, fmt.Sprint("first ", i))
 		}
@@ -148,12 +162,14 @@ func (s *simulation) runReplacements() {
 	s.rounds(2, func() { s.replace(s.randomMember()) })
 }
 
-// runFounders empties the disk of the node that has formed the cluster alone, which then joins it.
+// runFounders empties the disk of the node that has formed the cluster alone,
+// which then joins it.
 func (s *simulation) runFounders() {
 	s.rounds(2, func() { s.loseDisk(s.members[0]) })
 }
 
-// rounds disturbs the cluster and then waits until it is stable, until there is a violation.
+// rounds disturbs the cluster and then waits until it is stable, until there is
+// a violation.
 func (s *simulation) rounds(n int, disturb func()) {
 	for range n {
 		if s.history.violated() {
@@ -165,15 +181,18 @@ func (s *simulation) rounds(n int, disturb func()) {
 }
 
 const (
-	// stableWithin is how long a cluster without faults may take to become stable, and equalWithin how long until all
-	// servers have applied the same entries, without clients.
+	// stableWithin is how long a cluster without faults may take to become
+	// stable, and equalWithin how long until all servers have applied the same
+	// entries, without clients.
 	stableWithin = 3 * time.Minute
 	equalWithin  = time.Minute
-	// availableWithin is how long a cluster without a minority of its voters may refuse messages. Clients pause for 12 s.
+	// availableWithin is how long a cluster without a minority of its voters
+	// may refuse messages. Clients pause for 12 s.
 	availableWithin = 30 * time.Second
 )
 
-// settle ends all faults. The cluster must accept messages again, and all its servers must have all messages.
+// settle ends all faults. The cluster must accept messages again, and all its
+// servers must have all messages.
 func (s *simulation) settle() {
 	s.log("heal the network, start all nodes")
 	s.Heal()
@@ -222,8 +241,10 @@ func (s *simulation) settle() {
 	}
 }
 
-// missing returns what the cluster lacks to be stable: the members are its only servers, have the right roles, follow the leader
-// and serve clients. When it returns "", members are these servers: the cluster has chosen between a node and its replacement.
+// missing returns what the cluster lacks to be stable: the members are its only
+// servers, have the right roles, follow the leader and serve clients. When it
+// returns "", members are these servers: the cluster has chosen between a node
+// and its replacement.
 func (s *simulation) missing() string {
 	leader := s.leader()
 	if leader == nil {
@@ -279,8 +300,9 @@ func (s *simulation) leader() (leader *chattest.Node) {
 	return leader
 }
 
-// limitRealTime ends the process and prints all goroutines if a schedule hangs. Fake time cannot detect that: it advances at full
-// speed while one goroutine waits forever.
+// limitRealTime ends the process and prints all goroutines if a schedule hangs.
+// Fake time cannot detect that: it advances at full speed while one goroutine
+// waits forever.
 func limitRealTime(schedule string) *time.Timer {
 	return time.AfterFunc(5*time.Minute, func() {
 		debug.SetTraceback("all")

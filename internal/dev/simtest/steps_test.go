@@ -10,7 +10,8 @@ import (
 	"example.com/chat/rpc/chattest"
 )
 
-// weightedStep is a step of a random schedule. do gets a random member, which is often the leader.
+// weightedStep is a step of a random schedule. do gets a random member, which
+// is often the leader.
 type weightedStep struct {
 	weight int
 	do     func(*simulation, *chattest.Node)
@@ -65,7 +66,8 @@ func (s *simulation) sleep(longest time.Duration) {
 	time.Sleep(time.Duration(s.rng.Int64N(int64(longest))))
 }
 
-// partition divides the nodes that run into two random groups, with first in one and second in the other.
+// partition divides the nodes that run into two random groups, with first in
+// one and second in the other.
 func (s *simulation) partition(first, second *chattest.Node) {
 	var groups [2][]string
 	for _, n := range s.Nodes {
@@ -143,7 +145,8 @@ func (s *simulation) start(nodes []*chattest.Node) {
 		}
 		s.log("start %s", n.Name)
 		if _, removed := s.removed[n]; removed {
-			n.Options.BootstrapExpect = 0 // it needs Seeds, because the servers that it knows may be gone
+			// it needs Seeds, because the servers that it knows may be gone
+			n.Options.BootstrapExpect = 0
 		}
 		if n.Options.BootstrapExpect != 1 {
 			n.Options.Seeds = s.addresses()
@@ -153,7 +156,8 @@ func (s *simulation) start(nodes []*chattest.Node) {
 	}
 }
 
-// addresses returns those of the members, for Options.Seeds, and one where no node runs: a node needs the address of another one.
+// addresses returns those of the members, for Options.Seeds, and one where no
+// node runs: a node needs the address of another one.
 func (s *simulation) addresses() []string {
 	addrs := []string{"spare.sim:8443"}
 	for _, n := range s.members {
@@ -181,7 +185,8 @@ func (s *simulation) add(id string, readReplica bool) *chattest.Node {
 	return n
 }
 
-// maxMembers limits the time that a schedule takes. One more than the highest number of voters is on standby.
+// maxMembers limits the time that a schedule takes. One more than the highest
+// number of voters is on standby.
 const maxMembers = 6
 
 // join adds a node with a new ID to the cluster.
@@ -199,8 +204,9 @@ func (s *simulation) join(readReplica bool) {
 	s.cutDuringCatchUp(n)
 }
 
-// mayLoseDisk reports whether one more voter may lose its disk. If a majority lost their disks before the cluster was
-// stable again, acknowledged messages would really be lost.
+// mayLoseDisk reports whether one more voter may lose its disk. If a majority
+// lost their disks before the cluster was stable again, acknowledged messages
+// would really be lost.
 func (s *simulation) mayLoseDisk() bool {
 	leader := s.leader()
 	if leader == nil || s.lost >= (min(leader.Status().Voters, neededVoters(s.members))-1)/2 {
@@ -210,7 +216,8 @@ func (s *simulation) mayLoseDisk() bool {
 	return true
 }
 
-// loseDisk starts a node again with an empty disk, and sometimes at another address.
+// loseDisk starts a node again with an empty disk, and sometimes at another
+// address.
 func (s *simulation) loseDisk(n *chattest.Node) {
 	if !s.mayLoseDisk() {
 		return
@@ -233,8 +240,9 @@ func (s *simulation) loseDisk(n *chattest.Node) {
 	s.cutDuringCatchUp(n)
 }
 
-// formSecondCluster starts the node that has formed the cluster alone with an empty disk and the same options, by mistake.
-// It must refuse clients once the other servers reach it.
+// formSecondCluster starts the node that has formed the cluster alone with an
+// empty disk and the same options, by mistake. It must refuse clients once the
+// other servers reach it.
 func (s *simulation) formSecondCluster(n *chattest.Node) {
 	s.log("%s forms a second cluster", n.Name)
 	s.Heal()
@@ -252,7 +260,8 @@ func (s *simulation) formSecondCluster(n *chattest.Node) {
 	n.Wipe()
 }
 
-// cutDuringCatchUp isolates a new server while it receives the log, in half of all cases.
+// cutDuringCatchUp isolates a new server while it receives the log, in half of
+// all cases.
 func (s *simulation) cutDuringCatchUp(n *chattest.Node) {
 	if s.rng.IntN(2) == 0 {
 		return
@@ -270,8 +279,8 @@ func (s *simulation) cutDuringCatchUp(n *chattest.Node) {
 	s.heal()
 }
 
-// replace starts an empty node with the ID of one that the others do not reach. The old one returns with its disk, and the
-// network fails again.
+// replace starts an empty node with the ID of one that the others do not reach.
+// The old one returns with its disk, and the network fails again.
 func (s *simulation) replace(old *chattest.Node) {
 	if !s.mayLoseDisk() {
 		return
@@ -297,11 +306,13 @@ func (s *simulation) replace(old *chattest.Node) {
 	s.heal()
 }
 
-// duplicate starts a second node with the ID of one that runs, in a stable cluster. The cluster must refuse the second one.
+// duplicate starts a second node with the ID of one that runs, in a stable
+// cluster. The cluster must refuse the second one.
 func (s *simulation) duplicate(n *chattest.Node) {
 	second := s.add(n.Options.NodeID, false)
 	s.log("%s starts with the ID of %s", second.Name, n.Name)
-	time.Sleep(10 * time.Second) // the cluster would replace a server that does not answer for as long
+	// the cluster would replace a server that does not answer for as long
+	time.Sleep(10 * time.Second)
 	s.sleep(10 * time.Second)
 	if l := s.leader(); l != nil {
 		for _, v := range l.Status().Servers {

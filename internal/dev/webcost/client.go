@@ -19,8 +19,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// protocol opens a subscription on a connection of its own, which lasts until ctx ends. subscribe returns after the first
-// frame.
+// protocol opens a subscription on a connection of its own, which lasts until
+// ctx ends. subscribe returns after the first frame.
 type protocol struct {
 	name      string
 	subscribe func(ctx context.Context, s *server, user string) error
@@ -114,7 +114,8 @@ func subscribeCentrifuge(ctx context.Context, s *server, user string) error {
 	return nil
 }
 
-// newSender returns a function with which users send messages to themselves over HTTP.
+// newSender returns a function with which users send messages to themselves
+// over HTTP.
 func newSender(s *server, contentType string) func(ctx context.Context, user string) error {
 	c := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: callers}}
 	return func(ctx context.Context, user string) error {

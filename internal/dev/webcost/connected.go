@@ -20,9 +20,11 @@ const (
 	payloadBytes = 200
 	sendInterval = 10 * time.Millisecond
 	sends        = 1000 // of signals, and of messages
-	// silentTime is a multiple of the intervals of chat's heartbeats and of centrifuge's pings.
+	// silentTime is a multiple of the intervals of chat's heartbeats and of
+	// centrifuge's pings.
 	silentTime = 25 * time.Second
-	// comparisonTime is the time after a change within which the nodes compare their states, which needs log entries.
+	// comparisonTime is the time after a change within which the nodes compare
+	// their states, which needs log entries.
 	comparisonTime = 65 * time.Second
 )
 
@@ -32,8 +34,9 @@ type system struct {
 	nodes int
 	// createRoom creates the room whose first member is the user first.
 	createRoom func(ctx context.Context, serverOf func(user int) *server, first int) (room string, err error)
-	// connect subscribes a user to the messages and signals of a room and to the presence of its members, on a connection of its
-	// own. next returns the bytes of the next frame.
+	// connect subscribes a user to the messages and signals of a room and to
+	// the presence of its members, on a connection of its own. next returns the
+	// bytes of the next frame.
 	connect func(ctx context.Context, s *server, user int, room string) (next func() ([]byte, error), err error)
 	send    func(ctx context.Context, s *server, user int, room, payload string, isSignal bool) error
 }
@@ -45,7 +48,8 @@ var systems = []system{
 	{"centrifuge", 1, createChannel, connectCentrifuge, sendToCentrifuge},
 }
 
-// measureConnected prints a Markdown table with a row for each system. Processor times are those of the busiest node.
+// measureConnected prints a Markdown table with a row for each system.
+// Processor times are those of the busiest node.
 func measureConnected(out io.Writer, users int) error {
 	if users%roomSize != 0 {
 		return fmt.Errorf("-connected %d: must be a multiple of %d", users, roomSize)
@@ -104,8 +108,8 @@ func (r *connectedRun) measure() (err error) {
 
 func (r *connectedRun) serverOf(i int) *server { return r.servers[i%len(r.servers)] }
 
-// connectUsers connects the users evenly during silentTime, because heartbeats cost less if many are due at once. It calls fail
-// when a connection ends.
+// connectUsers connects the users evenly during silentTime, because heartbeats
+// cost less if many are due at once. It calls fail when a connection ends.
 func (r *connectedRun) connectUsers(ctx context.Context, fail func(error)) error {
 	users, start := len(r.rooms)*roomSize, time.Now()
 	return forEach(users, func(i int) error {
@@ -146,7 +150,8 @@ func (r *connectedRun) countLogEntries() error {
 	return err
 }
 
-// measureDelays sends to one room after the other, without waiting for the answers. It fails if a delivery is missing.
+// measureDelays sends to one room after the other, without waiting for the
+// answers. It fails if a delivery is missing.
 func (r *connectedRun) measureDelays(ctx context.Context, isSignal bool) error {
 	var group errgroup.Group
 	start := time.Now()

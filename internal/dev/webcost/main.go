@@ -1,14 +1,17 @@
-// Command webcost measures what clients of package web cost a node, beside gRPC clients and beside the library centrifuge: the
-// memory and processor time of an idle subscriber, and the processor time of a call.
+// Command webcost measures what clients of package web cost a node, beside gRPC
+// clients and beside the library centrifuge: the memory and processor time of
+// an idle subscriber, and the processor time of a call.
 //
 //	go -C internal/dev/webcost run .
 //
-// With -connected, it measures many clients that watch each other's presence and receive signals and messages. The file
-// ../loadgen/RESULTS.md describes this work.
+// With -connected, it measures many clients that watch each other's presence
+// and receive signals and messages. The file ../loadgen/RESULTS.md describes
+// this work.
 //
 //	go -C internal/dev/webcost run . -connected 10000
 //
-// Only the figures of one run can be compared. It is a module of its own, so that centrifuge is no dependency of users.
+// Only the figures of one run can be compared. It is a module of its own, so
+// that centrifuge is no dependency of users.
 package main
 
 import (
@@ -26,7 +29,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// settleTime is the time after which the memory of new connections is stable. Heartbeats are sent every 5 s.
+// settleTime is the time after which the memory of new connections is stable.
+// Heartbeats are sent every 5 s.
 const settleTime = 6 * time.Second
 
 func main() {
@@ -69,7 +73,8 @@ func measureSubscribers(out io.Writer, p protocol, n int, idleTime time.Duration
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	send := newSender(s, "application/json")
-	if err := forEach(n, func(i int) error { return send(ctx, userName(i)) }); err != nil { // creates the accounts
+	// creates the accounts
+	if err := forEach(n, func(i int) error { return send(ctx, userName(i)) }); err != nil {
 		return err
 	}
 	before, err := s.usage()
@@ -115,7 +120,8 @@ type server struct {
 	stdin              io.Closer // the process ends after it is closed
 }
 
-// startCluster starts n servers, which are voters when it returns. After an error, it returns those that have started.
+// startCluster starts n servers, which are voters when it returns. After an
+// error, it returns those that have started.
 func startCluster(n int) (servers []*server, err error) {
 	for seed := ""; len(servers) < n; seed = servers[0].grpcAddr {
 		s, err := startServer("-seed", seed)
@@ -160,7 +166,8 @@ func (s *server) stop() error { return errors.Join(s.stdin.Close(), s.process.Wa
 
 func (s *server) usage() (u usage, err error) { return u, s.getJSON("/usage", &u) }
 
-// settledUsage is usage after three garbage collections. Each of them halves the stacks that were large for a moment.
+// settledUsage is usage after three garbage collections. Each of them halves
+// the stacks that were large for a moment.
 func (s *server) settledUsage() (u usage, err error) {
 	for i := 0; i < 3 && err == nil; i++ {
 		u, err = s.usage()
@@ -168,7 +175,8 @@ func (s *server) settledUsage() (u usage, err error) {
 	return u, err
 }
 
-// quickUsage is usage without a garbage collection, which would count as processor time.
+// quickUsage is usage without a garbage collection, which would count as
+// processor time.
 func (s *server) quickUsage() (u usage, err error) { return u, s.getJSON("/usage?quick", &u) }
 
 func (s *server) getJSON(path string, result any) error {

@@ -23,8 +23,9 @@ import (
 	"example.com/chat/rpc/web"
 )
 
-// runServer runs a node and a centrifuge server until the standard input ends. It prints the addresses for gRPC and HTTP.
-// Without a seed, the node forms a cluster.
+// runServer runs a node and a centrifuge server until the standard input ends.
+// It prints the addresses for gRPC and HTTP. Without a seed, the node forms a
+// cluster.
 func runServer(seed string) error {
 	dir, err := os.MkdirTemp("", "webcost-")
 	if err != nil {

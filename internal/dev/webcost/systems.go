@@ -20,7 +20,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// callClient makes the calls of all systems, so that only the subscriptions differ.
+// callClient makes the calls of all systems, so that only the subscriptions
+// differ.
 var callClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: callers}}
 
 // callChat repeats a failed call, because a busy machine can cause an election.
@@ -72,7 +73,8 @@ func newSubscribeRequest(user int) *chatpb.SubscribeRequest {
 }
 
 func connectGRPC(ctx context.Context, s *server, user int, _ string) (func() ([]byte, error), error) {
-	// The window is static as in package client. Otherwise gRPC answers each frame with a ping.
+	// The window is static as in package client. Otherwise gRPC answers each
+	// frame with a ping.
 	conn, err := grpc.NewClient(s.grpcAddr, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithStaticStreamWindowSize(1<<20))
 	if err != nil {
 		return nil, err
@@ -91,7 +93,8 @@ func connectGRPC(ctx context.Context, s *server, user int, _ string) (func() ([]
 	}, err
 }
 
-// connectHTTP uses the Connect protocol, in which a byte of flags and the length precede each message.
+// connectHTTP uses the Connect protocol, in which a byte of flags and the
+// length precede each message.
 func connectHTTP(ctx context.Context, s *server, user int, _ string) (func() ([]byte, error), error) {
 	data, err := proto.Marshal(newSubscribeRequest(user))
 	if err != nil {

@@ -1,7 +1,8 @@
 //go:build unix
 
-// Command chatserver is plainserver with a chat node. It measures the idle node for the duration -idle, prints a JSON line
-// with the result, and runs until it receives a line on standard input.
+// Command chatserver is plainserver with a chat node. It measures the idle node
+// for the duration -idle, prints a JSON line with the result, and runs until it
+// receives a line on standard input.
 package main
 
 import (
@@ -24,8 +25,10 @@ import (
 
 // idleCost is the output.
 type idleCost struct {
-	Goroutines int     `json:"goroutines"`  // without those of the program before chat
-	HeapMiB    float64 `json:"heap_mib"`    // in use after a garbage collection, without that of the program before chat
+	Goroutines int `json:"goroutines"` // without those of the program before chat
+	// in use after a garbage collection, without that of the program before
+	// chat
+	HeapMiB    float64 `json:"heap_mib"`
 	RSSMiB     float64 `json:"rss_mib"`     // highest value of the process
 	CPUPercent float64 `json:"cpu_percent"` // of one core
 }

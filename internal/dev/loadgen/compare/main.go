@@ -1,12 +1,14 @@
-// Command compare measures three nodes of this module, of an earlier version of it, of NATS JetStream and of etcd,
-// one after the other, and prints a Markdown table with the medians and the ratios.
+// Command compare measures three nodes of this module, of an earlier version of
+// it, of NATS JetStream and of etcd, one after the other, and prints a Markdown
+// table with the medians and the ratios.
 //
 //	go run ./internal/dev/loadgen/compare -reps 3 -dir /disk/to/measure
 //	go run ./internal/dev/loadgen/compare -only send -before /path/to/earlier/checkout
 //	go run ./internal/dev/loadgen/compare -only send,stream -etcd=false -raw lines.json
 //	go run ./internal/dev/loadgen/compare -only load -messages 10000000
 //
-// It builds all load generators first. Those for NATS and etcd are in the module ../peers.
+// It builds all load generators first. Those for NATS and etcd are in the
+// module ../peers.
 package main
 
 import (
@@ -127,7 +129,8 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (err error
 	return err
 }
 
-// findPrograms returns the programs to compare. The first one is that of this module.
+// findPrograms returns the programs to compare. The first one is that of this
+// module.
 func findPrograms(ctx context.Context, before string, etcd bool) ([]program, error) {
 	list := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "example.com/chat")
 	output, err := list.Output()
@@ -173,7 +176,8 @@ type result struct {
 	Extra map[string]float64 `json:"extra"`
 }
 
-// measure runs a workload with each program and appends the results. Each repetition begins with another program.
+// measure runs a workload with each program and appends the results. Each
+// repetition begins with another program.
 func (c *comparison) measure(ctx context.Context, w *workload, repetition int) error {
 	results := make([]*result, len(c.programs))
 	for k := range c.programs {
@@ -216,7 +220,8 @@ func (c *comparison) runProgram(ctx context.Context, p program, args []string) (
 	return line, errors.Join(err, os.RemoveAll(data))
 }
 
-// findFreePorts returns the first of 13 consecutive free ports, which the load generators of NATS and etcd need.
+// findFreePorts returns the first of 13 consecutive free ports, which the load
+// generators of NATS and etcd need.
 func findFreePorts() (int, error) {
 next:
 	for first := 14220; first < 32000; first += 20 {

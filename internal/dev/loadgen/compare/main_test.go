@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestFormatTable_Medians expects the median of the ratios, which is not the ratio of the medians, and empty cells
-// for a program that did not take part.
+// TestFormatTable_Medians expects the median of the ratios, which is not the
+// ratio of the medians, and empty cells for a program that did not take part.
 func TestFormatTable_Medians(t *testing.T) {
 	programs := []program{{name: "chat"}, {name: "NATS"}, {name: "etcd"}}
 	w := &workload{title: "64 senders", metrics: []metric{opsMetric("sends/s")}}
@@ -33,7 +33,8 @@ func TestFormatNumber(t *testing.T) {
 	}
 }
 
-// TestWorkloads_Arguments expects that every profile has arguments for chat and for NATS.
+// TestWorkloads_Arguments expects that every profile has arguments for chat and
+// for NATS.
 func TestWorkloads_Arguments(t *testing.T) {
 	c := comparison{messages: 10, rounds: 2}
 	workloads, err := c.workloads(strings.Split("send,stream,deliver,fanout,failover,load", ","))

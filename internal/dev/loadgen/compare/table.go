@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// workload is what all programs do in turn. It fills one line of the table for each metric.
+// workload is what all programs do in turn. It fills one line of the table for
+// each metric.
 type workload struct {
 	title   string
 	args    map[string][]string // by system; a system without arguments does not take part
@@ -32,9 +33,11 @@ func extraValue(name string) func(*result) float64 {
 	return func(r *result) float64 { return r.Extra[name] }
 }
 
-// workloads returns the workloads of the given profiles. NATS deduplicates messages, because chat does, and syncs
-// each message to disk except in stream. In send, each node is a process of its own, as in production: in one process, a
-// goroutine that waits for the disk keeps one of the few processors of the Go runtime from the other nodes for a moment.
+// workloads returns the workloads of the given profiles. NATS deduplicates
+// messages, because chat does, and syncs each message to disk except in stream.
+// In send, each node is a process of its own, as in production: in one process,
+// a goroutine that waits for the disk keeps one of the few processors of the Go
+// runtime from the other nodes for a moment.
 func (c *comparison) workloads(profiles []string) (workloads []*workload, err error) {
 	duration := c.duration.String()
 	for _, profile := range profiles {
@@ -95,8 +98,9 @@ func (c *comparison) workloads(profiles []string) (workloads []*workload, err er
 	return workloads, nil
 }
 
-// formatTable returns a Markdown table: for each metric the median of each program, and the median over the
-// repetitions of the ratio of the first program to each other one.
+// formatTable returns a Markdown table: for each metric the median of each
+// program, and the median over the repetitions of the ratio of the first
+// program to each other one.
 func formatTable(programs []program, workloads []*workload) string {
 	var b strings.Builder
 	b.WriteString("| workload |")
@@ -132,7 +136,8 @@ func (w *workload) values(m metric, program int) (values []float64) {
 	return values
 }
 
-// ratios returns the metric of the first program divided by that of another one, for each repetition.
+// ratios returns the metric of the first program divided by that of another
+// one, for each repetition.
 func (w *workload) ratios(m metric, program int) (ratios []float64) {
 	for _, results := range w.results {
 		if a, b := results[0], results[program]; a != nil && b != nil && m.value(b) > 0 {
@@ -151,7 +156,8 @@ func median(values []float64) float64 {
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
-// formatNumber returns three digits or an integer, and nothing for a negative number, which stands for a missing one.
+// formatNumber returns three digits or an integer, and nothing for a negative
+// number, which stands for a missing one.
 func formatNumber(v float64) string {
 	switch {
 	case v < 0:

@@ -1,5 +1,5 @@
-// Package bench contains what the load generators for NATS and etcd share. The JSON lines have the same fields as those of
-// loadgen.
+// Package bench contains what the load generators for NATS and etcd share. The
+// JSON lines have the same fields as those of loadgen.
 package bench
 
 import (
@@ -32,8 +32,8 @@ func (r Result) Print() {
 	fmt.Fprintln(os.Stdout, string(b))
 }
 
-// RunCallers calls f in concurrent loops, and measures the calls that begin and end within the duration d after the
-// warm-up.
+// RunCallers calls f in concurrent loops, and measures the calls that begin and
+// end within the duration d after the warm-up.
 func RunCallers(callers int, warm, d time.Duration, f func(caller, i int) error) Result {
 	var wg sync.WaitGroup
 	latencies := make([][]int64, callers)
@@ -74,7 +74,8 @@ func RunCallers(callers int, warm, d time.Duration, f func(caller, i int) error)
 	return r
 }
 
-// Summarize computes a Result from latencies in nanoseconds and the duration of the measurement.
+// Summarize computes a Result from latencies in nanoseconds and the duration of
+// the measurement.
 func Summarize(ns []int64, d time.Duration) Result {
 	sort.Slice(ns, func(i, j int) bool { return ns[i] < ns[j] })
 	r := Result{N: int64(len(ns)), Ops: float64(len(ns)) / d.Seconds(), Extra: map[string]float64{}}

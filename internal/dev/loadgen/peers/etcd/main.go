@@ -205,7 +205,8 @@ func main() {
 	os.Exit(0)
 }
 
-// runProcesses runs the modes that kill servers, which are processes of their own.
+// runProcesses runs the modes that kill servers, which are processes of their
+// own.
 func runProcesses(params map[string]any) {
 	var servers [3]*exec.Cmd
 	for i := range servers {

@@ -1,4 +1,5 @@
-// Command nats measures a cluster of three NATS servers with a JetStream stream that has three replicas on disk.
+// Command nats measures a cluster of three NATS servers with a JetStream stream
+// that has three replicas on disk.
 //
 //	go run ./nats -mode put -conc 64 -sync always
 package main
@@ -276,7 +277,8 @@ func main() {
 	os.Exit(0)
 }
 
-// runProcesses runs the modes that kill servers, which are processes of their own.
+// runProcesses runs the modes that kill servers, which are processes of their
+// own.
 func runProcesses(subjects []string, params map[string]any) {
 	var servers [3]*exec.Cmd
 	for i := range servers {
@@ -318,7 +320,8 @@ func runProcesses(subjects []string, params map[string]any) {
 		result.Print()
 		os.Exit(0)
 	}
-	// In load, store the messages, and measure memory, disk usage and the restart after kill -9 of all servers.
+	// In load, store the messages, and measure memory, disk usage and the
+	// restart after kill -9 of all servers.
 	t0 := time.Now()
 	for i := 0; i < *messages; i++ {
 		for js.PublishAsyncPending() > 5000 {

@@ -61,8 +61,8 @@ export type GetStatusResponse = Message<"chat.v1.GetStatusResponse"> & {
   appliedIndex: bigint;
 
   /**
-   * Whether the node is in the cluster, knows a leader, and has all data that was acknowledged
-   * before its start.
+   * Whether the node is in the cluster, knows a leader, and has all data that
+   * was acknowledged before its start.
    *
    * @generated from field: bool ready = 6;
    */
@@ -76,7 +76,8 @@ export type GetStatusResponse = Message<"chat.v1.GetStatusResponse"> & {
   detail: string;
 
   /**
-   * The servers of the latest raft configuration that the node knows. Only users get them.
+   * The servers of the latest raft configuration that the node knows. Only
+   * users get them.
    *
    * @generated from field: repeated chat.v1.Server servers = 8;
    */
@@ -128,28 +129,32 @@ export const GetSettingsResponseSchema: GenMessage<GetSettingsResponse> = /*@__P
   messageDesc(file_chat_v1_cluster, 3);
 
 /**
- * Settings apply to the whole cluster. A duration of 0 means that there is no limit.
+ * Settings apply to the whole cluster. A duration of 0 means that there is no
+ * limit.
  *
  * @generated from message chat.v1.Settings
  */
 export type Settings = Message<"chat.v1.Settings"> & {
   /**
-   * The time for which authors can edit their messages. The default is 24 hours.
+   * The time for which authors can edit their messages. The default is 24
+   * hours.
    *
    * @generated from field: google.protobuf.Duration edit_window = 1;
    */
   editWindow?: Duration | undefined;
 
   /**
-   * The time for which authors below MODERATOR can delete their messages. The default is 0.
+   * The time for which authors below MODERATOR can delete their messages. The
+   * default is 0.
    *
    * @generated from field: google.protobuf.Duration delete_window = 2;
    */
   deleteWindow?: Duration | undefined;
 
   /**
-   * The lifetime of messages in rooms without Rules.retention. It is no upper limit: the owner of a
-   * room can choose a longer one. The host program sets the default.
+   * The lifetime of messages in rooms without Rules.retention. It is no upper
+   * limit: the owner of a room can choose a longer one. The host program sets
+   * the default.
    *
    * @generated from field: google.protobuf.Duration retention = 3;
    */
@@ -163,7 +168,8 @@ export type Settings = Message<"chat.v1.Settings"> & {
   guestsAllowed: boolean;
 
   /**
-   * Whether Register is refused, so that only operators create accounts with passwords.
+   * Whether Register is refused, so that only operators create accounts with
+   * passwords.
    *
    * @generated from field: bool registration_closed = 5;
    */
@@ -199,7 +205,8 @@ export type Server = Message<"chat.v1.Server"> & {
   voter: boolean;
 
   /**
-   * Whether the server is up, according to gossip, which may be outdated by some seconds.
+   * Whether the server is up, according to gossip, which may be outdated by
+   * some seconds.
    *
    * @generated from field: bool alive = 4;
    */
@@ -271,9 +278,9 @@ export const RoleSchema: GenEnum<Role> = /*@__PURE__*/
  */
 export const ClusterService: GenService<{
   /**
-   * GetStatus returns the state of the answering node and, to users, the servers of the cluster.
-   * Nodes that have no leader, are draining or have failed answer too. The call never waits for a
-   * newer state.
+   * GetStatus returns the state of the answering node and, to users, the
+   * servers of the cluster. Nodes that have no leader, are draining or have
+   * failed answer too. The call never waits for a newer state.
    *
    * Callers: everyone. See AccountService for the definition of users.
    *
@@ -285,7 +292,8 @@ export const ClusterService: GenService<{
     output: typeof GetStatusResponseSchema;
   },
   /**
-   * GetSettings returns the settings that operators have chosen, as the answering node knows them.
+   * GetSettings returns the settings that operators have chosen, as the
+   * answering node knows them.
    *
    * Callers: everyone.
    *

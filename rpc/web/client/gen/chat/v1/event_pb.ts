@@ -27,8 +27,8 @@ export const file_chat_v1_event: GenFile = /*@__PURE__*/
  */
 export type ConnectRequest = Message<"chat.v1.ConnectRequest"> & {
   /**
-   * Messages to send. The sends of a stream are numbered from 1, in order. A frame has at most 1,024
-   * sends, and should have at most 1 MiB.
+   * Messages to send. The sends of a stream are numbered from 1, in order. A
+   * frame has at most 1,024 sends, and should have at most 1 MiB.
    *
    * @generated from field: repeated chat.v1.SendRequest sends = 1;
    */
@@ -54,15 +54,16 @@ export type ConnectResponse = Message<"chat.v1.ConnectResponse"> & {
   outcomes: SendOutcome[];
 
   /**
-   * The index of the last log entry that the node has applied, for the metadata "chat-index" of
-   * later calls.
+   * The index of the last log entry that the node has applied, for the metadata
+   * "chat-index" of later calls.
    *
    * @generated from field: uint64 index = 2;
    */
   index: bigint;
 
   /**
-   * The number of sends that may be without an outcome. Only set in the first frame.
+   * The number of sends that may be without an outcome. Only set in the first
+   * frame.
    *
    * @generated from field: uint32 max_in_flight = 3;
    */
@@ -161,28 +162,32 @@ export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/
  */
 export type SubscribeRequest = Message<"chat.v1.SubscribeRequest"> & {
   /**
-   * The position after which the stream starts. Empty to receive only new events.
+   * The position after which the stream starts. Empty to receive only new
+   * events.
    *
    * @generated from field: string cursor = 1;
    */
   cursor: string;
 
   /**
-   * The users whose presence the stream reports, at most 500. The first frame has the presence of each
-   * of them, as AccountService.BatchGetPresences returns it. Later frames have the changes, at most
-   * twice per second. A user without an account is found about a minute after its creation.
+   * The users whose presence the stream reports, at most 500. The first frame
+   * has the presence of each of them, as AccountService.BatchGetPresences
+   * returns it. Later frames have the changes, at most twice per second. A user
+   * without an account is found about a minute after its creation.
    *
-   * For up to 15 seconds after the restart of a node, a stream with a cursor omits the users who appear
-   * offline, because they may be reconnecting, too. Keep the last presence until another one arrives.
+   * For up to 15 seconds after the restart of a node, a stream with a cursor
+   * omits the users who appear offline, because they may be reconnecting, too.
+   * Keep the last presence until another one arrives.
    *
    * @generated from field: repeated string presence_users = 3;
    */
   presenceUsers: string[];
 
   /**
-   * The user does not look at this client at the moment, for example because its window is hidden. A
-   * user with any stream without away gets no push notifications on any device, so an app in the
-   * background must set it or end its stream.
+   * The user does not look at this client at the moment, for example because
+   * its window is hidden. A user with any stream without away gets no push
+   * notifications on any device, so an app in the background must set it or end
+   * its stream.
    *
    * @generated from field: bool away = 4;
    */
@@ -224,9 +229,9 @@ export type SubscribeResponse = Message<"chat.v1.SubscribeResponse"> & {
   cursor: string;
 
   /**
-   * Set if the cursor of the request was too old. The events between it and the cursor of this
-   * frame are then missing. ListMessages and ListRooms return the current state. This version never
-   * sets it, because it keeps all events.
+   * Set if the cursor of the request was too old. The events between it and the
+   * cursor of this frame are then missing. ListMessages and ListRooms return
+   * the current state. This version never sets it, because it keeps all events.
    *
    * @generated from field: chat.v1.Reset reset = 3;
    */
@@ -255,9 +260,10 @@ export const SubscribeResponseSchema: GenMessage<SubscribeResponse> = /*@__PURE_
   messageDesc(file_chat_v1_event, 5);
 
 /**
- * Signal is a short-lived notice. Unlike an event, it is lost if the client is not connected or reads
- * too slowly. Only the newest presence of each user always arrives. A signal of a kind that the
- * client does not know has no kind set. Clients must skip it.
+ * Signal is a short-lived notice. Unlike an event, it is lost if the client is
+ * not connected or reads too slowly. Only the newest presence of each user
+ * always arrives. A signal of a kind that the client does not know has no kind
+ * set. Clients must skip it.
  *
  * @generated from message chat.v1.Signal
  */
@@ -283,10 +289,11 @@ export type Signal = Message<"chat.v1.Signal"> & {
     case: "userSignal";
   } | {
     /**
-     * Another member has called MarkRead, in a room of up to 100 members or in one of its threads
-     * that the caller follows. It is omitted if one of the two users hides read markers, or blocks
-     * the other one. A new message moves the marker of its sender without a signal.
-     * RoomService.ListMembers returns the current markers, for example after a resumption.
+     * Another member has called MarkRead, in a room of up to 100 members or in
+     * one of its threads that the caller follows. It is omitted if one of the
+     * two users hides read markers, or blocks the other one. A new message
+     * moves the marker of its sender without a signal. RoomService.ListMembers
+     * returns the current markers, for example after a resumption.
      *
      * @generated from field: chat.v1.ReadMarker read_marker = 3;
      */
@@ -357,7 +364,8 @@ export type ReadMarker = Message<"chat.v1.ReadMarker"> & {
   user: string;
 
   /**
-   * The user has read the messages up to this sequence number. Keep the highest one.
+   * The user has read the messages up to this sequence number. Keep the highest
+   * one.
    *
    * @generated from field: uint64 seq = 3;
    */
@@ -381,9 +389,10 @@ export type SendSignalRequest = Message<"chat.v1.SendSignalRequest"> & {
   target?: Target | undefined;
 
   /**
-   * "typing", or a name that the clients agree on: 1 to 32 of the characters a-z, 0-9, ".", "_" and
-   * "-". Clients send "typing" every 3 seconds while the user writes. They show it for 6 seconds, or
-   * until a message of the user arrives.
+   * "typing", or a name that the clients agree on: 1 to 32 of the characters
+   * a-z, 0-9, ".", "_" and "-". Clients send "typing" every 3 seconds while the
+   * user writes. They show it for 6 seconds, or until a message of the user
+   * arrives.
    *
    * @generated from field: string name = 2;
    */
@@ -418,8 +427,8 @@ export const SendSignalResponseSchema: GenMessage<SendSignalResponse> = /*@__PUR
   messageDesc(file_chat_v1_event, 10);
 
 /**
- * Event is a change that concerns the caller. An event of a kind that the client does not know has
- * no kind set. Clients must skip it.
+ * Event is a change that concerns the caller. An event of a kind that the
+ * client does not know has no kind set. Clients must skip it.
  *
  * @generated from message chat.v1.Event
  */
@@ -441,8 +450,9 @@ export type Event = Message<"chat.v1.Event"> & {
    */
   kind: {
     /**
-     * A message in a room of the caller or in a thread that the caller follows, including the caller's
-     * own messages. Messages of blocked users are omitted, which leaves gaps in the sequence numbers.
+     * A message in a room of the caller or in a thread that the caller follows,
+     * including the caller's own messages. Messages of blocked users are
+     * omitted, which leaves gaps in the sequence numbers.
      *
      * @generated from field: chat.v1.Message message = 3;
      */
@@ -466,9 +476,10 @@ export type Event = Message<"chat.v1.Event"> & {
     case: "messagesHidden";
   } | {
     /**
-     * A message in a room of the caller was edited or deleted, or its reactions, its pin or the
-     * number of replies in its thread have changed. It is omitted for the messages of blocked users,
-     * and for messages that the caller has hidden.
+     * A message in a room of the caller was edited or deleted, or its
+     * reactions, its pin or the number of replies in its thread have changed.
+     * It is omitted for the messages of blocked users, and for messages that
+     * the caller has hidden.
      *
      * @generated from field: chat.v1.MessageChanged message_changed = 8;
      */
@@ -476,9 +487,10 @@ export type Event = Message<"chat.v1.Event"> & {
     case: "messageChanged";
   } | {
     /**
-     * The name, the rules or other fields of a room of the caller have changed. Invited users do not
-     * receive it. If the room is deleted, they receive member_changed with NONE about a minute later;
-     * until then, GetRoom and JoinRoom fail with NO_SUCH_ROOM.
+     * The name, the rules or other fields of a room of the caller have changed.
+     * Invited users do not receive it. If the room is deleted, they receive
+     * member_changed with NONE about a minute later; until then, GetRoom and
+     * JoinRoom fail with NO_SUCH_ROOM.
      *
      * @generated from field: chat.v1.RoomChanged room_changed = 10;
      */
@@ -486,9 +498,10 @@ export type Event = Message<"chat.v1.Event"> & {
     case: "roomChanged";
   } | {
     /**
-     * A user, possibly the caller, joined or left a room of the caller, was invited or banned, or
-     * has another role. The caller also receives this event for a room to which the caller is
-     * invited or from which the caller was removed.
+     * A user, possibly the caller, joined or left a room of the caller, was
+     * invited or banned, or has another role. The caller also receives this
+     * event for a room to which the caller is invited or from which the caller
+     * was removed.
      *
      * @generated from field: chat.v1.MemberChanged member_changed = 11;
      */
@@ -496,8 +509,8 @@ export type Event = Message<"chat.v1.Event"> & {
     case: "memberChanged";
   } | {
     /**
-     * The notification settings of the caller for a room have changed. For a thread, this includes
-     * that the caller has begun or stopped to follow it.
+     * The notification settings of the caller for a room have changed. For a
+     * thread, this includes that the caller has begun or stopped to follow it.
      *
      * @generated from field: chat.v1.SettingsChanged settings_changed = 12;
      */
@@ -513,7 +526,8 @@ export type Event = Message<"chat.v1.Event"> & {
     case: "accountChanged";
   } | {
     /**
-     * The caller has blocked a user or has ended a block. Clients list their messages again.
+     * The caller has blocked a user or has ended a block. Clients list their
+     * messages again.
      *
      * @generated from field: chat.v1.BlocksChanged blocks_changed = 14;
      */
@@ -537,7 +551,8 @@ export type Event = Message<"chat.v1.Event"> & {
     case: "accountDeleted";
   } | {
     /**
-     * Only for sinks: the sink has missed changes between the time of this event and the next event.
+     * Only for sinks: the sink has missed changes between the time of this
+     * event and the next event.
      *
      * @generated from field: chat.v1.EventsSkipped events_skipped = 32;
      */
@@ -565,17 +580,19 @@ export const EventSchema: GenMessage<Event> = /*@__PURE__*/
  */
 export type MessageChanged = Message<"chat.v1.MessageChanged"> & {
   /**
-   * The current state of the message, without own_reactions. Keep the stored own_reactions, unless
-   * user_reactions names the caller or the message is deleted.
+   * The current state of the message, without own_reactions. Keep the stored
+   * own_reactions, unless user_reactions names the caller or the message is
+   * deleted.
    *
    * @generated from field: chat.v1.Message message = 1;
    */
   message?: Message$1 | undefined;
 
   /**
-   * The current reactions of one user. A new event has the reactions of the user who has just added or
-   * removed one. A missed event, which arrives after a resumption, has the reactions of the caller, if
-   * the message has ever had a reaction and is not deleted.
+   * The current reactions of one user. A new event has the reactions of the
+   * user who has just added or removed one. A missed event, which arrives after
+   * a resumption, has the reactions of the caller, if the message has ever had
+   * a reaction and is not deleted.
    *
    * @generated from field: chat.v1.UserReactions user_reactions = 2;
    */
@@ -594,8 +611,9 @@ export const MessageChangedSchema: GenMessage<MessageChanged> = /*@__PURE__*/
  */
 export type RoomChanged = Message<"chat.v1.RoomChanged"> & {
   /**
-   * Without the fields that belong to the caller: peer, read_seq, unread, unread_mentions, role,
-   * inviter, last_message and notification_settings. Keep their stored values.
+   * Without the fields that belong to the caller: peer, read_seq, unread,
+   * unread_mentions, role, inviter, last_message and notification_settings.
+   * Keep their stored values.
    *
    * @generated from field: chat.v1.Room room = 1;
    */
@@ -619,7 +637,8 @@ export type MemberChanged = Message<"chat.v1.MemberChanged"> & {
   roomId: string;
 
   /**
-   * The current state, without read_seq. The role is NONE after the user has left.
+   * The current state, without read_seq. The role is NONE after the user has
+   * left.
    *
    * @generated from field: chat.v1.Member member = 2;
    */
@@ -749,67 +768,83 @@ export const ResetSchema: GenMessage<Reset> = /*@__PURE__*/
   messageDesc(file_chat_v1_event, 20);
 
 /**
- * EventService has the long-lived streams of a client: one for events, and one for messages to
- * send. It also sends signals. AccountService documents the rules for all methods.
+ * EventService has the long-lived streams of a client: one for events, and one
+ * for messages to send. It also sends signals. AccountService documents the
+ * rules for all methods.
  *
- * If a stream ends with DRAINING or NODE_REMOVED, the trailer metadata "chat-servers" has the
- * addresses of the servers of the cluster, as far as the node knows them. Continue on one of them.
+ * If a stream ends with DRAINING or NODE_REMOVED, the trailer metadata
+ * "chat-servers" has the addresses of the servers of the cluster, as far as the
+ * node knows them. Continue on one of them.
  *
  * @generated from service chat.v1.EventService
  */
 export const EventService: GenService<{
   /**
-   * Subscribe streams the events that concern the caller, in the order of the log. An event contains
-   * the changed object, such as a message or a member, in its current state. So it is harmless to get
-   * an object twice. A client keeps a correct copy with these rules:
+   * Subscribe streams the events that concern the caller, in the order of the
+   * log. An event contains the changed object, such as a message or a member,
+   * in its current state. So it is harmless to get an object twice. A client
+   * keeps a correct copy with these rules:
    *
-   *   - Replace the stored object, but keep the fields that events lack; see MessageChanged and
-   *     RoomChanged.
-   *   - After each member_changed for the caller, discard the room and its threads. Read them again if
-   *     the role is INVITED or higher, also if it is the same as before: the caller may have left and
-   *     joined again. Do the same for a thread after its settings_changed. These two events are also
-   *     the only notice of a new room or a newly followed thread.
-   *   - Call GetRoom if an event names an unknown room. A missed object is sent at the position of its
-   *     last change, so messages can precede the membership.
-   *   - Objects have no versions. Hold back events while you read a list, and apply them afterwards.
-   *     Do not store the objects in the responses of changes, which can be older than an event.
+   *   - Replace the stored object, but keep the fields that events lack; see
+   *     MessageChanged and RoomChanged.
+   *   - After each member_changed for the caller, discard the room and its
+   *     threads. Read them again if the role is INVITED or higher, also if it
+   *     is the same as before: the caller may have left and joined again. Do
+   *     the same for a thread after its settings_changed. These two events are
+   *     also the only notice of a new room or a newly followed thread.
+   *   - Call GetRoom if an event names an unknown room. A missed object is sent
+   *     at the position of its last change, so messages can precede the
+   *     membership.
+   *   - Objects have no versions. Hold back events while you read a list, and
+   *     apply them afterwards. Do not store the objects in the responses of
+   *     changes, which can be older than an event.
    *
-   * If the stream ends, the client can resume on any node with the last cursor that it has
-   * received. Cursors do not expire. The client then gets each new message once, and each other
-   * object that has changed since that position once, regardless of the number of changes. For a
-   * room that the caller has left, only the caller's own role is sent. For a room that the caller has
-   * left and joined again, only the events since then are sent. The same applies to a thread that the
-   * caller has stopped following.
+   * If the stream ends, the client can resume on any node with the last cursor
+   * that it has received. Cursors do not expire. The client then gets each new
+   * message once, and each other object that has changed since that position
+   * once, regardless of the number of changes. For a room that the caller has
+   * left, only the caller's own role is sent. For a room that the caller has
+   * left and joined again, only the events since then are sent. The same
+   * applies to a thread that the caller has stopped following.
    *
-   * The deletion of another account appears only as the end of its memberships, and not at all in a
-   * direct room. No event reports that Message.sender, Message.mentions and Room.peer have lost the
-   * name. In missed events, the name is empty; list the members again then.
+   * The deletion of another account appears only as the end of its memberships,
+   * and not at all in a direct room. No event reports that Message.sender,
+   * Message.mentions and Room.peer have lost the name. In missed events, the
+   * name is empty; list the members again then.
    *
-   * The first frame arrives as soon as the node has reached the cursor of the request. It has a
-   * cursor, even if there are no events. A node that has sent nothing for 5 seconds sends a heartbeat,
-   * which is a frame without events. A client that receives no frame for 7 seconds should resume on
-   * another node. A client that reads slowly loses no changes, but they can be merged as after a
-   * resumption.
+   * The first frame arrives as soon as the node has reached the cursor of the
+   * request. It has a cursor, even if there are no events. A node that has sent
+   * nothing for 5 seconds sends a heartbeat, which is a frame without events. A
+   * client that receives no frame for 7 seconds should resume on another node.
+   * A client that reads slowly loses no changes, but they can be merged as
+   * after a resumption.
    *
-   * The stream also has the signals that the request asks for, see Signal. While it is open, the caller
-   * is online or away, see Presence. To change a field of the request, end the stream and resume it
-   * with the last cursor. If that takes less than 2 seconds, the caller does not appear offline.
+   * The stream also has the signals that the request asks for, see Signal.
+   * While it is open, the caller is online or away, see Presence. To change a
+   * field of the request, end the stream and resume it with the last cursor. If
+   * that takes less than 2 seconds, the caller does not appear offline.
    *
    * Callers: users. Reasons:
    *
    *   - BAD_CURSOR (INVALID_ARGUMENT): the cursor is malformed.
-   *   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another cluster.
-   *   - LIMIT (RESOURCE_EXHAUSTED): the session already has 32 streams of this method on this node, or
-   *     the account has 64. The node may still count a stream whose connection is broken, so retry when you resume.
-   *   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time. Or for some seconds it
-   *     has had no leader, lagged behind or failed to call the leader; a new stream on such a node lasts
-   *     2 seconds, or longer if it has thousands. Resume on another node.
-   *   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the stream. If the host
-   *     program authenticates the caller, a logout ends the streams of all devices with the code
-   *     UNAVAILABLE instead. Resume then, and the host program decides.
-   *   - OVERLOADED (RESOURCE_EXHAUSTED): the caller reads too slowly while the node is busy. Resume.
-   *   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT (INTERNAL): the node is
-   *     shutting down, was removed from the cluster or has failed. Resume on another node.
+   *   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another
+   *     cluster.
+   *   - LIMIT (RESOURCE_EXHAUSTED): the session already has 32 streams of this
+   *     method on this node, or the account has 64. The node may still count a
+   *     stream whose connection is broken, so retry when you resume.
+   *   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time.
+   *     Or for some seconds it has had no leader, lagged behind or failed to
+   *     call the leader; a new stream on such a node lasts 2 seconds, or longer
+   *     if it has thousands. Resume on another node.
+   *   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
+   *     stream. If the host program authenticates the caller, a logout ends the
+   *     streams of all devices with the code UNAVAILABLE instead. Resume then,
+   *     and the host program decides.
+   *   - OVERLOADED (RESOURCE_EXHAUSTED): the caller reads too slowly while the
+   *     node is busy. Resume.
+   *   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT
+   *     (INTERNAL): the node is shutting down, was removed from the cluster or
+   *     has failed. Resume on another node.
    *
    * @generated from rpc chat.v1.EventService.Subscribe
    */
@@ -819,30 +854,34 @@ export const EventService: GenService<{
     output: typeof SubscribeResponseSchema;
   },
   /**
-   * Connect is a stream for clients that send many messages. The client sends messages without
-   * waiting for their outcomes. The node returns the outcomes in any order, and several of them in
-   * one frame. Each send has the same effect as MessageService.Send.
+   * Connect is a stream for clients that send many messages. The client sends
+   * messages without waiting for their outcomes. The node returns the outcomes
+   * in any order, and several of them in one frame. Each send has the same
+   * effect as MessageService.Send.
    *
-   * The first frame of the node arrives at once and has max_in_flight, the number of sends that may
-   * be without an outcome. Further sends fail with OVERLOADED (RESOURCE_EXHAUSTED). The rates of
-   * AccountService apply in addition, and are lower by default. If the stream ends, sends without an
-   * outcome may have been done: repeat them with the same operation IDs on any node. The order of
-   * concurrent sends is not guaranteed.
+   * The first frame of the node arrives at once and has max_in_flight, the
+   * number of sends that may be without an outcome. Further sends fail with
+   * OVERLOADED (RESOURCE_EXHAUSTED). The rates of AccountService apply in
+   * addition, and are lower by default. If the stream ends, sends without an
+   * outcome may have been done: repeat them with the same operation IDs on any
+   * node. The order of concurrent sends is not guaranteed.
    *
-   * Callers: users. The outcomes have the reasons of MessageService.Send. The stream itself has
-   * these reasons:
+   * Callers: users. The outcomes have the reasons of MessageService.Send. The
+   * stream itself has these reasons:
    *
-   *   - LIMIT (RESOURCE_EXHAUSTED): the session already has 8 streams of this method on this node, or
-   *     the account has 64.
-   *   - INVALID (INVALID_ARGUMENT): a frame has more than 1,024 sends. None of them was accepted.
-   *   - OVERLOADED (RESOURCE_EXHAUSTED): the client has continued to send, but has not read any
-   *     outcomes for a minute.
-   *   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the stream.
-   *   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is shutting down or was
-   *     removed from the cluster. It first returns the outcomes of accepted sends. Continue on
-   *     another node.
-   *   - NO_LEADER (UNAVAILABLE): as for Subscribe. The node first returns the outcomes of accepted
-   *     sends. Continue on another node.
+   *   - LIMIT (RESOURCE_EXHAUSTED): the session already has 8 streams of this
+   *     method on this node, or the account has 64.
+   *   - INVALID (INVALID_ARGUMENT): a frame has more than 1,024 sends. None of
+   *     them was accepted.
+   *   - OVERLOADED (RESOURCE_EXHAUSTED): the client has continued to send, but
+   *     has not read any outcomes for a minute.
+   *   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
+   *     stream.
+   *   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is
+   *     shutting down or was removed from the cluster. It first returns the
+   *     outcomes of accepted sends. Continue on another node.
+   *   - NO_LEADER (UNAVAILABLE): as for Subscribe. The node first returns the
+   *     outcomes of accepted sends. Continue on another node.
    *   - FAULT (INTERNAL): the node has failed. Continue on another node.
    *
    * @generated from rpc chat.v1.EventService.Connect
@@ -853,21 +892,23 @@ export const EventService: GenService<{
     output: typeof ConnectResponseSchema;
   },
   /**
-   * SendSignal sends a short-lived notice, such as "typing", to the other members of a room who have
-   * a Subscribe stream with room_signals at this moment. For a thread, these are all members who can
-   * read it, also if they do not follow it. A block stops signals in both directions. Nobody receives
+   * SendSignal sends a short-lived notice, such as "typing", to the other
+   * members of a room who have a Subscribe stream with room_signals at this
+   * moment. For a thread, these are all members who can read it, also if they
+   * do not follow it. A block stops signals in both directions. Nobody receives
    * the signal if the direct room or the thread does not exist yet.
    *
-   * The signal is not stored, and success does not mean that anybody has received it. A retry may
-   * deliver it twice. The call needs no leader.
+   * The signal is not stored, and success does not mean that anybody has
+   * received it. A retry may deliver it twice. The call needs no leader.
    *
    * Callers: members who may send messages to the room. Reasons:
    *
-   *   - NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE, NOT_MEMBER, NOT_ALLOWED: as for
-   *     MessageService.Send.
-   *   - LIMIT (RESOURCE_EXHAUSTED): the room has more than 100 members. Do not retry.
-   *   - RATE_LIMITED (RESOURCE_EXHAUSTED): a node accepts 50 signals of an account at once, and then
-   *     10 per second.
+   *   - NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE, NOT_MEMBER, NOT_ALLOWED:
+   *     as for MessageService.Send.
+   *   - LIMIT (RESOURCE_EXHAUSTED): the room has more than 100 members. Do not
+   *     retry.
+   *   - RATE_LIMITED (RESOURCE_EXHAUSTED): a node accepts 50 signals of an
+   *     account at once, and then 10 per second.
    *
    * @generated from rpc chat.v1.EventService.SendSignal
    */

@@ -26,8 +26,8 @@ export type Message = Message$1<"chat.v1.Message"> & {
   roomId: string;
 
   /**
-   * The sequence number of the message in its room. The numbers start at 1, have no gaps, and are
-   * the same on all nodes.
+   * The sequence number of the message in its room. The numbers start at 1,
+   * have no gaps, and are the same on all nodes.
    *
    * @generated from field: uint64 seq = 2;
    */
@@ -46,7 +46,8 @@ export type Message = Message$1<"chat.v1.Message"> & {
   text: string;
 
   /**
-   * The time by the clock of the cluster, which never goes back. Use seq to sort messages.
+   * The time by the clock of the cluster, which never goes back. Use seq to
+   * sort messages.
    *
    * @generated from field: google.protobuf.Timestamp create_time = 5;
    */
@@ -67,7 +68,8 @@ export type Message = Message$1<"chat.v1.Message"> & {
   updateTime?: Timestamp | undefined;
 
   /**
-   * Set for a deleted message, which has only room, number, sender, times and its thread.
+   * Set for a deleted message, which has only room, number, sender, times and
+   * its thread.
    *
    * @generated from field: google.protobuf.Timestamp delete_time = 8;
    */
@@ -131,7 +133,8 @@ export type Message = Message$1<"chat.v1.Message"> & {
   ownReactions: string[];
 
   /**
-   * The room ID of the thread of this message. Empty if nobody has replied in a thread.
+   * The room ID of the thread of this message. Empty if nobody has replied in a
+   * thread.
    *
    * @generated from field: string thread_id = 18;
    */
@@ -288,7 +291,8 @@ export const UserReactionsSchema: GenMessage<UserReactions> = /*@__PURE__*/
   messageDesc(file_chat_v1_message, 4);
 
 /**
- * Target is the destination of a message: a room, the direct room with a user, or a thread.
+ * Target is the destination of a message: a room, the direct room with a user,
+ * or a thread.
  *
  * @generated from message chat.v1.Target
  */
@@ -310,9 +314,10 @@ export type Target = Message$1<"chat.v1.Target"> & {
     case: "user";
   } | {
     /**
-     * The thread of this message, which the first reply creates; see ROOM_KIND_THREAD. The reason is
-     * NO_SUCH_MESSAGE if the message has expired, or is deleted and has no thread. It is INVALID for a
-     * message in a thread.
+     * The thread of this message, which the first reply creates; see
+     * ROOM_KIND_THREAD. The reason is NO_SUCH_MESSAGE if the message has
+     * expired, or is deleted and has no thread. It is INVALID for a message in
+     * a thread.
      *
      * @generated from field: chat.v1.MessageId thread_root = 3;
      */
@@ -343,24 +348,25 @@ export type SendRequest = Message$1<"chat.v1.SendRequest"> & {
   target?: Target | undefined;
 
   /**
-   * 1 to 16,384 bytes of UTF-8, without control characters except line feed and tab. It may be empty
-   * if there are attachments or data.
+   * 1 to 16,384 bytes of UTF-8, without control characters except line feed and
+   * tab. It may be empty if there are attachments or data.
    *
    * @generated from field: string text = 3;
    */
   text: string;
 
   /**
-   * The sequence number of a message in the same room that this message replies to.
+   * The sequence number of a message in the same room that this message replies
+   * to.
    *
    * @generated from field: uint64 reply_to = 4;
    */
   replyTo: bigint;
 
   /**
-   * The names of the users whom the message mentions, at most 50. The cluster does not extract them
-   * from the text. Users who do not exist, cannot read the room or block the caller are omitted. A
-   * malformed name is INVALID.
+   * The names of the users whom the message mentions, at most 50. The cluster
+   * does not extract them from the text. Users who do not exist, cannot read
+   * the room or block the caller are omitted. A malformed name is INVALID.
    *
    * @generated from field: repeated string mentions = 5;
    */
@@ -441,8 +447,8 @@ export type Receipt = Message$1<"chat.v1.Receipt"> & {
   createTime?: Timestamp | undefined;
 
   /**
-   * Whether an earlier call with the same operation ID sent the message. This is the receipt of
-   * that call.
+   * Whether an earlier call with the same operation ID sent the message. This
+   * is the receipt of that call.
    *
    * @generated from field: bool duplicate = 4;
    */
@@ -483,7 +489,8 @@ export type ListMessagesRequest = Message$1<"chat.v1.ListMessagesRequest"> & {
   order: Order;
 
   /**
-   * Only messages with sequence numbers above after_seq and below before_seq. 0 means no limit.
+   * Only messages with sequence numbers above after_seq and below before_seq. 0
+   * means no limit.
    *
    * @generated from field: uint64 after_seq = 5;
    */
@@ -517,15 +524,16 @@ export type ListMessagesResponse = Message$1<"chat.v1.ListMessagesResponse"> & {
   messages: Message[];
 
   /**
-   * See ListAccountsResponse: a page may be short or empty although more pages follow.
+   * See ListAccountsResponse: a page may be short or empty although more pages
+   * follow.
    *
    * @generated from field: string next_page_token = 2;
    */
   nextPageToken: string;
 
   /**
-   * The messages to which messages of this page reply, if they are not on the page themselves. At
-   * most 1 MiB of text, so that some may be missing.
+   * The messages to which messages of this page reply, if they are not on the
+   * page themselves. At most 1 MiB of text, so that some may be missing.
    *
    * @generated from field: repeated chat.v1.Message quoted_messages = 3;
    */
@@ -585,28 +593,32 @@ export const BatchGetMessagesResponseSchema: GenMessage<BatchGetMessagesResponse
  */
 export type SearchMessagesRequest = Message$1<"chat.v1.SearchMessagesRequest"> & {
   /**
-   * A room with its threads, or one thread. Not set for all rooms of the caller.
+   * A room with its threads, or one thread. Not set for all rooms of the
+   * caller.
    *
    * @generated from field: chat.v1.Target target = 1;
    */
   target?: Target | undefined;
 
   /**
-   * Up to 16 terms, separated by spaces, and at most 256 bytes. Each term must occur in the text or in
-   * the name of an attachment. Empty for all messages. Punctuation alone is INVALID.
+   * Up to 16 terms, separated by spaces, and at most 256 bytes. Each term must
+   * occur in the text or in the name of an attachment. Empty for all messages.
+   * Punctuation alone is INVALID.
    *
-   * The search compares whole words and ignores case, but not accents: `cafe` finds "Cafe!", but
-   * neither "cafes" nor "café". A word consists of letters and digits. Each emoji is a word, and so is
-   * each character of scripts without spaces, such as Chinese, Japanese and Thai. The words of one
-   * term must follow each other, as in `example.com` and `東京`. A term in double quotes can contain
-   * spaces.
+   * The search compares whole words and ignores case, but not accents: `cafe`
+   * finds "Cafe!", but neither "cafes" nor "café". A word consists of letters
+   * and digits. Each emoji is a word, and so is each character of scripts
+   * without spaces, such as Chinese, Japanese and Thai. The words of one term
+   * must follow each other, as in `example.com` and `東京`. A term in double
+   * quotes can contain spaces.
    *
    * @generated from field: string words = 2;
    */
   words: string;
 
   /**
-   * The name of the sender. Empty for all senders. A name without an account has no results.
+   * The name of the sender. Empty for all senders. A name without an account
+   * has no results.
    *
    * @generated from field: string sender = 3;
    */
@@ -634,7 +646,8 @@ export type SearchMessagesRequest = Message$1<"chat.v1.SearchMessagesRequest"> &
   pageSize: number;
 
   /**
-   * The next_page_token of the previous page of the same search. It is valid on all nodes.
+   * The next_page_token of the previous page of the same search. It is valid on
+   * all nodes.
    *
    * @generated from field: string page_token = 7;
    */
@@ -653,14 +666,16 @@ export const SearchMessagesRequestSchema: GenMessage<SearchMessagesRequest> = /*
  */
 export type SearchMessagesResponse = Message$1<"chat.v1.SearchMessagesResponse"> & {
   /**
-   * A reply in a thread has the room_id of the thread. RoomService.GetRoom returns its root message.
+   * A reply in a thread has the room_id of the thread. RoomService.GetRoom
+   * returns its root message.
    *
    * @generated from field: repeated chat.v1.Message messages = 1;
    */
   messages: Message[];
 
   /**
-   * Only the last page has none. A page may be short or empty although more pages follow.
+   * Only the last page has none. A page may be short or empty although more
+   * pages follow.
    *
    * @generated from field: string next_page_token = 2;
    */
@@ -721,7 +736,8 @@ export type UpdateMessageRequest = Message$1<"chat.v1.UpdateMessageRequest"> & {
   data: string;
 
   /**
-   * The revision that the caller has seen. If it is set, an edit of another revision fails.
+   * The revision that the caller has seen. If it is set, an edit of another
+   * revision fails.
    *
    * @generated from field: optional uint32 revision = 9;
    */
@@ -814,9 +830,10 @@ export type ReactRequest = Message$1<"chat.v1.ReactRequest"> & {
   seq: bigint;
 
   /**
-   * An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster normalizes it (NFC,
-   * without variation selectors, spaces and control characters), so that each emoji has one key. A key
-   * that is then empty is INVALID.
+   * An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster
+   * normalizes it (NFC, without variation selectors, spaces and control
+   * characters), so that each emoji has one key. A key that is then empty is
+   * INVALID.
    *
    * @generated from field: string key = 4;
    */
@@ -1044,9 +1061,9 @@ export const ReportMessageResponseSchema: GenMessage<ReportMessageResponse> = /*
   messageDesc(file_chat_v1_message, 28);
 
 /**
- * Report is a complaint about a message. The cluster keeps it for 30 days. Its copies of messages
- * remain when the messages are edited, deleted or expire. The erasure of an account removes the
- * text of this account.
+ * Report is a complaint about a message. The cluster keeps it for 30 days. Its
+ * copies of messages remain when the messages are edited, deleted or expire.
+ * The erasure of an account removes the text of this account.
  *
  * @generated from message chat.v1.Report
  */
@@ -1069,15 +1086,17 @@ export type Report = Message$1<"chat.v1.Report"> & {
   reason: string;
 
   /**
-   * The message as it was at the time of the report, without mentions and reactions.
+   * The message as it was at the time of the report, without mentions and
+   * reactions.
    *
    * @generated from field: chat.v1.Message message = 4;
    */
   message?: Message | undefined;
 
   /**
-   * Up to five messages before it and five after it, oldest first, as far as the rules of the room let
-   * the reporter read them. Their content is only the first 1,024 bytes of the text.
+   * Up to five messages before it and five after it, oldest first, as far as
+   * the rules of the room let the reporter read them. Their content is only the
+   * first 1,024 bytes of the text.
    *
    * @generated from field: repeated chat.v1.Message context = 5;
    */
@@ -1123,7 +1142,8 @@ export type ListSavedMessagesResponse = Message$1<"chat.v1.ListSavedMessagesResp
   messages: Message[];
 
   /**
-   * See ListAccountsResponse: a page may be short or empty although more pages follow.
+   * See ListAccountsResponse: a page may be short or empty although more pages
+   * follow.
    *
    * @generated from field: string next_page_token = 2;
    */
@@ -1194,8 +1214,8 @@ export type MarkReadRequest = Message$1<"chat.v1.MarkReadRequest"> & {
   roomId: string;
 
   /**
-   * The sequence number of the last message that the caller has read: 1 to Room.last_seq, or 0 in an
-   * empty room.
+   * The sequence number of the last message that the caller has read: 1 to
+   * Room.last_seq, or 0 in an empty room.
    *
    * @generated from field: uint64 seq = 3;
    */
@@ -1292,22 +1312,25 @@ export const OrderSchema: GenEnum<Order> = /*@__PURE__*/
   enumDesc(file_chat_v1_message, 1);
 
 /**
- * MessageService sends and reads messages. AccountService documents the rules for all methods.
+ * MessageService sends and reads messages. AccountService documents the rules
+ * for all methods.
  *
  * @generated from service chat.v1.MessageService
  */
 export const MessageService: GenService<{
   /**
-   * Send adds a message to a room. If the target is a user, it adds the message to the direct room
-   * with that user, and creates the room if necessary. It returns after a majority of the voting nodes
-   * has the message on disk.
+   * Send adds a message to a room. If the target is a user, it adds the message
+   * to the direct room with that user, and creates the room if necessary. It
+   * returns after a majority of the voting nodes has the message on disk.
    *
-   * Callers: members of the room whose role the rules allow to send, or all users if the target is
-   * a user. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-   * (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
-   * deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN (RESOURCE_EXHAUSTED) with
-   * a google.rpc.RetryInfo if the room has a slow mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other
-   * user blocks the caller or accepts no new contacts. Retry: safe.
+   * Callers: members of the room whose role the rules allow to send, or all
+   * users if the target is a user. Reasons: NO_SUCH_ROOM (NOT_FOUND),
+   * NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
+   * NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
+   * deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN
+   * (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room has a slow
+   * mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller
+   * or accepts no new contacts. Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.Send
    */
@@ -1317,12 +1340,13 @@ export const MessageService: GenService<{
     output: typeof SendResponseSchema;
   },
   /**
-   * ListMessages lists the messages of a room, except those that the caller has hidden and those of
-   * blocked users. It returns no messages for a user with whom the caller has no direct room, and for
-   * a message without a thread.
+   * ListMessages lists the messages of a room, except those that the caller has
+   * hidden and those of blocked users. It returns no messages for a user with
+   * whom the caller has no direct room, and for a message without a thread.
    *
    * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
+   * (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND)
+   * for Target.thread_root.
    *
    * @generated from rpc chat.v1.MessageService.ListMessages
    */
@@ -1332,8 +1356,8 @@ export const MessageService: GenService<{
     output: typeof ListMessagesResponseSchema;
   },
   /**
-   * BatchGetMessages returns messages of a room in their current state. It omits those that do not
-   * exist, are hidden or cannot be read by the caller.
+   * BatchGetMessages returns messages of a room in their current state. It
+   * omits those that do not exist, are hidden or cannot be read by the caller.
    *
    * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
    * (PERMISSION_DENIED).
@@ -1346,18 +1370,22 @@ export const MessageService: GenService<{
     output: typeof BatchGetMessagesResponseSchema;
   },
   /**
-   * SearchMessages finds the messages that meet all conditions of the request, in one room or in all
-   * rooms of the caller, with their threads. It reads the current messages, so it reflects edits at
-   * once. It omits the same messages as ListMessages, and deleted ones.
+   * SearchMessages finds the messages that meet all conditions of the request,
+   * in one room or in all rooms of the caller, with their threads. It reads the
+   * current messages, so it reflects edits at once. It omits the same messages
+   * as ListMessages, and deleted ones.
    *
-   * The newest message is first. The replies in a thread are sorted at the place of their root
-   * message, or last if the root has expired. They can appear twice if it expires between two pages.
-   * If the caller has ever had more than 2,000 rooms, each 2,000 of them are sorted separately.
+   * The newest message is first. The replies in a thread are sorted at the
+   * place of their root message, or last if the root has expired. They can
+   * appear twice if it expires between two pages. If the caller has ever had
+   * more than 2,000 rooms, each 2,000 of them are sorted separately.
    *
-   * A call does a limited amount of work, so many pages in a row can be empty. A node runs one
-   * search or export of an account at a time, and further calls wait.
+   * A call does a limited amount of work, so many pages in a row can be empty.
+   * A node runs one search or export of an account at a time, and further calls
+   * wait.
    *
-   * Callers: users; with a target, members of the room. Reasons: as for ListMessages.
+   * Callers: users; with a target, members of the room. Reasons: as for
+   * ListMessages.
    *
    * @generated from rpc chat.v1.MessageService.SearchMessages
    */
@@ -1367,14 +1395,16 @@ export const MessageService: GenService<{
     output: typeof SearchMessagesResponseSchema;
   },
   /**
-   * UpdateMessage replaces the content of a message of the caller: text, mentions, attachments and
-   * data.
+   * UpdateMessage replaces the content of a message of the caller: text,
+   * mentions, attachments and data.
    *
-   * Callers: the sender, while the rules allow the caller to send. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-   * NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also
-   * for a deleted message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a new
-   * message), REVISION_CHANGED (ABORTED) if the request has another revision than the message,
-   * NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user blocks the caller. Retry: safe.
+   * Callers: the sender, while the rules allow the caller to send. Reasons:
+   * NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+   * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+   * message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a
+   * new message), REVISION_CHANGED (ABORTED) if the request has another
+   * revision than the message, NOT_ACCEPTED (PERMISSION_DENIED) in a direct
+   * room whose other user blocks the caller. Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.UpdateMessage
    */
@@ -1384,12 +1414,14 @@ export const MessageService: GenService<{
     output: typeof UpdateMessageResponseSchema;
   },
   /**
-   * DeleteMessages deletes messages for all members. Only their number, sender and times remain. It
-   * has no effect on messages that are deleted already. If it fails for one message, it deletes none.
+   * DeleteMessages deletes messages for all members. Only their number, sender
+   * and times remain. It has no effect on messages that are deleted already. If
+   * it fails for one message, it deletes none.
    *
-   * Callers: the sender of the messages, and moderators of the room. Reasons: NO_SUCH_ROOM
-   * (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-   * (NOT_FOUND), TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
+   * Callers: the sender of the messages, and moderators of the room. Reasons:
+   * NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+   * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND), TOO_LATE
+   * (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
    * operator). Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.DeleteMessages
@@ -1400,13 +1432,15 @@ export const MessageService: GenService<{
     output: typeof DeleteMessagesResponseSchema;
   },
   /**
-   * React adds a reaction of the caller to a message, or removes it. Adding it again has no effect.
+   * React adds a reaction of the caller to a message, or removes it. Adding it
+   * again has no effect.
    *
-   * Callers: members of the room, unless Rules.react names another role. Reasons: NO_SUCH_ROOM
-   * (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-   * (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32
-   * different reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a new reaction if
-   * the sender blocks the caller. Retry: safe.
+   * Callers: members of the room, unless Rules.react names another role.
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+   * NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a
+   * deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32 different
+   * reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a
+   * new reaction if the sender blocks the caller. Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.React
    */
@@ -1416,7 +1450,8 @@ export const MessageService: GenService<{
     output: typeof ReactResponseSchema;
   },
   /**
-   * ListReactions lists the users who reacted to a message, oldest account first.
+   * ListReactions lists the users who reacted to a message, oldest account
+   * first.
    *
    * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
    * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
@@ -1429,13 +1464,14 @@ export const MessageService: GenService<{
     output: typeof ListReactionsResponseSchema;
   },
   /**
-   * PinMessage pins a message for all members, or removes the pin. ListMessages lists the pinned
-   * messages.
+   * PinMessage pins a message for all members, or removes the pin. ListMessages
+   * lists the pinned messages.
    *
-   * Callers: moderators, or the role that Rules.pin names; both users of a direct room. Reasons:
-   * NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
-   * NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the room has
-   * 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
+   * Callers: moderators, or the role that Rules.pin names; both users of a
+   * direct room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+   * (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
+   * (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the
+   * room has 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.PinMessage
    */
@@ -1445,12 +1481,14 @@ export const MessageService: GenService<{
     output: typeof PinMessageResponseSchema;
   },
   /**
-   * SaveMessage saves a message for the caller, on all devices, or removes it from the saved ones.
-   * There is no event, so other devices must list the saved messages again.
+   * SaveMessage saves a message for the caller, on all devices, or removes it
+   * from the saved ones. There is no event, so other devices must list the
+   * saved messages again.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-   * NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the caller
-   * has 1,000 saved messages. Retry: safe.
+   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+   * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+   * message, LIMIT (RESOURCE_EXHAUSTED) if the caller has 1,000 saved messages.
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.SaveMessage
    */
@@ -1460,7 +1498,8 @@ export const MessageService: GenService<{
     output: typeof SaveMessageResponseSchema;
   },
   /**
-   * ListSavedMessages lists the messages that the caller has saved and can read, sorted by room.
+   * ListSavedMessages lists the messages that the caller has saved and can
+   * read, sorted by room.
    *
    * Callers: users.
    *
@@ -1472,13 +1511,15 @@ export const MessageService: GenService<{
     output: typeof ListSavedMessagesResponseSchema;
   },
   /**
-   * ReportMessage sends a complaint about a message to the operators and the host program, with a copy
-   * of the message and of those around it; see Report. The sender is not informed. The caller can also
-   * report a message after hiding it, or after blocking its sender.
+   * ReportMessage sends a complaint about a message to the operators and the
+   * host program, with a copy of the message and of those around it; see
+   * Report. The sender is not informed. The caller can also report a message
+   * after hiding it, or after blocking its sender.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-   * NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) after 20
-   * reports on one day (UTC). Retry: safe.
+   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+   * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
+   * message, LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.ReportMessage
    */
@@ -1488,7 +1529,8 @@ export const MessageService: GenService<{
     output: typeof ReportMessageResponseSchema;
   },
   /**
-   * HideMessages hides messages from the caller, on all devices. Other members still see them.
+   * HideMessages hides messages from the caller, on all devices. Other members
+   * still see them.
    *
    * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
    * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
@@ -1501,8 +1543,9 @@ export const MessageService: GenService<{
     output: typeof HideMessagesResponseSchema;
   },
   /**
-   * MarkRead moves the read marker of the caller forward. It never moves the marker back. It also
-   * clears NotificationSettings.marked_unread. In a thread, only followers have a marker.
+   * MarkRead moves the read marker of the caller forward. It never moves the
+   * marker back. It also clears NotificationSettings.marked_unread. In a
+   * thread, only followers have a marker.
    *
    * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
    * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.

@@ -35,14 +35,16 @@ export type Room = Message<"chat.v1.Room"> & {
   kind: RoomKind;
 
   /**
-   * The name of a public or private room. Two private rooms can have the same name.
+   * The name of a public or private room. Two private rooms can have the same
+   * name.
    *
    * @generated from field: string name = 3;
    */
   name: string;
 
   /**
-   * The name of the other user in a direct room. Empty if that account is deleted.
+   * The name of the other user in a direct room. Empty if that account is
+   * deleted.
    *
    * @generated from field: string peer = 4;
    */
@@ -61,27 +63,30 @@ export type Room = Message<"chat.v1.Room"> & {
   members: bigint;
 
   /**
-   * The sequence number of the last message, or 0 if there is none. The numbers have no gaps.
+   * The sequence number of the last message, or 0 if there is none. The numbers
+   * have no gaps.
    *
    * @generated from field: uint64 last_seq = 7;
    */
   lastSeq: bigint;
 
   /**
-   * The read marker of the caller. Messages up to this sequence number count as read. Joining the
-   * room or sending a message moves the marker to the last message.
+   * The read marker of the caller. Messages up to this sequence number count as
+   * read. Joining the room or sending a message moves the marker to the last
+   * message.
    *
    * @generated from field: uint64 read_seq = 8;
    */
   readSeq: bigint;
 
   /**
-   * The number of unread messages, without messages that are silent, deleted or hidden by the
-   * caller. At most 1,000 silent or deleted messages, and 1,000 hidden ones, are subtracted.
+   * The number of unread messages, without messages that are silent, deleted or
+   * hidden by the caller. At most 1,000 silent or deleted messages, and 1,000
+   * hidden ones, are subtracted.
    *
-   * No event has the counts. A client counts the messages above read_seq in the same way, or calls
-   * GetRoom if it lacks some of them, such as those of blocked users. A message of the caller moves
-   * read_seq without marker_moved.
+   * No event has the counts. A client counts the messages above read_seq in the
+   * same way, or calls GetRoom if it lacks some of them, such as those of
+   * blocked users. A message of the caller moves read_seq without marker_moved.
    *
    * @generated from field: uint64 unread = 9;
    */
@@ -112,16 +117,17 @@ export type Room = Message<"chat.v1.Room"> & {
   rules?: Rules | undefined;
 
   /**
-   * The sequence number of the oldest message, if older ones have expired. It is last_seq + 1 if no
-   * message is left. The event room_changed reports each expiry. Clients should discard older
-   * messages.
+   * The sequence number of the oldest message, if older ones have expired. It
+   * is last_seq + 1 if no message is left. The event room_changed reports each
+   * expiry. Clients should discard older messages.
    *
    * @generated from field: uint64 first_seq = 15;
    */
   firstSeq: bigint;
 
   /**
-   * Only set in an event, for a room that was deleted or a thread whose last message has expired.
+   * Only set in an event, for a room that was deleted or a thread whose last
+   * message has expired.
    *
    * @generated from field: google.protobuf.Timestamp delete_time = 17;
    */
@@ -142,23 +148,26 @@ export type Room = Message<"chat.v1.Room"> & {
   unreadMentions: bigint;
 
   /**
-   * The name for display, such as "Support Team". Empty if name is also the name for display.
+   * The name for display, such as "Support Team". Empty if name is also the
+   * name for display.
    *
    * @generated from field: string display_name = 21;
    */
   displayName: string;
 
   /**
-   * The newest message that the caller can read. It may be deleted. Not set if there is none, if
-   * the last 100 messages or 128 KiB are hidden or from blocked users, and in events.
+   * The newest message that the caller can read. It may be deleted. Not set if
+   * there is none, if the last 100 messages or 128 KiB are hidden or from
+   * blocked users, and in events.
    *
    * @generated from field: chat.v1.Message last_message = 22;
    */
   lastMessage?: Message$1 | undefined;
 
   /**
-   * The user who sent the open invitation. Only set if role is INVITED. If this user has left a
-   * private room, the room has only its ID, kind, name and creation time, and lists no members.
+   * The user who sent the open invitation. Only set if role is INVITED. If this
+   * user has left a private room, the room has only its ID, kind, name and
+   * creation time, and lists no members.
    *
    * @generated from field: string inviter = 23;
    */
@@ -172,7 +181,8 @@ export type Room = Message<"chat.v1.Room"> & {
   threadRoot?: MessageId | undefined;
 
   /**
-   * The settings of the caller. Not set or empty for the default settings. Not set in events.
+   * The settings of the caller. Not set or empty for the default settings. Not
+   * set in events.
    *
    * @generated from field: chat.v1.NotificationSettings notification_settings = 20;
    */
@@ -187,8 +197,9 @@ export const RoomSchema: GenMessage<Room> = /*@__PURE__*/
   messageDesc(file_chat_v1_room, 0);
 
 /**
- * NotificationSettings determine which messages of a room notify one user. They change no count.
- * A thread has settings of its own: those of its room do not apply to it.
+ * NotificationSettings determine which messages of a room notify one user. They
+ * change no count. A thread has settings of its own: those of its room do not
+ * apply to it.
  *
  * @generated from message chat.v1.NotificationSettings
  */
@@ -206,7 +217,8 @@ export type NotificationSettings = Message<"chat.v1.NotificationSettings"> & {
   muteEndTime?: Timestamp | undefined;
 
   /**
-   * The user has marked the room as unread. MarkRead and a message of the user clear the mark.
+   * The user has marked the room as unread. MarkRead and a message of the user
+   * clear the mark.
    *
    * @generated from field: bool marked_unread = 3;
    */
@@ -228,8 +240,9 @@ export const NotificationSettingsSchema: GenMessage<NotificationSettings> = /*@_
   messageDesc(file_chat_v1_room, 1);
 
 /**
- * Rules contains the lowest role that each action in a room needs. READER, MEMBER, MODERATOR, OWNER
- * and NOBODY are allowed, and UNSPECIFIED stands for the default.
+ * Rules contains the lowest role that each action in a room needs. READER,
+ * MEMBER, MODERATOR, OWNER and NOBODY are allowed, and UNSPECIFIED stands for
+ * the default.
  *
  * @generated from message chat.v1.Rules
  */
@@ -249,7 +262,8 @@ export type Rules = Message<"chat.v1.Rules"> & {
   invite: MemberRole;
 
   /**
-   * Change the name, display name, topic, avatar and data of the room. The default is MODERATOR.
+   * Change the name, display name, topic, avatar and data of the room. The
+   * default is MODERATOR.
    *
    * @generated from field: chat.v1.MemberRole update = 3;
    */
@@ -277,34 +291,37 @@ export type Rules = Message<"chat.v1.Rules"> & {
   pin: MemberRole;
 
   /**
-   * The minimum time between two messages of a member below MODERATOR, in the room and its threads
-   * together. At most 6 hours.
+   * The minimum time between two messages of a member below MODERATOR, in the
+   * room and its threads together. At most 6 hours.
    *
    * @generated from field: google.protobuf.Duration slow_mode = 7;
    */
   slowMode?: Duration | undefined;
 
   /**
-   * Members cannot read the messages from before they last joined, or the threads of these messages. A
-   * change applies to the existing members, too, in both directions; clients then list the messages
-   * again. So a member who inherits the room can reveal its history.
+   * Members cannot read the messages from before they last joined, or the
+   * threads of these messages. A change applies to the existing members, too,
+   * in both directions; clients then list the messages again. So a member who
+   * inherits the room can reveal its history.
    *
    * @generated from field: bool hide_history = 8;
    */
   hideHistory: boolean;
 
   /**
-   * The lifetime of messages, at least one minute. 0 to keep them forever, and unset for
-   * Settings.retention. It can be longer than Settings.retention, unless the host program refuses
-   * that. Messages are removed at most a minute later, or a sixtieth of the lifetime if that is
-   * longer. Millions of messages or threads that expire at once delay this by some minutes.
+   * The lifetime of messages, at least one minute. 0 to keep them forever, and
+   * unset for Settings.retention. It can be longer than Settings.retention,
+   * unless the host program refuses that. Messages are removed at most a minute
+   * later, or a sixtieth of the lifetime if that is longer. Millions of
+   * messages or threads that expire at once delay this by some minutes.
    *
    * @generated from field: google.protobuf.Duration retention = 9;
    */
   retention?: Duration | undefined;
 
   /**
-   * Send messages to the threads of the room. The default is the same role as for send.
+   * Send messages to the threads of the room. The default is the same role as
+   * for send.
    *
    * @generated from field: chat.v1.MemberRole thread_reply = 10;
    */
@@ -480,7 +497,8 @@ export const GetRoomResponseSchema: GenMessage<GetRoomResponse> = /*@__PURE__*/
   messageDesc(file_chat_v1_room, 8);
 
 /**
- * UpdateRoomRequest has the limits of CreateRoomRequest. An empty string deletes a field, except name.
+ * UpdateRoomRequest has the limits of CreateRoomRequest. An empty string
+ * deletes a field, except name.
  *
  * @generated from message chat.v1.UpdateRoomRequest
  */
@@ -752,7 +770,8 @@ export type ListRoomsResponse = Message<"chat.v1.ListRoomsResponse"> & {
   rooms: Room[];
 
   /**
-   * See ListAccountsResponse: a page may be short or empty although more pages follow.
+   * See ListAccountsResponse: a page may be short or empty although more pages
+   * follow.
    *
    * @generated from field: string next_page_token = 2;
    */
@@ -807,7 +826,8 @@ export type SearchRoomsResponse = Message<"chat.v1.SearchRoomsResponse"> & {
   rooms: Room[];
 
   /**
-   * See ListAccountsResponse: a page may be short or empty although more pages follow.
+   * See ListAccountsResponse: a page may be short or empty although more pages
+   * follow.
    *
    * @generated from field: string next_page_token = 2;
    */
@@ -841,7 +861,8 @@ export type ListMembersRequest = Message<"chat.v1.ListMembersRequest"> & {
   pageToken: string;
 
   /**
-   * Only users with this role, which may also be INVITED or BANNED. UNSPECIFIED for all members.
+   * Only users with this role, which may also be INVITED or BANNED. UNSPECIFIED
+   * for all members.
    *
    * @generated from field: chat.v1.MemberRole role = 4;
    */
@@ -865,7 +886,8 @@ export type ListMembersResponse = Message<"chat.v1.ListMembersResponse"> & {
   members: Member[];
 
   /**
-   * See ListAccountsResponse: a page may be short or empty although more pages follow.
+   * See ListAccountsResponse: a page may be short or empty although more pages
+   * follow.
    *
    * @generated from field: string next_page_token = 2;
    */
@@ -923,7 +945,8 @@ export type ListThreadsResponse = Message<"chat.v1.ListThreadsResponse"> & {
   threads: Room[];
 
   /**
-   * See ListAccountsResponse: a page may be short or empty although more pages follow.
+   * See ListAccountsResponse: a page may be short or empty although more pages
+   * follow.
    *
    * @generated from field: string next_page_token = 2;
    */
@@ -995,9 +1018,9 @@ export type Member = Message<"chat.v1.Member"> & {
   name: string;
 
   /**
-   * The read marker of the member, see Room. It is 0 if it is hidden, see Privacy, or if the member
-   * blocks the caller or is deleted. A hidden marker is also 0 in the entry of the caller; use
-   * Room.read_seq.
+   * The read marker of the member, see Room. It is 0 if it is hidden, see
+   * Privacy, or if the member blocks the caller or is deleted. A hidden marker
+   * is also 0 in the entry of the caller; use Room.read_seq.
    *
    * @generated from field: uint64 read_seq = 2;
    */
@@ -1023,14 +1046,16 @@ export const MemberSchema: GenMessage<Member> = /*@__PURE__*/
  */
 export enum NotificationLevel {
   /**
-   * ALL in threads and in rooms of up to 100 members, and MENTIONS in larger rooms.
+   * ALL in threads and in rooms of up to 100 members, and MENTIONS in larger
+   * rooms.
    *
    * @generated from enum value: NOTIFICATION_LEVEL_UNSPECIFIED = 0;
    */
   UNSPECIFIED = 0,
 
   /**
-   * All messages except silent ones. In rooms of more than 1,000 members, it means MENTIONS.
+   * All messages except silent ones. In rooms of more than 1,000 members, it
+   * means MENTIONS.
    *
    * @generated from enum value: NOTIFICATION_LEVEL_ALL = 1;
    */
@@ -1083,24 +1108,29 @@ export enum RoomKind {
   PUBLIC = 2,
 
   /**
-   * The users who accept an invitation. For all others, the room does not exist.
+   * The users who accept an invitation. For all others, the room does not
+   * exist.
    *
    * @generated from enum value: ROOM_KIND_PRIVATE = 3;
    */
   PRIVATE = 3,
 
   /**
-   * The replies to one message of another room, the parent. A thread has its own sequence numbers,
-   * read markers and counts. The members, roles and rules of the parent apply, and methods for them
-   * fail with NO_SUCH_ROOM for the thread itself.
+   * The replies to one message of another room, the parent. A thread has its
+   * own sequence numbers, read markers and counts. The members, roles and rules
+   * of the parent apply, and methods for them fail with NO_SUCH_ROOM for the
+   * thread itself.
    *
-   * All members can read a thread, but only its followers receive its events and have unread messages.
-   * The author of the root message, the authors of replies and mentioned members follow automatically,
-   * and a mention makes a former follower follow again. The caller follows a thread unless its
-   * notification level is NONE. A user stops following a thread after beginning to follow 1,000
-   * others. Threads that a user follows only because of other users count separately, until the user
-   * replies, calls MarkRead or changes their settings. The threads of a room end for a user together
-   * with the membership, without events of their own, and continue if the user joins again.
+   * All members can read a thread, but only its followers receive its events
+   * and have unread messages. The author of the root message, the authors of
+   * replies and mentioned members follow automatically, and a mention makes a
+   * former follower follow again. The caller follows a thread unless its
+   * notification level is NONE. A user stops following a thread after beginning
+   * to follow 1,000 others. Threads that a user follows only because of other
+   * users count separately, until the user replies, calls MarkRead or changes
+   * their settings. The threads of a room end for a user together with the
+   * membership, without events of their own, and continue if the user joins
+   * again.
    *
    * @generated from enum value: ROOM_KIND_THREAD = 4;
    */
@@ -1114,8 +1144,8 @@ export const RoomKindSchema: GenEnum<RoomKind> = /*@__PURE__*/
   enumDesc(file_chat_v1_room, 1);
 
 /**
- * MemberRole is the role of a user in a room. Each role includes the permissions of the roles with
- * lower numbers.
+ * MemberRole is the role of a user in a room. Each role includes the
+ * permissions of the roles with lower numbers.
  *
  * @generated from enum chat.v1.MemberRole
  */
@@ -1168,15 +1198,17 @@ export enum MemberRole {
   MODERATOR = 6,
 
   /**
-   * Can change the rules and all roles. A room has one owner, except direct rooms and those whose
-   * owner has left no members but guests. JoinRoom describes how these rooms get an owner.
+   * Can change the rules and all roles. A room has one owner, except direct
+   * rooms and those whose owner has left no members but guests. JoinRoom
+   * describes how these rooms get an owner.
    *
    * @generated from enum value: MEMBER_ROLE_OWNER = 7;
    */
   OWNER = 7,
 
   /**
-   * Only for Rules: nobody can do this, except that the owner can always update the room.
+   * Only for Rules: nobody can do this, except that the owner can always update
+   * the room.
    *
    * @generated from enum value: MEMBER_ROLE_NOBODY = 8;
    */
@@ -1190,21 +1222,24 @@ export const MemberRoleSchema: GenEnum<MemberRole> = /*@__PURE__*/
   enumDesc(file_chat_v1_room, 2);
 
 /**
- * RoomService manages rooms and their members. AccountService documents the rules for all methods.
+ * RoomService manages rooms and their members. AccountService documents the
+ * rules for all methods.
  *
- * A room that the caller may not see, such as the direct room of other users, does not exist for
- * the caller: the reason is NO_SUCH_ROOM.
+ * A room that the caller may not see, such as the direct room of other users,
+ * does not exist for the caller: the reason is NO_SUCH_ROOM.
  *
  * @generated from service chat.v1.RoomService
  */
 export const RoomService: GenService<{
   /**
-   * OpenDirectRoom returns the direct room of the caller and another user, and creates it if
-   * necessary. Each pair of users has one direct room, which they cannot leave. Both have the role
-   * MEMBER, so neither can mention everyone. A user can also open a direct room with the own name.
+   * OpenDirectRoom returns the direct room of the caller and another user, and
+   * creates it if necessary. Each pair of users has one direct room, which they
+   * cannot leave. Both have the role MEMBER, so neither can mention everyone. A
+   * user can also open a direct room with the own name.
    *
-   * Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED (PERMISSION_DENIED) if the room
-   * does not exist yet, and the user blocks the caller or accepts no new contacts. Retry: safe.
+   * Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED
+   * (PERMISSION_DENIED) if the room does not exist yet, and the user blocks the
+   * caller or accepts no new contacts. Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.OpenDirectRoom
    */
@@ -1214,12 +1249,13 @@ export const RoomService: GenService<{
     output: typeof OpenDirectRoomResponseSchema;
   },
   /**
-   * CreateRoom creates a public or private room, and makes the caller its owner. The rules for the
-   * name are those of AccountService.Register.
+   * CreateRoom creates a public or private room, and makes the caller its
+   * owner. The rules for the name are those of AccountService.Register.
    *
-   * Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room, LIMIT
-   * (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000 rooms, without direct rooms,
-   * RATE_LIMITED by default after 100 rooms per day. Retry: safe.
+   * Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room,
+   * LIMIT (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000
+   * rooms, without direct rooms, RATE_LIMITED by default after 100 rooms per
+   * day. Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.CreateRoom
    */
@@ -1229,10 +1265,11 @@ export const RoomService: GenService<{
     output: typeof CreateRoomResponseSchema;
   },
   /**
-   * GetRoom returns a room of the caller, one of its threads, or a room to which the caller is invited.
+   * GetRoom returns a room of the caller, one of its threads, or a room to
+   * which the caller is invited.
    *
-   * Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED).
+   * Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM
+   * (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
    *
    * @generated from rpc chat.v1.RoomService.GetRoom
    */
@@ -1244,9 +1281,10 @@ export const RoomService: GenService<{
   /**
    * UpdateRoom changes the fields that are set in the request.
    *
-   * Callers: moderators, or the role that Rules.update names. Only the owner can change the rules.
-   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-   * (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
+   * Callers: moderators, or the role that Rules.update names. Only the owner
+   * can change the rules. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+   * (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
+   * (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.UpdateRoom
    */
@@ -1256,11 +1294,12 @@ export const RoomService: GenService<{
     output: typeof UpdateRoomResponseSchema;
   },
   /**
-   * DeleteRoom deletes a room for all members. No user can read it afterwards, and its name becomes
-   * available again.
+   * DeleteRoom deletes a room for all members. No user can read it afterwards,
+   * and its name becomes available again.
    *
-   * Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-   * NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION). Retry: safe.
+   * Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+   * (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
+   * (FAILED_PRECONDITION). Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.DeleteRoom
    */
@@ -1270,17 +1309,20 @@ export const RoomService: GenService<{
     output: typeof DeleteRoomResponseSchema;
   },
   /**
-   * JoinRoom makes the caller a member of a public room, or accepts the invitation to a room. It
-   * has no effect if the caller is already a member. If the room has no owner, the caller becomes it,
-   * unless it is a guest or the room has messages and Rules.hide_history. Only an operator can give
+   * JoinRoom makes the caller a member of a public room, or accepts the
+   * invitation to a room. It has no effect if the caller is already a member.
+   * If the room has no owner, the caller becomes it, unless it is a guest or
+   * the room has messages and Rules.hide_history. Only an operator can give
    * such a room an owner.
    *
-   * Without a public directory (see AccountService.ListAccounts), a room ID is accepted only if the
-   * caller was invited to the room or has been a member. Other public rooms can be joined by name.
+   * Without a public directory (see AccountService.ListAccounts), a room ID is
+   * accepted only if the caller was invited to the room or has been a member.
+   * Other public rooms can be joined by name.
    *
-   * Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED (PERMISSION_DENIED) for a banned
-   * user, and if the caller needs an invitation and has none from a current member, LIMIT as for
-   * CreateRoom. Retry: safe.
+   * Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED
+   * (PERMISSION_DENIED) for a banned user, and if the caller needs an
+   * invitation and has none from a current member, LIMIT as for CreateRoom.
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.JoinRoom
    */
@@ -1290,15 +1332,17 @@ export const RoomService: GenService<{
     output: typeof JoinRoomResponseSchema;
   },
   /**
-   * LeaveRoom ends the membership of the caller in a room, or declines an invitation. Afterwards,
-   * the caller receives no events of the room.
+   * LeaveRoom ends the membership of the caller in a room, or declines an
+   * invitation. Afterwards, the caller receives no events of the room.
    *
-   * If the owner leaves, the moderator with the oldest account becomes the owner or, without
-   * moderators, the member with the oldest account. Readers, disabled accounts, and bots that are not
-   * moderators come last. A guest never inherits a room. A private room without members is deleted.
+   * If the owner leaves, the moderator with the oldest account becomes the
+   * owner or, without moderators, the member with the oldest account. Readers,
+   * disabled accounts, and bots that are not moderators come last. A guest
+   * never inherits a room. A private room without members is deleted.
    *
-   * Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), DIRECT_ROOM
-   * (FAILED_PRECONDITION) because users cannot leave direct rooms. Retry: safe.
+   * Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+   * (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION) because users cannot
+   * leave direct rooms. Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.LeaveRoom
    */
@@ -1310,26 +1354,32 @@ export const RoomService: GenService<{
   /**
    * SetRole sets the role of a user in a room:
    *
-   *   - INVITED invites a user who is not a member. The user accepts with JoinRoom, or declines with
-   *     LeaveRoom. Inviting a member has no effect. The role MEMBER may invite, unless Rules.invite
-   *     names another role. An invitation gives access only while the inviter is a member; after that,
-   *     another member can repeat it. A user has at most 100 open invitations. At this limit, the
-   *     inviter with the most open invitations loses the oldest.
-   *   - NONE removes a member, withdraws an invitation or ends a ban. An inviter below MODERATOR
-   *     cannot withdraw an invitation.
+   *   - INVITED invites a user who is not a member. The user accepts with
+   *     JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
+   *     The role MEMBER may invite, unless Rules.invite names another role. An
+   *     invitation gives access only while the inviter is a member; after that,
+   *     another member can repeat it. A user has at most 100 open invitations.
+   *     At this limit, the inviter with the most open invitations loses the
+   *     oldest.
+   *   - NONE removes a member, withdraws an invitation or ends a ban. An
+   *     inviter below MODERATOR cannot withdraw an invitation.
    *   - BANNED removes a user, who then cannot join or be invited.
-   *   - READER, MEMBER and MODERATOR change the permissions of a member. A READER who leaves and joins
-   *     again is still a READER. Only moderators can invite such a user, who then joins as a MEMBER.
+   *   - READER, MEMBER and MODERATOR change the permissions of a member. A
+   *     READER who leaves and joins again is still a READER. Only moderators
+   *     can invite such a user, who then joins as a MEMBER.
    *   - OWNER makes a member the owner. The former owner becomes a moderator.
    *
-   * Moderators can set the roles up to MEMBER for users whose role is below MODERATOR. The owner can
-   * set all roles. Members can lower their own role, even to BANNED. The owner can only leave with
-   * NONE, and must otherwise name another owner first.
+   * Moderators can set the roles up to MEMBER for users whose role is below
+   * MODERATOR. The owner can set all roles. Members can lower their own role,
+   * even to BANNED. The owner can only leave with NONE, and must otherwise name
+   * another owner first.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-   * NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also
-   * if the new role is for members and the user is not a member, NOT_ACCEPTED as for OpenDirectRoom,
-   * for an invitation and for the ban of a user who never had a role in the room. Retry: safe.
+   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+   * (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+   * (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also if the new role
+   * is for members and the user is not a member, NOT_ACCEPTED as for
+   * OpenDirectRoom, for an invitation and for the ban of a user who never had a
+   * role in the room. Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.SetRole
    */
@@ -1339,8 +1389,9 @@ export const RoomService: GenService<{
     output: typeof SetRoleResponseSchema;
   },
   /**
-   * ListRooms lists the rooms of the caller with their unread counts and last messages, oldest room
-   * first. Rooms to which the caller is invited are in the list, too, and threads are not.
+   * ListRooms lists the rooms of the caller with their unread counts and last
+   * messages, oldest room first. Rooms to which the caller is invited are in
+   * the list, too, and threads are not.
    *
    * Callers: users.
    *
@@ -1352,9 +1403,9 @@ export const RoomService: GenService<{
     output: typeof ListRoomsResponseSchema;
   },
   /**
-   * SearchRooms lists the public rooms whose names match a pattern, sorted by name. Without a
-   * public directory (see AccountService.ListAccounts), the pattern must be the exact name of a
-   * room.
+   * SearchRooms lists the public rooms whose names match a pattern, sorted by
+   * name. Without a public directory (see AccountService.ListAccounts), the
+   * pattern must be the exact name of a room.
    *
    * Callers: users.
    *
@@ -1368,9 +1419,10 @@ export const RoomService: GenService<{
   /**
    * ListMembers lists the members of a room, oldest account first.
    *
-   * Callers: members of the room, who can also list the invited and the banned users. Invited users
-   * can list only the owner and the moderators, and must set role to OWNER or MODERATOR. Reasons:
-   * NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+   * Callers: members of the room, who can also list the invited and the banned
+   * users. Invited users can list only the owner and the moderators, and must
+   * set role to OWNER or MODERATOR. Reasons: NO_SUCH_ROOM (NOT_FOUND),
+   * NOT_MEMBER (PERMISSION_DENIED).
    *
    * @generated from rpc chat.v1.RoomService.ListMembers
    */
@@ -1380,10 +1432,11 @@ export const RoomService: GenService<{
     output: typeof ListMembersResponseSchema;
   },
   /**
-   * ListThreads lists the threads of a room, or those that the caller follows, oldest first.
+   * ListThreads lists the threads of a room, or those that the caller follows,
+   * oldest first.
    *
-   * Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED).
+   * Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM
+   * (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
    *
    * @generated from rpc chat.v1.RoomService.ListThreads
    */
@@ -1393,11 +1446,12 @@ export const RoomService: GenService<{
     output: typeof ListThreadsResponseSchema;
   },
   /**
-   * UpdateNotificationSettings replaces the settings of the caller for a room, on all devices. For a
-   * thread, the caller stops following it with the level NONE, and follows it with any other level.
+   * UpdateNotificationSettings replaces the settings of the caller for a room,
+   * on all devices. For a thread, the caller stops following it with the level
+   * NONE, and follows it with any other level.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-   * Retry: safe.
+   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+   * (PERMISSION_DENIED). Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.UpdateNotificationSettings
    */

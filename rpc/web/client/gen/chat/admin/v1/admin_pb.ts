@@ -36,7 +36,8 @@ export type ManagedAccount = Message<"chat.admin.v1.ManagedAccount"> & {
   account?: Account | undefined;
 
   /**
-   * The account has no sessions, and its logins fail with ACCOUNT_DISABLED. Its data remains.
+   * The account has no sessions, and its logins fail with ACCOUNT_DISABLED. Its
+   * data remains.
    *
    * @generated from field: bool disabled = 2;
    */
@@ -67,7 +68,8 @@ export type ManagedReport = Message<"chat.admin.v1.ManagedReport"> & {
   createTime?: Timestamp | undefined;
 
   /**
-   * The room of the message or, for a message in a thread, the room of the thread.
+   * The room of the message or, for a message in a thread, the room of the
+   * thread.
    *
    * @generated from field: chat.v1.Room room = 3;
    */
@@ -88,7 +90,8 @@ export type ManagedReport = Message<"chat.admin.v1.ManagedReport"> & {
   resolveTime?: Timestamp | undefined;
 
   /**
-   * The operator who has resolved it. Empty for a caller without an account, and for a deleted one.
+   * The operator who has resolved it. Empty for a caller without an account,
+   * and for a deleted one.
    *
    * @generated from field: string resolver = 6;
    */
@@ -108,7 +111,8 @@ export const ManagedReportSchema: GenMessage<ManagedReport> = /*@__PURE__*/
   messageDesc(file_chat_admin_v1_admin, 1);
 
 /**
- * Sink is the progress of a function of the host program that receives all events.
+ * Sink is the progress of a function of the host program that receives all
+ * events.
  *
  * @generated from message chat.admin.v1.Sink
  */
@@ -119,7 +123,8 @@ export type Sink = Message<"chat.admin.v1.Sink"> & {
   name: string;
 
   /**
-   * The age of the oldest event that the sink has not processed. It can be a second too high.
+   * The age of the oldest event that the sink has not processed. It can be a
+   * second too high.
    *
    * @generated from field: google.protobuf.Duration lag = 2;
    */
@@ -312,7 +317,8 @@ export type CreateAccountRequest = Message<"chat.admin.v1.CreateAccountRequest">
   kind: AccountKind;
 
   /**
-   * 8 to 1,024 bytes. Empty for an account to which nobody can log in with a password, and for a bot.
+   * 8 to 1,024 bytes. Empty for an account to which nobody can log in with a
+   * password, and for a bot.
    *
    * @generated from field: string password = 4;
    */
@@ -476,7 +482,8 @@ export type DeleteAccountRequest = Message<"chat.admin.v1.DeleteAccountRequest">
   user: string;
 
   /**
-   * Also delete all messages and reactions of the account. This takes some minutes.
+   * Also delete all messages and reactions of the account. This takes some
+   * minutes.
    *
    * @generated from field: bool erase = 3;
    */
@@ -544,7 +551,8 @@ export const ListRoomsRequestSchema: GenMessage<ListRoomsRequest> = /*@__PURE__*
  */
 export type ListRoomsResponse = Message<"chat.admin.v1.ListRoomsResponse"> & {
   /**
-   * Of the fields that depend on a user, only role and peer are set, and only with a user.
+   * Of the fields that depend on a user, only role and peer are set, and only
+   * with a user.
    *
    * @generated from field: repeated chat.v1.Room rooms = 1;
    */
@@ -723,8 +731,9 @@ export type DeleteMessagesRequest = Message<"chat.admin.v1.DeleteMessagesRequest
   seqs: bigint[];
 
   /**
-   * If the account of a sender is deleted, also erase it, as DeleteAccountRequest.erase would have
-   * done: in all rooms, and in reports. The message itself may be deleted already.
+   * If the account of a sender is deleted, also erase it, as
+   * DeleteAccountRequest.erase would have done: in all rooms, and in reports.
+   * The message itself may be deleted already.
    *
    * @generated from field: bool erase_deleted_senders = 4;
    */
@@ -875,7 +884,8 @@ export const GetSettingsResponseSchema: GenMessage<GetSettingsResponse> = /*@__P
   messageDesc(file_chat_admin_v1_admin, 30);
 
 /**
- * UpdateSettingsRequest has the fields of chat.v1.Settings. Each duration is 0 or at least a minute.
+ * UpdateSettingsRequest has the fields of chat.v1.Settings. Each duration is 0
+ * or at least a minute.
  *
  * @generated from message chat.admin.v1.UpdateSettingsRequest
  */
@@ -896,7 +906,8 @@ export type UpdateSettingsRequest = Message<"chat.admin.v1.UpdateSettingsRequest
   deleteWindow?: Duration | undefined;
 
   /**
-   * It replaces the time in the options of the host program. Older messages are removed permanently.
+   * It replaces the time in the options of the host program. Older messages are
+   * removed permanently.
    *
    * @generated from field: google.protobuf.Duration retention = 4;
    */
@@ -913,7 +924,8 @@ export type UpdateSettingsRequest = Message<"chat.admin.v1.UpdateSettingsRequest
   registrationClosed?: boolean | undefined;
 
   /**
-   * Use the retention time of the host program again. It cannot be combined with retention.
+   * Use the retention time of the host program again. It cannot be combined
+   * with retention.
    *
    * @generated from field: bool reset_retention = 7;
    */
@@ -1050,7 +1062,8 @@ export type GetClusterResponse = Message<"chat.admin.v1.GetClusterResponse"> & {
   leaderId: string;
 
   /**
-   * How many more voters may fail before the cluster stops accepting changes. -1 without a leader.
+   * How many more voters may fail before the cluster stops accepting changes.
+   * -1 without a leader.
    *
    * @generated from field: int32 failures_tolerated = 3;
    */
@@ -1077,28 +1090,32 @@ export const GetClusterResponseSchema: GenMessage<GetClusterResponse> = /*@__PUR
   messageDesc(file_chat_admin_v1_admin, 38);
 
 /**
- * AdminService manages the accounts, rooms, reports and settings of a cluster. The comment of
- * chat.v1.AccountService describes sessions, retries and errors. Lists have pages as in chat.v1.
+ * AdminService manages the accounts, rooms, reports and settings of a cluster.
+ * The comment of chat.v1.AccountService describes sessions, retries and errors.
+ * Lists have pages as in chat.v1.
  *
- * Callers: users whose accounts are operators. Other users get NOT_ALLOWED (PERMISSION_DENIED). The
- * host program and programs with the credentials of the nodes need no account. They create the
- * first operator.
+ * Callers: users whose accounts are operators. Other users get NOT_ALLOWED
+ * (PERMISSION_DENIED). The host program and programs with the credentials of
+ * the nodes need no account. They create the first operator.
  *
- * Consistency: All methods except GetCluster see everything that was acknowledged before, and
- * therefore need a leader.
+ * Consistency: All methods except GetCluster see everything that was
+ * acknowledged before, and therefore need a leader.
  *
- * Privacy: No method returns messages, except for the copies in reports. But an operator can read a
- * room after SetRole, and can act as a user after UpdateAccount. Neither is secret: the members see
- * the new member, the sessions of the user end, the sinks of the host program receive an event, and
- * the node writes each change to its audit log. Passwords and tokens that an operator has created
- * stay valid when the operator loses the rights; the audit log names their accounts. ListAttachments
- * returns the URIs of all rooms, so a URI alone should not give access to a file.
+ * Privacy: No method returns messages, except for the copies in reports. But an
+ * operator can read a room after SetRole, and can act as a user after
+ * UpdateAccount. Neither is secret: the members see the new member, the
+ * sessions of the user end, the sinks of the host program receive an event, and
+ * the node writes each change to its audit log. Passwords and tokens that an
+ * operator has created stay valid when the operator loses the rights; the audit
+ * log names their accounts. ListAttachments returns the URIs of all rooms, so a
+ * URI alone should not give access to a file.
  *
  * @generated from service chat.admin.v1.AdminService
  */
 export const AdminService: GenService<{
   /**
-   * ListAccounts lists the accounts whose names match a pattern, sorted by name.
+   * ListAccounts lists the accounts whose names match a pattern, sorted by
+   * name.
    *
    * @generated from rpc chat.admin.v1.AdminService.ListAccounts
    */
@@ -1108,10 +1125,12 @@ export const AdminService: GenService<{
     output: typeof ListAccountsResponseSchema;
   },
   /**
-   * CreateAccount creates the account of a person or a bot, also if the registration is closed.
+   * CreateAccount creates the account of a person or a bot, also if the
+   * registration is closed.
    *
-   * Reasons: NAME_TAKEN (ALREADY_EXISTS). With a password: HOST_ACCOUNTS and TLS_REQUIRED as for
-   * chat.v1.AccountService.Register. Retry: safe; the password of the first attempt counts.
+   * Reasons: NAME_TAKEN (ALREADY_EXISTS). With a password: HOST_ACCOUNTS and
+   * TLS_REQUIRED as for chat.v1.AccountService.Register. Retry: safe; the
+   * password of the first attempt counts.
    *
    * @generated from rpc chat.admin.v1.AdminService.CreateAccount
    */
@@ -1121,13 +1140,15 @@ export const AdminService: GenService<{
     output: typeof CreateAccountResponseSchema;
   },
   /**
-   * UpdateAccount changes the fields of an account that are set in the request. All its sessions end
-   * if it is disabled, or gets a password or another kind. A guest then loses its access for good, and
-   * still expires. A bot has no password: an account that becomes one loses its password.
+   * UpdateAccount changes the fields of an account that are set in the request.
+   * All its sessions end if it is disabled, or gets a password or another kind.
+   * A guest then loses its access for good, and still expires. A bot has no
+   * password: an account that becomes one loses its password.
    *
-   * Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if a guest would be an operator or
-   * become a person without a password, or if a bot or a guest would have a password; and
-   * those of CreateAccount for a password. Retry: as for CreateAccount.
+   * Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if a guest
+   * would be an operator or become a person without a password, or if a bot or
+   * a guest would have a password; and those of CreateAccount for a password.
+   * Retry: as for CreateAccount.
    *
    * @generated from rpc chat.admin.v1.AdminService.UpdateAccount
    */
@@ -1137,12 +1158,14 @@ export const AdminService: GenService<{
     output: typeof UpdateAccountResponseSchema;
   },
   /**
-   * CreateToken creates a session for a bot. It does not expire, but it ends like other sessions: for
-   * example by UpdateAccountRequest.end_sessions, or when the bot has 32 newer ones.
+   * CreateToken creates a session for a bot. It does not expire, but it ends
+   * like other sessions: for example by UpdateAccountRequest.end_sessions, or
+   * when the bot has 32 newer ones.
    *
-   * Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if the account is not a bot,
-   * ACCOUNT_DISABLED (PERMISSION_DENIED), and those of CreateAccount for a password. Retry: possible,
-   * but each success creates a session.
+   * Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if the
+   * account is not a bot, ACCOUNT_DISABLED (PERMISSION_DENIED), and those of
+   * CreateAccount for a password. Retry: possible, but each success creates a
+   * session.
    *
    * @generated from rpc chat.admin.v1.AdminService.CreateToken
    */
@@ -1152,10 +1175,11 @@ export const AdminService: GenService<{
     output: typeof CreateTokenResponseSchema;
   },
   /**
-   * DeleteAccount deletes an account, like chat.v1.AccountService.DeleteAccount. A user of the host
-   * program gets a new account with the next call; disable the account to prevent that. A deleted
-   * account has no name. To erase it later, use DeleteMessagesRequest.erase_deleted_senders with one
-   * of its messages.
+   * DeleteAccount deletes an account, like
+   * chat.v1.AccountService.DeleteAccount. A user of the host program gets a new
+   * account with the next call; disable the account to prevent that. A deleted
+   * account has no name. To erase it later, use
+   * DeleteMessagesRequest.erase_deleted_senders with one of its messages.
    *
    * Reasons: NO_SUCH_USER (NOT_FOUND). Retry: safe.
    *
@@ -1167,7 +1191,8 @@ export const AdminService: GenService<{
     output: typeof DeleteAccountResponseSchema;
   },
   /**
-   * ListRooms lists all public and private rooms, or the rooms of one user, oldest first.
+   * ListRooms lists all public and private rooms, or the rooms of one user,
+   * oldest first.
    *
    * Reasons: NO_SUCH_USER (NOT_FOUND).
    *
@@ -1191,14 +1216,16 @@ export const AdminService: GenService<{
     output: typeof ListMembersResponseSchema;
   },
   /**
-   * SetRole adds, removes, bans, silences or promotes a user in a room, without an invitation. With a
-   * new owner, the former one becomes a moderator. In a room without an owner, the next new member
-   * who is not a guest becomes it, whatever role is requested, unless the room has a hidden history. A
-   * private room is deleted with its last member.
+   * SetRole adds, removes, bans, silences or promotes a user in a room, without
+   * an invitation. With a new owner, the former one becomes a moderator. In a
+   * room without an owner, the next new member who is not a guest becomes it,
+   * whatever role is requested, unless the room has a hidden history. A private
+   * room is deleted with its last member.
    *
-   * Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION), LIMIT
-   * (RESOURCE_EXHAUSTED) if the user is in 1,000 rooms, INVALID (INVALID_ARGUMENT) if the owner would
-   * stay with a lower role: name another owner first. Retry: safe.
+   * Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+   * (FAILED_PRECONDITION), LIMIT (RESOURCE_EXHAUSTED) if the user is in 1,000
+   * rooms, INVALID (INVALID_ARGUMENT) if the owner would stay with a lower
+   * role: name another owner first. Retry: safe.
    *
    * @generated from rpc chat.admin.v1.AdminService.SetRole
    */
@@ -1210,7 +1237,8 @@ export const AdminService: GenService<{
   /**
    * DeleteRoom deletes a room with its messages and threads.
    *
-   * Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION). Retry: safe.
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+   * Retry: safe.
    *
    * @generated from rpc chat.admin.v1.AdminService.DeleteRoom
    */
@@ -1220,9 +1248,11 @@ export const AdminService: GenService<{
     output: typeof DeleteRoomResponseSchema;
   },
   /**
-   * DeleteMessages deletes messages of any room or thread for everybody. Copies in reports remain.
+   * DeleteMessages deletes messages of any room or thread for everybody. Copies
+   * in reports remain.
    *
-   * Reasons: NO_SUCH_MESSAGE (NOT_FOUND); then no message is deleted. Retry: safe.
+   * Reasons: NO_SUCH_MESSAGE (NOT_FOUND); then no message is deleted. Retry:
+   * safe.
    *
    * @generated from rpc chat.admin.v1.AdminService.DeleteMessages
    */
@@ -1232,7 +1262,8 @@ export const AdminService: GenService<{
     output: typeof DeleteMessagesResponseSchema;
   },
   /**
-   * ListReports lists the reports of the last 30 days, oldest first. A page has at most 20.
+   * ListReports lists the reports of the last 30 days, oldest first. A page has
+   * at most 20.
    *
    * @generated from rpc chat.admin.v1.AdminService.ListReports
    */
@@ -1242,10 +1273,11 @@ export const AdminService: GenService<{
     output: typeof ListReportsResponseSchema;
   },
   /**
-   * ResolveReport marks a report as resolved. It has no effect on one that is resolved already.
+   * ResolveReport marks a report as resolved. It has no effect on one that is
+   * resolved already.
    *
-   * Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the reports again. Retry:
-   * safe.
+   * Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the
+   * reports again. Retry: safe.
    *
    * @generated from rpc chat.admin.v1.AdminService.ResolveReport
    */
@@ -1277,10 +1309,11 @@ export const AdminService: GenService<{
     output: typeof UpdateSettingsResponseSchema;
   },
   /**
-   * ListAttachments lists the URIs to which messages refer, so that a file store can remove other
-   * files. A URI can occur several times. Messages that are sent or edited after the first page may
-   * be missing, so the store must keep the files of these. The list has neither avatars nor the
-   * files to which only a report refers.
+   * ListAttachments lists the URIs to which messages refer, so that a file
+   * store can remove other files. A URI can occur several times. Messages that
+   * are sent or edited after the first page may be missing, so the store must
+   * keep the files of these. The list has neither avatars nor the files to
+   * which only a report refers.
    *
    * @generated from rpc chat.admin.v1.AdminService.ListAttachments
    */
@@ -1290,8 +1323,8 @@ export const AdminService: GenService<{
     output: typeof ListAttachmentsResponseSchema;
   },
   /**
-   * ListSinks returns the progress of the sinks of the host program. Their errors are findings of
-   * GetCluster.
+   * ListSinks returns the progress of the sinks of the host program. Their
+   * errors are findings of GetCluster.
    *
    * @generated from rpc chat.admin.v1.AdminService.ListSinks
    */
@@ -1301,8 +1334,9 @@ export const AdminService: GenService<{
     output: typeof ListSinksResponseSchema;
   },
   /**
-   * GetCluster returns the servers and the problems of the cluster, also if it has no leader. It asks
-   * all servers, which takes some seconds if one does not answer.
+   * GetCluster returns the servers and the problems of the cluster, also if it
+   * has no leader. It asks all servers, which takes some seconds if one does
+   * not answer.
    *
    * @generated from rpc chat.admin.v1.AdminService.GetCluster
    */
