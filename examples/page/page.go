@@ -46,6 +46,7 @@ package page
 
 import (
 	"embed"
+	"encoding/json"
 	"net/http"
 	"strings"
 )
@@ -68,4 +69,30 @@ func Handler(nodes ...string) http.Handler {
 		r.Header.Del("Range") // thousands of ranges in one request would occupy a processor
 		content.ServeHTTP(w, r)
 	})
+}
+
+// Session is the content of session.json. The comment of the package describes
+// the fields.
+type Session struct {
+	User      string   `json:"user,omitempty"`
+	Token     string   `json:"token,omitempty"`
+	Endpoints []string `json:"endpoints,omitempty"`
+	PushKey   string   `json:"pushKey,omitempty"`
+}
+
+// ServeHTTP writes the session as JSON, and forbids caches to store it.
+func (s Session) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	_ = json.NewEncoder(w).Encode(s) // fails if the client has disconnected
+}
+
+// Endpoints returns [Session.Endpoints] for nodes that serve the API under
+// /chat/. The nodes are origins, such as "https://node1.example".
+func Endpoints(nodes []string) (urls []string) {
+	for _, n := range nodes {
+		urls = append(urls, n+"/chat")
+	}
+	return urls
 }

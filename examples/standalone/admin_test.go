@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/demo"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
 )
@@ -27,9 +29,9 @@ type adminTest struct {
 func (t *adminTest) want(line, pattern string) string {
 	t.Helper()
 	var out strings.Builder
-	args := append(strings.Fields("admin "+line), "--servers", t.addr, "--secret-file", filepath.Join(t.dir, secretName))
+	args := append(strings.Fields("admin "+line), "--servers", t.addr, "--secret-file", filepath.Join(t.dir, config.SecretName))
 	switch err := run(t.Context(), args, strings.NewReader(t.input), &out, io.Discard); {
-	case errors.As(err, new(usageError)):
+	case errors.As(err, new(config.UsageError)):
 		fmt.Fprint(&out, "wrong usage: ", err)
 	case err != nil:
 		fmt.Fprint(&out, "error: ", err)
@@ -58,7 +60,7 @@ func (t *adminTest) must(_ any, err error) {
 // TestAdmin runs a command for each method of chat.admin.v1.
 func TestAdmin(t *testing.T) {
 	t.Parallel()
-	ports, err := freePorts(randomPort(), 1)
+	ports, err := demo.FreePorts(randomPort(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,15 +167,4 @@ func (t *adminTest) checkSettings() {
 	t.want("update-settings --reset-retention --yes", "retention +no limit")
 	t.want("update-settings --edit-window 0 --delete-window 5m --guests-allowed --registration-closed", "(?s)no limit.*5m.*true.*true")
 	t.want("update-settings --guests-allowed=false --json", `"guests_allowed":false,"registration_closed":true`)
-}
-
-// TestAdmin_Help checks that the help of each command fits into 80 columns.
-func TestAdmin_Help(t *testing.T) {
-	for _, c := range adminCommands {
-		var out strings.Builder
-		err := run(t.Context(), []string{"admin", c.name, "--help"}, nil, &out, io.Discard)
-		if text := strings.ReplaceAll(out.String(), "\t", "    "); err != nil || regexp.MustCompile(".{81}").MatchString(text) {
-			t.Errorf("%s: %v\n%s", c.name, err, text)
-		}
-	}
 }

@@ -33,7 +33,7 @@ func TestDemo_Chat(t *testing.T) {
 	at := len(c.output())
 	for _, end := range []string{"/quit\r", "\x04"} {
 		c.press("chello from here\r") // typed before the chat is open
-		at = c.waitForOutput(at, "(guest to #"+launch+") ")
+		at = c.waitForOutput(at, "(guest to #launch) ")
 		at = c.waitForOutput(at, "hello from here")
 		c.press(end)
 		at = c.waitForOutput(at, "\x1b[?1049h")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -21,6 +22,9 @@ import (
 	"testing"
 	"time"
 
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/ctl"
+	"example.com/chat/examples/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -61,7 +65,7 @@ type toolCluster struct {
 // run runs a tool, and returns its output and error.
 func (c *toolCluster) run(args ...string) (string, error) {
 	var out bytes.Buffer
-	args = append(args, "--servers", strings.Join(c.addrs, ","), "--secret-file", filepath.Join(c.dir, secretName))
+	args = append(args, "--servers", strings.Join(c.addrs, ","), "--secret-file", filepath.Join(c.dir, config.SecretName))
 	err := run(c.t.Context(), append(args, c.flags[:2]...), strings.NewReader(""), &out, io.Discard)
 	return out.String(), err
 }
@@ -86,7 +90,7 @@ func (c *toolCluster) want(text string, args ...string) {
 func TestTools_Cluster(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
-	ports, err := freePorts(randomPort(), 4)
+	ports, err := demo.FreePorts(randomPort(), 4)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,13 +157,13 @@ func TestTools_Cluster(t *testing.T) {
 		}
 	}
 	other := filepath.Join(dir, "other.secret")
-	if err := os.WriteFile(other, []byte(strings.Repeat("o", minSecret)), 0o600); err != nil {
+	if err := os.WriteFile(other, []byte(strings.Repeat("o", 32)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for args, want := range map[string]string{
 		"--tls-ca " + cert: "use --secret-file",
 		"--tls-ca " + cert + " --secret-file " + other:                       "the cluster secrets differ; check that --secret-file is the file of the nodes",
-		"--secret-file " + filepath.Join(dir, secretName):                    "add --tls-ca",
+		"--secret-file " + filepath.Join(dir, config.SecretName):             "add --tls-ca",
 		"--tls-ca " + cert + " --servers localhost:1 --secret-file " + other: "start a node, or correct --servers",
 	} {
 		err := run(t.Context(), append([]string{"status", "--servers", c.addrs[0]}, strings.Fields(args)...), nil, io.Discard, io.Discard)
@@ -213,16 +217,16 @@ func TestTools_Cluster(t *testing.T) {
 			t.Errorf("%s without a majority: %v\n%s", args, err, out)
 		}
 	}
-	if out, err := c.run("status"); !errors.Is(err, errReported) || !strings.Contains(out, "next step: start ") {
+	if out, err := c.run("status"); !errors.Is(err, ctl.ErrReported) || !strings.Contains(out, "next step: start ") {
 		t.Errorf("status without a majority: %v\n%s", err, out)
 	}
-	if out, err := c.run("diagnose"); !errors.Is(err, errReported) || !strings.Contains(out, "critical NO_QUORUM") {
+	if out, err := c.run("diagnose"); !errors.Is(err, ctl.ErrReported) || !strings.Contains(out, "critical NO_QUORUM") {
 		t.Errorf("diagnose without a majority: %v\n%s", err, out)
 	}
-	if out, err := c.run("status", "--json"); !errors.Is(err, errReported) || !strings.Contains(out, `"leader":"","failures_tolerated":-1,`) {
+	if out, err := c.run("status", "--json"); !errors.Is(err, ctl.ErrReported) || !strings.Contains(out, `"leader":"","failures_tolerated":-1,`) {
 		t.Errorf("status --json without a majority: %v\n%s", err, out)
 	}
-	if out, err := c.run("status", "--ready"); !errors.Is(err, errReported) || out != "" {
+	if out, err := c.run("status", "--ready"); !errors.Is(err, ctl.ErrReported) || out != "" {
 		t.Errorf("status --ready without a majority: %v\n%s", err, out)
 	}
 	if out, err := c.run("backup", "--to", filepath.Join(dir, "last")); err == nil || !strings.Contains(err.Error(), "copy its data") {
@@ -247,5 +251,46 @@ func TestTools_Cluster(t *testing.T) {
 	}
 	if code, out := runProgram(t, append(recover, "--lost", "two,three")...); code != 0 || !strings.Contains(out, "start this node as before") {
 		t.Errorf("recover with both lost servers: exit %d\n%s", code, out)
+	}
+}
+
+// TestTools_SecondCluster: commands that cannot be undone fail while two
+// clusters run.
+func TestTools_SecondCluster(t *testing.T) {
+	heavy.Only(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	ports, err := demo.FreePorts(randomPort(), 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	start := func(id string, port int, args ...string) *exec.Cmd {
+		return startNodeProcess(t, io.Discard, append(args, "--id", id, "--port", fmt.Sprint(port), "--data-dir", filepath.Join(dir, id))...)
+	}
+	call := func(port int, line string) string {
+		var out strings.Builder
+		args := append(strings.Fields(line), "--servers", fmt.Sprint("localhost:", port), "--secret-file", filepath.Join(dir, config.SecretName))
+		err := run(ctx, args, strings.NewReader(""), &out, io.Discard)
+		return fmt.Sprint(&out, err)
+	}
+	waitFor := func(port int, text string) {
+		for !strings.Contains(call(port, "status"), text) {
+			if time.Sleep(100 * time.Millisecond); ctx.Err() != nil {
+				t.Fatalf("the status does not contain %q", text)
+			}
+		}
+	}
+	start("a", ports[0])
+	b := start("b", ports[1])
+	waitFor(ports[0], "leader a")
+	waitFor(ports[1], "leader b")
+	_, _ = b.Process.Kill(), b.Wait() // it was killed
+	start("b", ports[1], "--join", fmt.Sprint("localhost:", ports[0]))
+	waitFor(ports[1], "SECOND_CLUSTER")
+	for _, line := range []string{"change b", "change b --yes", "remove a --yes", "admin delete-account alice --yes"} {
+		if got := call(ports[1], line); !strings.Contains(got, "has met a second cluster") {
+			t.Errorf("%s: got %s", line, got)
+		}
 	}
 }

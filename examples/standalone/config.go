@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -13,6 +12,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/ctl"
 	"example.com/chat/examples/internal/nearest"
 )
 
@@ -33,10 +33,7 @@ func (f *flags) setFromFile(s *flag.FlagSet, names []string) error {
 // unknownCommandError returns an error that names the most similar command, if
 // there is one.
 func unknownCommandError(word string) error {
-	names := []string{"node", "client"}
-	for _, t := range tools() {
-		names = append(names, t.name)
-	}
+	names := append([]string{"node", "client"}, ctl.Names()...)
 	if near := nearest.Name(word, names); near != "" {
 		return fmt.Errorf("unknown command %q (did you mean %q?)", word, near)
 	}
@@ -50,25 +47,25 @@ func (f flags) nodeOptions() (chat.Options, error) {
 		o.DataDir = filepath.Join("data", f.id)
 	}
 	if f.port < 0 || f.port > 65535 {
-		return o, usageError{fmt.Errorf("--port %d is not between 1 and 65535", f.port)}
+		return o, config.UsageErrorf("--port %d is not between 1 and 65535", f.port)
 	}
 	if _, _, err := net.SplitHostPort(f.listen); err != nil && f.listen != "" {
-		return o, usageError{fmt.Errorf("--listen %q is not of the form host:port or :port", f.listen)}
+		return o, config.UsageErrorf("--listen %q is not of the form host:port or :port", f.listen)
 	}
 	var err error
 	if o.PeerTLS, err = f.tls.Config(); err != nil {
 		return o, err // no usageError: the files may be missing only until a tool has written them
 	}
 	if o.PeerTLS != nil && o.PeerTLS.GetCertificate == nil {
-		return o, usageError{errors.New("a node with --tls-ca needs --tls-cert and --tls-key, too")}
+		return o, config.UsageErrorf("a node with --tls-ca needs --tls-cert and --tls-key, too")
 	}
 	if f.expect != 0 && (f.expect < 2 || f.join == "" || f.readReplica || len(f.servers) > 0) {
-		return o, usageError{errors.New("--expect is the number of nodes that form a cluster, from 2 on; it needs --join with their addresses, and cannot be combined with --read-replica or servers in --config-file")}
+		return o, config.UsageErrorf("--expect is the number of nodes that form a cluster, from 2 on; it needs --join with their addresses, and cannot be combined with --read-replica or servers in --config-file")
 	}
 	if f.proxies != "" {
 		p, err := parseProxies(f.proxies)
 		if err != nil {
-			return o, usageError{err}
+			return o, config.UsageErrorf("%w", err)
 		}
 		o.ClientAddress = p.clientAddress
 	}
@@ -81,10 +78,10 @@ func (f flags) nodeOptions() (chat.Options, error) {
 		addr, ok := f.servers[f.id]
 		switch {
 		case !ok && f.join == "":
-			return o, usageError{fmt.Errorf("%s has no server %q; add it, or use --join", f.configFile, f.id)}
+			return o, config.UsageErrorf("%s has no server %q; add it, or use --join", f.configFile, f.id)
 		case ok:
 			if host, port, err = net.SplitHostPort(addr); err != nil {
-				return o, usageError{fmt.Errorf("%s: server %q: %w", f.configFile, f.id, err)}
+				return o, config.UsageErrorf("%s: server %q: %w", f.configFile, f.id, err)
 			}
 			// otherwise the servers would form a second cluster while the first
 			// one does not answer
@@ -101,18 +98,18 @@ func (f flags) nodeOptions() (chat.Options, error) {
 	if f.readReplica {
 		o.BootstrapExpect = 0
 		if len(o.Seeds) == 0 {
-			return o, usageError{errors.New("--read-replica needs --join with the address of another node")}
+			return o, config.UsageErrorf("--read-replica needs --join with the address of another node")
 		}
 	}
 	if f.port != 0 {
 		if given := strconv.Itoa(f.port); port != "" && port != given {
-			return o, usageError{fmt.Errorf("--port is %s, but in %s server %q has port %s", given, f.configFile, f.id, port)}
+			return o, config.UsageErrorf("--port is %s, but in %s server %q has port %s", given, f.configFile, f.id, port)
 		} else {
 			port = given
 		}
 	}
 	if port == "" {
-		return o, usageError{fmt.Errorf("no --port; choose one, such as 8001")}
+		return o, config.UsageErrorf("no --port; choose one, such as 8001")
 	}
 	if f.host != "" {
 		host = f.host

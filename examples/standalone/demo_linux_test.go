@@ -20,6 +20,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -191,7 +193,7 @@ func TestDemo(t *testing.T) {
 	t.Logf("\n%s", c.waitForFrame(`(?m)^  node +role +term +applied`))
 	c.waitForFrame(`(?m)^  server1 +(leader|follower) `) // it may be the one that was paused
 	addr := regexp.MustCompile(`127.0.0.1:\d+`).FindString(healthy)
-	secrets, err := filepath.Glob(filepath.Join(c.tmp, "chat-*", secretName))
+	secrets, err := filepath.Glob(filepath.Join(c.tmp, "chat-*", config.SecretName))
 	if err != nil || len(secrets) != 1 {
 		t.Fatalf("secrets: %q, %v", secrets, err)
 	}
@@ -209,8 +211,8 @@ func TestDemo(t *testing.T) {
 		t.Errorf("%d lines where 15 are", n)
 	}
 	pids := childProcesses(t, c.cmd.Process.Pid)
-	if len(pids) != defaultNodes+1 {
-		t.Errorf("the program has the child processes %v, want %d", pids, defaultNodes+1)
+	if len(pids) != demo.DefaultNodes+1 {
+		t.Errorf("the program has the child processes %v, want %d", pids, demo.DefaultNodes+1)
 	}
 	c.press("q")
 	if code := c.waitForExit(); code != 0 {
@@ -288,7 +290,7 @@ func runWithoutInput(t *testing.T, asJSON bool) string {
 	out, in := io.Pipe()
 	done := make(chan error)
 	go func() {
-		err := runDemo(ctx, flags{nodes: 1, port: randomPort() + 1, json: asJSON, dataDir: filepath.Join(t.TempDir(), "kept")}, strings.NewReader(""), in)
+		err := demo.Run(ctx, demo.Options{Nodes: 1, Port: randomPort() + 1, JSON: asJSON, DataDir: filepath.Join(t.TempDir(), "kept")}, strings.NewReader(""), in)
 		_ = in.Close() // never fails
 		done <- err
 	}()

@@ -19,6 +19,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/chat"
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
@@ -105,7 +107,7 @@ func TestRun_Full(t *testing.T) {
 	heavy.OrRace(t)
 	const advice = "free some space there, and repeat this command"
 	dir := mountSmallDisk(t, "160m") // the node refuses messages below 64 MiB
-	ports, err := freePorts(randomPort(), 1)
+	ports, err := demo.FreePorts(randomPort(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,12 +160,12 @@ func TestRun_Full(t *testing.T) {
 			fillDisk(t, fill, 12<<20)
 		}
 	}
-	secrets, err := readSecret(filepath.Join(dir, secretName))
+	secrets, err := config.ReadSecrets(filepath.Join(dir, config.SecretName))
 	if err != nil {
 		t.Fatal(err)
 	}
 	// has no rates
-	operator, err := chat.DialCluster(ctx, chat.DialOptions{Addresses: []string{addr}, ClusterSecret: secrets.current})
+	operator, err := chat.DialCluster(ctx, chat.DialOptions{Addresses: []string{addr}, ClusterSecret: secrets.Current})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -204,7 +206,7 @@ func TestRun_Full(t *testing.T) {
 // does not prevent the shutdown of a node.
 func TestRunNode_SilentConnection(t *testing.T) {
 	heavy.Only(t) // it waits for the timeout of the handshake
-	ports, err := freePorts(randomPort(), 1)
+	ports, err := demo.FreePorts(randomPort(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}

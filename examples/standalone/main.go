@@ -23,6 +23,8 @@ import (
 
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/ctl"
+	"example.com/chat/examples/internal/demo"
 	"example.com/chat/examples/internal/nearest"
 )
 
@@ -36,10 +38,10 @@ func main() {
 	err := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	stopped := ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
 	stop()
-	var usage usageError
+	var usage config.UsageError
 	switch {
 	case err == nil || errors.Is(err, flag.ErrHelp):
-	case errors.Is(err, errReported):
+	case errors.Is(err, ctl.ErrReported):
 		os.Exit(1)
 	case stopped:
 		fmt.Fprintln(os.Stderr, "standalone: interrupted")
@@ -58,11 +60,6 @@ func main() {
 func printError(err error) {
 	fmt.Fprintf(os.Stderr, "standalone: %s\n", strings.TrimPrefix(err.Error(), "chat: "))
 }
-
-// usageError is a mistake in the flags or in the configuration file. The exit
-// code is cli.ExitUsage, after which systemd does not start the node again. So
-// an error that can pass by itself, such as a port in use, is no usageError.
-type usageError struct{ error }
 
 // flags contains the flags of the command line, without those of subcommands.
 type flags struct {
@@ -107,24 +104,6 @@ Examples:
 Flags of nodes:
 `
 
-// toolHelp returns the part of the help that lists the tools.
-func toolHelp() string {
-	var b strings.Builder
-	for _, online := range []bool{true, false} {
-		title := "Tools for files and stopped nodes"
-		if online {
-			title = "Tools for a running cluster"
-		}
-		fmt.Fprintf(&b, "\n%s:\n", title)
-		for _, t := range tools() {
-			if t.online == online {
-				fmt.Fprintf(&b, "  %-8s  %s\n", t.name, t.description)
-			}
-		}
-	}
-	return b.String()
-}
-
 // addNodeFlags adds the flags that configure one node.
 func (f *flags) addNodeFlags(s *flag.FlagSet) {
 	s.StringVar(&f.id, "id", "", "run one node with this `name`, which is unique in the cluster")
@@ -156,7 +135,7 @@ func parseFlags(args []string, output io.Writer) (flags, error) {
 	var nodeFlags []string // variables and --config-file can set them, too
 	s.VisitAll(func(g *flag.Flag) { nodeFlags = append(nodeFlags, g.Name) })
 	s.StringVar(&f.configFile, "config-file", "", "a JSON `file` with the nodes that form the cluster, and with values for\nother flags: {\"servers\":{\"ID\":\"host:port\"},\"data-dir\":\"data\"}")
-	s.IntVar(&f.nodes, "nodes", defaultNodes, "the `number` of nodes of the demo cluster, 1 to 7")
+	s.IntVar(&f.nodes, "nodes", demo.DefaultNodes, "the `number` of nodes of the demo cluster, 1 to 7")
 	s.BoolVar(&f.json, "json", false, "print the events of the demo cluster as JSON, one object per line")
 	s.BoolVar(&f.smoke, "smoke", false, "start three nodes, kill the leader under load, and count lost and\nduplicated messages")
 	isNode := len(args) > 0 && args[0] == "node"
@@ -165,7 +144,7 @@ func parseFlags(args []string, output io.Writer) (flags, error) {
 	}
 	err := s.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {
-		_, _ = fmt.Fprintf(output, help, toolHelp())
+		_, _ = fmt.Fprintf(output, help, ctl.Help())
 		s.SetOutput(output)
 		s.PrintDefaults()
 		return f, err
@@ -191,28 +170,28 @@ func parseFlags(args []string, output io.Writer) (flags, error) {
 			}
 		})
 	}
-	if err == nil && (f.nodes < 1 || f.nodes > maxNodes) {
-		err = fmt.Errorf("--nodes %d: want 1 to %d", f.nodes, maxNodes)
+	if err == nil && (f.nodes < 1 || f.nodes > demo.MaxNodes) {
+		err = fmt.Errorf("--nodes %d: want 1 to %d", f.nodes, demo.MaxNodes)
 	}
-	if err == nil && f.id != "" && (f.nodes != defaultNodes || f.json) {
+	if err == nil && f.id != "" && (f.nodes != demo.DefaultNodes || f.json) {
 		err = errors.New("--nodes and --json are for the demo cluster and cannot be combined with --id")
 	}
-	if err == nil && f.smoke && (f.nodes != defaultNodes || f.dataDir != "" || f.json) {
+	if err == nil && f.smoke && (f.nodes != demo.DefaultNodes || f.dataDir != "" || f.json) {
 		err = errors.New("--smoke cannot be combined with --nodes, --data-dir or --json")
 	}
 	if err == nil && f.id != "" && f.smoke {
 		err = errors.New("--smoke cannot be combined with --id")
 	}
 	if err != nil {
-		return f, usageError{fmt.Errorf("%w; see --help", err)}
+		return f, config.UsageErrorf("%w; see --help", err)
 	}
 	return f, nil
 }
 
 // run executes the program, except for the client subcommand, until ctx ends.
 func run(ctx context.Context, args []string, in io.Reader, out, log io.Writer) error {
-	if ok, err := runTool(ctx, args, in, out); ok {
-		return withAdvice(err)
+	if ok, err := ctl.Run(ctx, args, in, out); ok {
+		return ctl.WithAdvice(err)
 	}
 	f, err := parseFlags(args, out)
 	if err != nil {
@@ -234,11 +213,11 @@ func run(ctx context.Context, args []string, in io.Reader, out, log io.Writer) e
 		ignoreHangup(out)
 		err = runNode(ctx, f, out, log)
 	case f.smoke:
-		err = runSmoke(ctx, out)
+		err = demo.Smoke(ctx, out)
 	default:
-		err = runDemo(ctx, f, in, out)
+		err = demo.Run(ctx, demo.Options{Nodes: f.nodes, DataDir: f.dataDir, JSON: f.json}, in, out)
 	}
-	return withAdvice(err)
+	return ctl.WithAdvice(err)
 }
 
 // ignoreHangup ignores SIGHUP unless out is a terminal. The signal then does

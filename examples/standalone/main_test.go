@@ -24,8 +24,10 @@ import (
 	"unicode/utf8"
 
 	"example.com/chat"
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/ctl"
+	"example.com/chat/examples/internal/demo"
 	"example.com/chat/internal/dev/heavy"
-	"example.com/chat/rpc/client"
 )
 
 // asProgram is an environment variable that makes the test binary run the
@@ -52,7 +54,7 @@ func TestKill9(t *testing.T) {
 	heavy.OrRace(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	r, err := killLeaders(ctx, t.Output(), randomPort(), heavy.Choose(1, 3))
+	r, err := demo.KillLeaders(ctx, t.Output(), randomPort(), heavy.Choose(1, 3))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +89,7 @@ func TestRunDemo_ParentKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	var pids []int
-	for lines := bufio.NewScanner(out); len(pids) < defaultNodes && lines.Scan(); {
+	for lines := bufio.NewScanner(out); len(pids) < demo.DefaultNodes && lines.Scan(); {
 		if _, text, ok := strings.Cut(lines.Text(), "  pid "); ok {
 			pid, err := strconv.Atoi(text)
 			if err != nil {
@@ -96,7 +98,7 @@ func TestRunDemo_ParentKilled(t *testing.T) {
 			pids = append(pids, pid)
 		}
 	}
-	if len(pids) != defaultNodes {
+	if len(pids) != demo.DefaultNodes {
 		t.Fatalf("the program started %d nodes", len(pids))
 	}
 	if err := cmd.Process.Kill(); err != nil {
@@ -135,7 +137,7 @@ func TestSmoke_Interrupted(t *testing.T) {
 	if err := cmd.Run(); cmd.ProcessState.ExitCode() != 1 || errs.String() != "standalone: interrupted\n" {
 		t.Errorf("%v: %q", err, errs.String())
 	}
-	var r report
+	var r demo.Report
 	if err := json.Unmarshal(out.Bytes()[bytes.LastIndexByte(bytes.TrimSpace(out.Bytes()), '\n')+1:], &r); err != nil || r.Error == "" {
 		t.Errorf("%v: %s", err, out.String())
 	}
@@ -187,7 +189,7 @@ func TestRun_Refuses(t *testing.T) {
 	defer func() { _ = owner.Close() }() // it was not started
 	newDir, certificate := filepath.Join(t.TempDir(), "own"), filepath.Join(t.TempDir(), "cert.pem")
 	writeCertificate(t, certificate, certificate+".key")
-	ports, err := freePorts(randomPort(), 1)
+	ports, err := demo.FreePorts(randomPort(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,7 +242,7 @@ func TestRun_Refuses(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Fatalf("got %v, want %q in it", err, tt.want)
 			}
-			var usage usageError
+			var usage config.UsageError
 			if errors.As(err, &usage) != tt.usage {
 				t.Errorf("%v: usage error is %v, want %v", err, !tt.usage, tt.usage)
 			}
@@ -259,7 +261,7 @@ func TestRun_Refuses(t *testing.T) {
 // neither listen on its public address nor connect to it.
 func TestRunNode_Listen(t *testing.T) {
 	t.Parallel()
-	ports, err := freePorts(randomPort(), 1)
+	ports, err := demo.FreePorts(randomPort(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -279,8 +281,8 @@ func TestRunNode_Listen(t *testing.T) {
 // TestHelp checks that the help texts fit into 80 columns.
 func TestHelp(t *testing.T) {
 	calls := [][]string{{"--help"}, {"client", "--help"}}
-	for _, tool := range tools() {
-		calls = append(calls, []string{tool.name, "--help"})
+	for _, tool := range ctl.Names() {
+		calls = append(calls, []string{tool, "--help"})
 	}
 	for _, args := range calls {
 		code, out := runProgram(t, args...)
@@ -330,34 +332,6 @@ func TestNodeOptions(t *testing.T) {
 	}
 }
 
-// TestVerifyViews checks the counts for each kind of fault.
-func TestVerifyViews(t *testing.T) {
-	m := func(seq uint64, text string) client.Message {
-		return client.Message{Seq: seq, Sender: strings.Fields(text)[0], Text: text}
-	}
-	acked := map[string]client.Receipt{"a 1": {Seq: 1}, "b 1": {Seq: 2}, "a 2": {Seq: 3}}
-	good := []client.Message{m(1, "a 1"), m(2, "b 1"), m(3, "a 2")}
-	for name, tt := range map[string]struct {
-		view []client.Message
-		want [3]int // lost, duplicated, disorder
-	}{
-		"good":                  {good, [3]int{}},
-		"lost":                  {good[:2], [3]int{1, 0, 1}},
-		"duplicated":            {append(good[:3:3], m(4, "a 1")), [3]int{0, 1, 1}},
-		"a gap":                 {[]client.Message{m(1, "a 1"), m(2, "b 1"), m(4, "a 2")}, [3]int{0, 0, 3}},
-		"not as the receipt":    {[]client.Message{m(1, "b 1"), m(2, "a 1"), m(3, "a 2")}, [3]int{0, 0, 3}},
-		"not as it was sent":    {[]client.Message{m(1, "a 2"), m(2, "b 1"), m(3, "a 1")}, [3]int{0, 0, 4}},
-		"nobody acknowledged x": {append(good[:3:3], m(4, "b 2")), [3]int{0, 0, 1}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			v := verifyViews(acked, map[string][]client.Message{"one": good, "two": tt.view})
-			if got := [3]int{v.lost, v.duplicated, v.disorder}; got != tt.want || (v.err() == nil) != (tt.want == [3]int{}) {
-				t.Errorf("got %v, want %v: %v", got, tt.want, v.err())
-			}
-		})
-	}
-}
-
 // TestParseFlags_Environment checks that the command line has priority over the
 // environment, and the environment over the configuration file. Only the
 // subcommand node and the tools use the environment.
@@ -385,12 +359,6 @@ func TestParseFlags_Environment(t *testing.T) {
 	t.Setenv("CHAT_PORT", "x")
 	if _, err := parseFlags([]string{"node"}, io.Discard); err == nil || !strings.Contains(err.Error(), `CHAT_PORT="x"`) {
 		t.Errorf("got %v", err)
-	}
-	t.Setenv("CHAT_SERVERS", "a:1,b:2")
-	t.Setenv("CHAT_SECRET_FILE", "there")
-	tool := newToolFlags(tools()[0])
-	if err := tool.parse([]string{"--secret-file", "given"}); err != nil || len(tool.servers) != 2 || tool.secretFile != "given" {
-		t.Errorf("tool: %q, %q, %v", tool.servers, tool.secretFile, err)
 	}
 }
 

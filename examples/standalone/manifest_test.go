@@ -15,6 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/ctl"
+	"example.com/chat/examples/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -50,12 +53,12 @@ func newPodCluster(t *testing.T, pods int) *podCluster {
 	if len(c.args) < 2 || len(c.env) == 0 || len(c.probes) != 3 {
 		t.Fatalf("arguments %q, variables %q, probes %q", c.args, c.env, c.probes)
 	}
-	ports, err := freePorts(randomPort(), 2*pods)
+	ports, err := demo.FreePorts(randomPort(), 2*pods)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.ports, c.metricsPorts = ports[:pods], ports[pods:]
-	if err := createSecret(filepath.Join(c.dir, "cluster")); err != nil {
+	if err := config.CreateSecret(filepath.Join(c.dir, "cluster")); err != nil {
 		t.Fatal(err)
 	}
 	return c
@@ -128,7 +131,10 @@ func (c *podCluster) checkOneCluster(pods ...int) {
 	cluster := ""
 	for _, pod := range pods {
 		var out strings.Builder
-		var s statusObject
+		var s struct {
+			Cluster string
+			Servers []any
+		}
 		args := []string{"status", "--json", "--servers", fmt.Sprintf("localhost:%d", c.ports[pod]), "--secret-file", filepath.Join(c.dir, "cluster")}
 		if err := run(c.t.Context(), args, nil, &out, io.Discard); err != nil {
 			c.t.Fatalf("chat-%d: %v\n%s", pod, err, out.String())
@@ -175,7 +181,8 @@ func TestManifest_Variables(t *testing.T) {
 			t.Run(variable, func(t *testing.T) {
 				parse := func() string {
 					f, err := parseFlags([]string{"node"}, io.Discard)
-					return fmt.Sprint(f, err, newToolFlags(tools()[0]).parse(nil))
+					_, toolErr := ctl.Run(t.Context(), []string{"status"}, nil, io.Discard)
+					return fmt.Sprint(f, err, toolErr)
 				}
 				without := parse()
 				if t.Setenv(variable, "1"); parse() == without {

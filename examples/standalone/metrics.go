@@ -19,7 +19,7 @@ import (
 func serveMetrics(address string, node *chat.Node) (*http.Server, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		// Not %w, because withAdvice would add advice about files if the
+		// Not %w, because ctl.WithAdvice would add advice about files if the
 		// permission is denied.
 		return nil, fmt.Errorf("--metrics %s: %v; want a free address of this machine, such as localhost:9100", address, err)
 	}

@@ -20,6 +20,8 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"example.com/chat"
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/ctl"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/web"
 )
@@ -48,7 +50,7 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	}
 	origins, err := parseOrigins(f.origins)
 	if err != nil {
-		return usageError{err}
+		return config.UsageErrorf("%w", err)
 	}
 	o.Logger = logger
 	listener, err := net.Listen("tcp", cmp.Or(f.listen, listenAddress(o.Advertise)))
@@ -56,16 +58,16 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 		return fmt.Errorf("%s is in use by another program; choose another --port, or stop that program", cmp.Or(f.listen, o.Advertise))
 	}
 	if err != nil {
-		// Not %w, because withAdvice would add advice about files if the
+		// Not %w, because ctl.WithAdvice would add advice about files if the
 		// permission is denied.
 		return fmt.Errorf("%v; --host or, behind NAT, --listen must be an address of this machine, with a port that this user may use", err)
 	}
 	defer func() { _ = listener.Close() }() // Serve closes it, too; this is for earlier errors
-	secrets, err := f.nodeSecret(o.DataDir, out)
+	secrets, err := config.NodeSecrets(f.secretFile, o.DataDir, out)
 	if err != nil {
 		return err
 	}
-	o.ClusterSecret, o.OldClusterSecret = secrets.current, secrets.old
+	o.ClusterSecret, o.OldClusterSecret = secrets.Current, secrets.Old
 	var node *chat.Node
 	pushKey := ""
 	if f.push != "" {
@@ -179,7 +181,12 @@ func isRemoved(s cluster.Status) bool {
 // operator has removed it from its cluster. It returns when ctx ends.
 func reportState(ctx context.Context, node *chat.Node, dataDir string, out io.Writer) {
 	ready, removed, detail, reported := false, false, "", time.Now()
-	for sleep(ctx, stateInterval) == nil {
+	for tick := time.Tick(stateInterval); ; {
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			return
+		}
 		switch s := node.Status(); {
 		case isRemoved(s):
 			if !removed {
@@ -191,7 +198,7 @@ func reportState(ctx context.Context, node *chat.Node, dataDir string, out io.Wr
 			_, _ = fmt.Fprintf(out, "%s is ready; the leader is %s\n", s.NodeID, s.Leader)
 		case !s.Ready && !ready && s.Detail != detail && time.Since(reported) > notReadyTime:
 			detail, reported = s.Detail, time.Now()
-			_, _ = fmt.Fprintf(out, "%s is not ready: %s\n", s.NodeID, flagNames.Replace(detail))
+			_, _ = fmt.Fprintf(out, "%s is not ready: %s\n", s.NodeID, ctl.FlagNames.Replace(detail))
 		}
 	}
 }

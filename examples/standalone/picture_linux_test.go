@@ -17,7 +17,7 @@ const picture = "../../.github/demo.svg"
 
 // fills maps ANSI codes at the beginning of a line to the colours of the
 // picture.
-var fills = map[string]string{bold: "#ffffff", dim: "#8b949e", red: "#ff7b72", green: "#7ee787", yellow: "#e3b341"}
+var fills = map[string]string{"\x1b[1m": "#ffffff", "\x1b[2m": "#8b949e", "\x1b[31m": "#ff7b72", "\x1b[32m": "#7ee787", "\x1b[33m": "#e3b341"}
 
 // drawPicture writes an animated picture that shows screens one after the
 // other.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/webpush"
 )
 
@@ -48,11 +49,11 @@ func findPushSecret(dataDir string, out io.Writer) ([]byte, error) {
 	}
 	name := filepath.Join(dataDir, "..", pushSecretName)
 	if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
-		if err := createSecret(name); err != nil {
+		if err := config.CreateSecret(name); err != nil {
 			return nil, err
 		}
 		_, _ = fmt.Fprintf(out, "%s contains the secret for push notifications; nodes on other machines need a copy of the file\n", name)
 	}
-	secret, err := readSecret(name)
-	return secret.current, err
+	secret, err := config.ReadSecrets(name)
+	return secret.Current, err
 }

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/demo"
 )
 
 // findInFile returns the first group of the first match in a file of deploy.
@@ -31,7 +34,7 @@ func findInFile(t *testing.T, name, pattern string) string {
 // crash, but not after wrong usage.
 func TestService(t *testing.T) {
 	t.Parallel()
-	ports, err := freePorts(randomPort(), 3)
+	ports, err := demo.FreePorts(randomPort(), 3)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +54,7 @@ func TestService(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "node.json"), []byte(nodeJSON), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := createSecret(filepath.Join(dir, findInFile(t, "chat.service", `LoadCredential=(\w+):`))); err != nil {
+	if err := config.CreateSecret(filepath.Join(dir, findInFile(t, "chat.service", `LoadCredential=(\w+):`))); err != nil {
 		t.Fatal(err)
 	}
 	listens, ready := make(chan struct{}), make(chan struct{})

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"example.com/chat/examples/internal/cli"
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/client"
 )
@@ -83,7 +85,7 @@ func dial(t *testing.T, addr string) *client.Client {
 func TestTools(t *testing.T) {
 	heavy.OrRace(t)
 	t.Parallel()
-	ports, err := freePorts(randomPort(), 1)
+	ports, err := demo.FreePorts(randomPort(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,14 +119,14 @@ func TestTools(t *testing.T) {
 		t.Fatal(err)
 	}
 	want(1, "use --secret-file", "backup", "--servers", addr, "--to", backup)
-	want(0, "backup contains cluster", "backup", "--servers", addr, "--to", backup, "--secret-file", filepath.Join(dir, secretName))
+	want(0, "backup contains cluster", "backup", "--servers", addr, "--to", backup, "--secret-file", filepath.Join(dir, config.SecretName))
 	if info, err := os.Stat(backup); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the backup: %v, %v", info, err)
 	}
 	if left, err := filepath.Glob(backup + ".*"); err != nil || len(left) > 1 {
 		t.Errorf("left behind: %q, %v", left, err)
 	}
-	want(1, "already exists", "backup", "--servers", addr, "--to", backup, "--secret-file", filepath.Join(dir, secretName))
+	want(1, "already exists", "backup", "--servers", addr, "--to", backup, "--secret-file", filepath.Join(dir, config.SecretName))
 	if _, err := c.CreateRoom(t.Context(), "later"); err != nil { // an entry for replay
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
@@ -39,7 +38,7 @@ func newWebHandler(node *chat.Node, scheme, addr, pushKey string, origins []stri
 		if !slices.Contains(urls, scheme+"://"+r.Host) {
 			urls = nil
 		}
-		writeJSON(w, pageSession{Endpoints: chatURLs(urls), PushKey: pushKey})
+		page.Session{Endpoints: page.Endpoints(urls), PushKey: pushKey}.ServeHTTP(w, r)
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		// With TLS, web.Split takes a proxy for a browser if it also offers
@@ -106,29 +105,6 @@ func parseOrigins(text string) (origins []string, err error) {
 		origins = append(origins, o)
 	}
 	return origins, nil
-}
-
-// pageSession is session.json of the page, see package page.
-type pageSession struct {
-	User      string   `json:"user,omitempty"`
-	Token     string   `json:"token,omitempty"`
-	Endpoints []string `json:"endpoints,omitempty"`
-	PushKey   string   `json:"pushKey,omitempty"`
-}
-
-// chatURLs returns the URLs of the API on nodes.
-func chatURLs(nodes []string) (urls []string) {
-	for _, n := range nodes {
-		urls = append(urls, n+"/chat")
-	}
-	return urls
-}
-
-func writeJSON(w http.ResponseWriter, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("X-Content-Type-Options", "nosniff")
-	_ = json.NewEncoder(w).Encode(v) // fails if the client has disconnected
 }
 
 // awaitsVote reports whether the cluster needs the node as its next voter.

@@ -63,7 +63,18 @@ var allowedImports = map[string][]string{
 	"internal/cursor":      {},
 
 	// Examples.
-	"examples/standalone":       {"", "rpc/client", "rpc/chatpb", "rpc/adminpb", "rpc/web", "examples/page", "examples/webpush", "examples/internal/cli", "examples/internal/config", "examples/internal/nearest"},
+	"examples/standalone": {
+		"", "rpc/web", "examples/page", "examples/webpush", "examples/internal/cli", "examples/internal/ctl",
+		"examples/internal/demo", "examples/internal/config", "examples/internal/nearest",
+	},
+	"examples/internal/ctl": {
+		"", "rpc/client", "rpc/chatpb", "rpc/adminpb", "examples/internal/cli", "examples/internal/config",
+		"examples/internal/nearest",
+	},
+	"examples/internal/demo": {
+		"", "rpc/client", "rpc/web", "examples/page", "examples/internal/cli", "examples/internal/ctl",
+		"examples/internal/config",
+	},
 	"examples/page":             {},
 	"examples/webhook":          {"", "rpc/client", "rpc/chatpb"},
 	"examples/webpush":          {"", "rpc/client"},

@@ -1,0 +1,7 @@
+//go:build !unix
+
+package config
+
+// checkOwner accepts all files, because they have no numeric owner on this
+// system.
+func checkOwner(string) error { return nil }

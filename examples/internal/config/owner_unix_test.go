@@ -1,0 +1,40 @@
+//go:build unix
+
+package config
+
+import (
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"testing"
+)
+
+// TestNodeSecret_OtherOwner: a node uses no secret and no data directory that
+// another user has put into a shared directory, directly or within a directory
+// of that user.
+func TestNodeSecret_OtherOwner(t *testing.T) {
+	for _, tt := range []struct{ dataDir, secretFile, planted string }{
+		{"n1", "", SecretName},
+		{"n1", "", "n1"},
+		{"a/n1", "", "a"},
+		{"a/b/n1", "", "a"},
+		{"link/n1", "", "a"},
+		{"n1", "a/b/" + SecretName, "a"},
+	} {
+		t.Chdir(t.TempDir())
+		if err := errors.Join(os.MkdirAll("a/b", 0o700), os.Symlink("a/b", "link"), os.MkdirAll(tt.dataDir, 0o700),
+			CreateSecret("a/b/"+SecretName), os.Chmod(".", 0o777)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := NodeSecrets(tt.secretFile, tt.dataDir, io.Discard); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Chown(tt.planted, os.Geteuid()+1, -1); err != nil {
+			t.Skip("only root can give a file to another user:", err)
+		}
+		if _, err := NodeSecrets(tt.secretFile, tt.dataDir, io.Discard); err == nil || !strings.Contains(err.Error(), "belongs to user") {
+			t.Errorf("%+v: got %v", tt, err)
+		}
+	}
+}

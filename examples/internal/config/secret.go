@@ -1,0 +1,132 @@
+package config
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"unicode/utf8"
+)
+
+const (
+	// SecretName is the file with the cluster secret, in the parent of the
+	// nodes' data directories. Nodes prove with it that they belong to the
+	// cluster. A copy of the file admits nodes on other machines.
+	SecretName = "cluster.secret"
+	// minSecret is the length of a secret, in bytes.
+	minSecret = 32
+)
+
+// Secrets are the cluster secret and, while it is changed, the old one.
+type Secrets struct{ Current, Old []byte }
+
+// parseSecrets splits the content of a file or a variable. The second line, if
+// there is one, is the old secret. Random bytes that are not text are one
+// secret.
+func parseSecrets(text []byte) (s Secrets, err error) {
+	text = bytes.TrimRight(text, "\r\n") // so that CHAT_CLUSTER_SECRET="$(cat FILE)" is the same
+	lines := [][]byte{text}
+	if utf8.Valid(text) {
+		lines = bytes.Split(text, []byte("\n"))
+	}
+	if len(lines) > 2 {
+		return s, fmt.Errorf("%d lines, but want one with the cluster secret and, while the secret is changed, one with the old secret", len(lines))
+	}
+	for i, line := range lines {
+		if lines[i] = bytes.TrimRight(line, "\r"); len(lines[i]) < minSecret {
+			return s, fmt.Errorf("%d bytes in line %d, but a cluster secret needs at least %d; copy the secret of another node", len(lines[i]), i+1, minSecret)
+		}
+	}
+	if s.Current = lines[0]; len(lines) == 2 {
+		s.Old = lines[1]
+	}
+	return s, nil
+}
+
+// NodeSecrets returns the cluster secret for the node with a data directory. It
+// creates the file if there is none, and neither --secret-file nor the
+// environment names a secret.
+func NodeSecrets(secretFile, dataDir string, out io.Writer) (Secrets, error) {
+	if err := checkOwner(dataDir); err != nil {
+		return Secrets{}, err
+	}
+	name := filepath.Join(dataDir, "..", SecretName)
+	secret, err := FindSecrets(secretFile, name)
+	if secretFile != "" || !errors.Is(err, fs.ErrNotExist) {
+		return secret, err
+	}
+	if err := CreateSecret(name); err != nil {
+		return secret, fmt.Errorf("create a cluster secret, as neither --secret-file nor CHAT_CLUSTER_SECRET gives one: %w", err)
+	}
+	_, _ = fmt.Fprintf(out, "%s contains the cluster secret; nodes on other machines need a copy of the file\n", name)
+	return FindSecrets("", name)
+}
+
+// FindSecrets reads a cluster secret: from the file that --secret-file names,
+// else from the environment, else from the file standard.
+func FindSecrets(named, standard string) (Secrets, error) {
+	if text := os.Getenv("CHAT_CLUSTER_SECRET"); text != "" && named == "" {
+		s, err := parseSecrets([]byte(text))
+		if err != nil {
+			err = fmt.Errorf("CHAT_CLUSTER_SECRET has %w", err)
+		}
+		return s, err
+	}
+	name := cmp.Or(named, standard)
+	s, err := ReadSecrets(name)
+	// afterwards, because another user could create the file between a check
+	// and the read
+	if err == nil {
+		err = checkOwner(name)
+	}
+	return s, err
+}
+
+func ReadSecrets(name string) (s Secrets, err error) {
+	info, err := os.Stat(name)
+	if err != nil {
+		return s, err
+	}
+	// Group access is allowed, because some service managers need it. On
+	// Windows, the mode says nothing about other users.
+	if info.Mode().Perm()&0o007 != 0 && runtime.GOOS != "windows" {
+		return s, fmt.Errorf("%s is accessible to all users of this machine, who could join the cluster; run chmod 600 on it", name)
+	}
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return s, err
+	}
+	if s, err = parseSecrets(text); err != nil {
+		err = fmt.Errorf("%s has %w", name, err)
+	}
+	return s, err
+}
+
+// CreateSecret writes a new secret to a file. It never changes an existing
+// file, and the file appears with its whole content, so that nodes that start
+// at the same time all read the same secret.
+func CreateSecret(name string) error {
+	dir := filepath.Dir(name)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(dir, SecretName+".*.tmp") // with mode 0600
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(f.Name()) }() // name is a second link to the file
+	_, err = fmt.Fprintln(f, rand.Text()+rand.Text())
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Link(f.Name(), name); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,274 @@
+package ctl
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"example.com/chat/examples/internal/cli"
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/internal/nearest"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/client"
+)
+
+const adminHelp = `standalone admin COMMAND
+  manage accounts, rooms, reports and settings
+
+Commands:
+%s
+ROOM is an ID such as r7, or a name such as '#lobby'. MESSAGE is a room and a
+number, such as r7:5. PATTERN is a part of a name; * matches any characters.
+ROLE is banned, none, reader, member, moderator or owner.
+
+Flags and arguments: standalone admin COMMAND --help
+
+This command makes the first operator:
+  standalone admin update-account alice --operator --servers localhost:8001
+`
+
+// adminCommand is a command of the tool admin. It has the name of its method in
+// chat.admin.v1.
+type adminCommand struct {
+	name, usage, description string
+	run                      func(context.Context, *adminCall) error
+}
+
+var adminCommands = []adminCommand{
+	{"list-accounts", "[PATTERN]", "list accounts", listAccounts},
+	{"create-account", "NAME [--kind KIND] [--password] [--operator]", "create the account of a person or a bot", createAccount},
+	{"update-account", "NAME [--kind KIND] [--password] [--operator] [--disabled] [--end-sessions]", "change or disable an account, or end its sessions", updateAccount},
+	{"create-token", "NAME [--label TEXT]", "print a new token for a bot", createToken},
+	{"delete-account", "NAME [--erase] [--yes]", "delete an account", deleteAccount},
+	{"list-rooms", "[PATTERN] [--user NAME]", "list public and private rooms, or the rooms of a user", listRooms},
+	{"list-members", "ROOM [--role ROLE]", "list the members of a room", listRoomMembers},
+	{"set-role", "ROOM NAME ROLE [--yes]", "add, remove or ban a member, or change the role", setRole},
+	{"delete-room", "ROOM [--yes]", "delete a room with its messages", deleteRoom},
+	{"delete-messages", "MESSAGE... [--erase] [--yes]", "delete messages of one room for everybody", deleteMessages},
+	{"list-reports", "[--resolved]", "list the open reports of the last 30 days", listReports},
+	{"resolve-report", "REPORT [--resolution TEXT]", "mark a report as resolved", resolveReport},
+	{"get-settings", "", "show the settings of the cluster", getSettings},
+	{"update-settings", "[--edit-window TIME] [--delete-window TIME] [--retention TIME] [--reset-retention] [--guests-allowed] [--registration-closed] [--yes]", "change settings of the cluster", updateSettings},
+	{"list-attachments", "", "list the URIs to which messages refer", listAttachments},
+	{"list-sinks", "", "show the progress of sinks, such as push notifications", listSinks},
+	{"get-cluster", "", "show the nodes and the findings of the cluster", getCluster},
+}
+
+// runAdmin runs the command that args[0] names.
+func runAdmin(ctx context.Context, args []string, in io.Reader, out io.Writer) error {
+	var names []string
+	var list strings.Builder
+	for _, c := range adminCommands {
+		if len(args) > 0 && args[0] == c.name {
+			return tool{"admin " + c.name, c.usage, c.description, true, c.call}.execute(ctx, args[1:], in, out)
+		}
+		names = append(names, c.name)
+		fmt.Fprintf(&list, "  %-16s  %s\n", c.name, c.description)
+	}
+	switch {
+	case len(args) == 0 || slices.Contains([]string{"h", "help"}, strings.TrimLeft(args[0], "-")):
+		_, err := fmt.Fprintf(out, adminHelp, &list)
+		return err
+	case strings.HasPrefix(args[0], "-"):
+		return config.UsageErrorf("admin: write a command before the flags; see standalone admin --help")
+	default:
+		return config.UsageErrorf("admin: unknown command %q%s; see standalone admin --help", args[0], suggestName(args[0], names))
+	}
+}
+
+// suggestName returns a question with the name that is most similar to a word,
+// or "" if none is similar.
+func suggestName(word string, names []string) string {
+	if near := nearest.Name(word, names); near != "" {
+		return " (did you mean " + near + "?)"
+	}
+	return ""
+}
+
+// adminFlags contains the flags of the commands of admin. Pointers are nil for
+// absent flags.
+type adminFlags struct {
+	kind                                   chatpb.AccountKind
+	role                                   chatpb.MemberRole
+	user, label, resolution                string
+	password, endSessions, erase, resolved bool
+	operator, disabled                     *bool
+	settings                               adminpb.UpdateSettingsRequest
+}
+
+func (f *adminFlags) addTo(s *flag.FlagSet) {
+	addSwitch := func(p **bool, name, usage string) {
+		s.BoolFunc(name, usage+";\n--"+name+"=false reverses it", func(text string) error {
+			on, err := strconv.ParseBool(text)
+			if *p = &on; err != nil {
+				return errors.New("want true or false")
+			}
+			return nil
+		})
+	}
+	addLimit := func(p **durationpb.Duration, name, usage string) {
+		s.Func(name, usage+",\nsuch as 15m, 24h or 30d; 0 for no limit", func(text string) (err error) {
+			*p, err = parseTimeLimit(text)
+			return err
+		})
+	}
+	s.Func("kind", "the `kind` of the account: person or bot", func(text string) (err error) {
+		f.kind, err = parseEnum(text, chatpb.AccountKind_ACCOUNT_KIND_PERSON, chatpb.AccountKind_ACCOUNT_KIND_BOT)
+		return err
+	})
+	s.Func("role", "list only the users with this `role`, such as banned or invited", func(text string) (err error) {
+		f.role, err = parseRole(text, chatpb.MemberRole_MEMBER_ROLE_INVITED)
+		return err
+	})
+	s.StringVar(&f.user, "user", "", "list the rooms of the user with this `name`, also direct ones")
+	s.StringVar(&f.label, "label", "", "a `text` that describes the token")
+	s.StringVar(&f.resolution, "resolution", "", "a `text` for other operators")
+	s.BoolVar(&f.password, "password", false, "ask for a new password, or read it from the standard input")
+	s.BoolVar(&f.endSessions, "end-sessions", false, "end all sessions of the account, which revokes the tokens of a bot")
+	s.BoolVar(&f.erase, "erase", false, "also delete all messages and reactions of the account,\nor of senders whose accounts are deleted")
+	s.BoolVar(&f.resolved, "resolved", false, "list the resolved reports instead")
+	s.BoolVar(&f.settings.ResetRetention, "reset-retention", false, "use the retention time in the options of the nodes again")
+	addSwitch(&f.operator, "operator", "let the user manage all accounts, rooms and settings")
+	addSwitch(&f.disabled, "disabled", "refuse the logins of the account, and end its sessions")
+	addSwitch(&f.settings.GuestsAllowed, "guests-allowed", "let people chat as guests, without a registration")
+	addSwitch(&f.settings.RegistrationClosed, "registration-closed", "let only operators create accounts with passwords")
+	addLimit(&f.settings.EditWindow, "edit-window", "the `time` in which authors can edit their messages")
+	addLimit(&f.settings.DeleteWindow, "delete-window", "the `time` in which authors can delete their messages")
+	addLimit(&f.settings.Retention, "retention", "the `time` after which messages are removed")
+}
+
+// adminCall is one execution of an adminCommand.
+type adminCall struct {
+	*toolFlags
+	api adminpb.AdminServiceClient
+	in  io.Reader
+	out *tabwriter.Writer
+}
+
+// adminAdvice contains the next step of the operator after an error.
+var adminAdvice = map[error]string{
+	client.ErrNoSuchUser:     "admin list-accounts shows the names",
+	client.ErrNameTaken:      "choose another name, or use admin update-account",
+	client.ErrNoSuchRoom:     "admin list-rooms shows the names and IDs",
+	client.ErrDirectRoom:     "admin delete-messages deletes messages there",
+	client.ErrNoSuchMessage:  "nothing was deleted; admin list-reports shows the IDs of reported messages",
+	client.ErrNoSuchReport:   "admin list-reports shows the IDs",
+	client.ErrUpgradeNeeded:  "upgrade all nodes",
+	client.ErrUnknownOutcome: "check the result before you try again",
+}
+
+func (c adminCommand) call(ctx context.Context, t *toolFlags, in io.Reader, out io.Writer) error {
+	var text strings.Builder // tabwriter writes each cell separately
+	a := &adminCall{t, t.cluster.Admin(), in, tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)}
+	err := c.run(ctx, a)
+	_ = a.out.Flush() // cannot fail in memory
+	if _, err := io.WriteString(out, text.String()); err != nil {
+		return err
+	}
+	// ErrNoLeader from another node would say that nothing was done
+	if errors.Is(err, client.ErrUnknownOutcome) {
+		err = client.ErrUnknownOutcome
+	}
+	for cause, next := range adminAdvice {
+		if errors.Is(err, cause) {
+			return fmt.Errorf("%w; %s", err, next)
+		}
+	}
+	return err
+}
+
+// pattern returns the optional argument of a list.
+func (a *adminCall) pattern() string { return strings.Join(a.arguments, "") }
+
+// printRow prints a line of a table or, with --json, an object unless it is
+// nil. The cells may contain text of users.
+func (a *adminCall) printRow(object any, cells ...string) {
+	if m, ok := object.(proto.Message); ok {
+		// cannot fail for a response
+		text, _ := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true}.Marshal(m)
+		object = json.RawMessage(text)
+	}
+	for i := range cells {
+		cells[i] = cli.Sanitize(cells[i])
+	}
+	if object != nil || !a.connection.JSON {
+		_ = a.print(a.out, object, "%s", strings.Join(cells, "\t")) // cannot fail in memory
+	}
+}
+
+// confirm prints a step that cannot be undone, and returns errNotConfirmed
+// without --yes.
+func (a *adminCall) confirm(step string) error {
+	a.printRow(map[string]any{"text": step}, step+"; this cannot be undone")
+	if !a.yes {
+		return errNotConfirmed
+	}
+	return nil
+}
+
+// printDone prints the success of a call whose response is empty, or returns
+// its error.
+func (a *adminCall) printDone(_ proto.Message, err error) error {
+	if err == nil {
+		a.printRow(map[string]any{"done": true}, "done")
+	}
+	return err
+}
+
+// listAll returns the items of all pages of a list. token points to the page
+// token in req.
+func listAll[Request any, Page interface{ GetNextPageToken() string }, Item any](
+	ctx context.Context, list func(context.Context, Request, ...grpc.CallOption) (Page, error), req Request, token *string, items func(Page) []Item,
+) (all []Item, err error) {
+	for {
+		page, err := list(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, items(page)...)
+		if *token = page.GetNextPageToken(); *token == "" {
+			return all, nil
+		}
+	}
+}
+
+// formatEnum returns the last word of the name of a value: "owner" for
+// MEMBER_ROLE_OWNER, and "-" if it is unspecified.
+func formatEnum(value fmt.Stringer) string {
+	name := strings.Replace(value.String(), "UNSPECIFIED", "-", 1)
+	return strings.ToLower(name[strings.LastIndexByte(name, '_')+1:])
+}
+
+// parseEnum returns the allowed value for which formatEnum returns a word.
+func parseEnum[E fmt.Stringer](word string, allowed ...E) (none E, err error) {
+	var names []string
+	for _, value := range allowed {
+		if strings.EqualFold(word, formatEnum(value)) {
+			return value, nil
+		}
+		names = append(names, formatEnum(value))
+	}
+	return none, fmt.Errorf("want one of %s%s", strings.Join(names, ", "), suggestName(word, names))
+}
+
+func formatTimestamp(t *timestamppb.Timestamp) string {
+	if t == nil {
+		return "never"
+	}
+	return t.AsTime().Local().Format(time.DateTime)
+}

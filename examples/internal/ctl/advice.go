@@ -1,0 +1,48 @@
+package ctl
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+	"syscall"
+
+	"example.com/chat"
+	"example.com/chat/rpc/client"
+)
+
+const clockAdvice = "check the clock of this machine; the command status shows whether the time of the cluster is wrong"
+
+// advice contains the next step of the user after an error.
+var advice = []struct {
+	cause error
+	text  string
+}{
+	{syscall.ENOSPC, "free some space there, and repeat this command: no acknowledged message is lost"},
+	{syscall.EROFS, "choose a directory on a writable file system"},
+	{fs.ErrPermission, "run the program as a user with read and write permission; after restore or recover as root, use chown -R"},
+	{chat.ErrOtherNode, "use the --id of that node, or choose another --data-dir"},
+	{chat.ErrDataDirInUse, "each node needs a data directory of its own, and tools need that of a stopped node"},
+	{client.ErrOperationTooOld, clockAdvice},
+	{client.ErrOperationFromFuture, clockAdvice},
+	{chat.ErrCorrupt, "for a backup, use another one; for a node, delete nothing: if the other nodes have a leader, " +
+		"move its data directory away and start it with --join; otherwise the command recover shows what it can save"},
+}
+
+// FlagNames replaces the options of package chat in its advice by the flags of
+// this program.
+var FlagNames = strings.NewReplacer(
+	"in Seeds and without BootstrapExpect", "in --join", "in Seeds", "in --join", "set Advertise", "set --host",
+	"set Options.ClientAddress", "set --proxies", "with Retention", "with admin update-settings --retention",
+	"RestoreOptions.ResetTime", "--reset-time", "higher Heartbeat", "higher --heartbeat",
+)
+
+// WithAdvice adds advice to an error if there is some for its cause.
+func WithAdvice(err error) error {
+	for _, a := range advice {
+		if errors.Is(err, a.cause) {
+			return fmt.Errorf("%w; %s", err, a.text)
+		}
+	}
+	return err
+}

@@ -1,0 +1,247 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/client"
+)
+
+// ErrReported is the error of a tool whose output describes the problem
+// already.
+var ErrReported = errors.New("the cluster has a problem")
+
+// statusObject is the output of status --json.
+type statusObject struct {
+	Cluster           string          `json:"cluster"`
+	Level             uint32          `json:"level"`
+	Leader            string          `json:"leader"` // empty if there is none
+	FailuresTolerated int             `json:"failures_tolerated"`
+	Servers           []serverObject  `json:"servers"`
+	Findings          []findingObject `json:"findings"`
+}
+
+// serverObject is a line of members --json.
+type serverObject struct {
+	ID         string    `json:"id"`
+	Address    string    `json:"address"`
+	Role       string    `json:"role"` // leader, voter, standby or replica
+	Leaving    bool      `json:"leaving"`
+	Alive      bool      `json:"alive"`
+	LastAnswer time.Time `json:"last_answer,omitzero"`
+	Lag        uint64    `json:"lag"`
+}
+
+type findingObject struct {
+	Code     cluster.Code `json:"code"`
+	Node     string       `json:"node,omitempty"`
+	Critical bool         `json:"critical"`
+	Text     string       `json:"text"`
+	Fix      string       `json:"fix"`
+}
+
+func toServerObjects(s cluster.Status) (objects []serverObject) {
+	for _, v := range s.Servers {
+		role := v.Role.String()
+		if v.ID == s.Leader {
+			role = cluster.Leader.String()
+		}
+		objects = append(objects, serverObject{v.ID, v.Address, role, v.Leaving, v.Alive, v.LastAnswer, v.Lag})
+	}
+	slices.SortFunc(objects, func(a, b serverObject) int { return cmp.Compare(a.ID, b.ID) })
+	return objects
+}
+
+// listMembers prints one line per server.
+func listMembers(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
+	s, err := t.requestStatus(ctx)
+	if err != nil {
+		return err
+	}
+	for _, v := range toServerObjects(s) {
+		state := "silent"
+		if v.Alive {
+			state = "alive"
+		}
+		if v.Leaving {
+			state += " leaving"
+		}
+		if err := t.print(out, v, "%s %s %s %s", v.ID, cmp.Or(v.Address, "-"), v.Role, state); err != nil {
+			return err
+		}
+	}
+	if s.Leader == "" {
+		return client.ErrNoLeader // the node may not know all servers
+	}
+	return nil
+}
+
+// showStatus prints the status of the cluster as the leader knows it or,
+// without a leader, as another node knows it. It returns an error if there is
+// no leader or a critical finding.
+func showStatus(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
+	if t.ready {
+		return t.checkReady(ctx)
+	}
+	s, err := t.requestStatus(ctx)
+	if err != nil {
+		return err
+	}
+	if t.connection.JSON {
+		err = t.print(out, toStatusObject(s), "")
+	} else {
+		err = printStatus(out, s)
+	}
+	if err == nil && (s.Leader == "" || hasCritical(s.Findings)) {
+		err = ErrReported
+	}
+	return err
+}
+
+func toStatusObject(s cluster.Status) statusObject {
+	o := statusObject{s.ClusterID, s.Level, s.Leader, s.FailuresTolerated, toServerObjects(s), []findingObject{}}
+	for _, f := range s.Findings {
+		o.Findings = append(o.Findings, findingObject(f))
+	}
+	return o
+}
+
+// printStatus prints a status as text.
+func printStatus(out io.Writer, s cluster.Status) error {
+	var b strings.Builder
+	hasLeader := s.Leader != ""
+	fmt.Fprintf(&b, "cluster %s, feature level %d, leader %s\n", cmp.Or(s.ClusterID, "unknown"), s.Level, cmp.Or(s.Leader, "unknown"))
+	fmt.Fprintf(&b, "the cluster %s\n", DescribeTolerance(s.FailuresTolerated))
+	if !hasLeader {
+		fmt.Fprintf(&b, "%s answers, but is not ready: %s\n", s.NodeID, FlagNames.Replace(cmp.Or(s.Detail, "it cannot call the leader")))
+	}
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for i, v := range toServerObjects(s) {
+		if i == 0 {
+			_, _ = fmt.Fprintln(w, "node\taddress\trole\tlast answer\tlag")
+		}
+		role, lag := v.Role, "-"
+		if v.Leaving {
+			role += ", leaving"
+		}
+		if v.Alive && hasLeader {
+			lag = strconv.FormatUint(v.Lag, 10)
+		}
+		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", v.ID, cmp.Or(v.Address, "-"), role, describeLastAnswer(v), lag)
+	}
+	_ = w.Flush() // a strings.Builder never fails
+	for _, f := range s.Findings {
+		fmt.Fprintln(&b, describeFinding(f))
+	}
+	if !hasLeader && !hasFinding(s.Findings, cluster.NoQuorum) && !hasFinding(s.Findings, cluster.SecondCluster) {
+		step := "repeat the command after some seconds, also with each other node in --servers: it may know the reason"
+		if len(s.Servers) == 0 || slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return !v.Alive }) {
+			step = "start the nodes that do not answer, and " + step
+		}
+		fmt.Fprintln(&b, "next step:", step)
+	}
+	_, err := io.WriteString(out, b.String())
+	return err
+}
+
+// describeFinding returns the text of a problem, and the next step.
+func describeFinding(f cluster.Finding) string {
+	severity := "warning"
+	if f.Critical {
+		severity = "critical"
+	}
+	return fmt.Sprintf("%s %s\n  %s\n  next step: %s", severity, f.Code, f.Text, FlagNames.Replace(f.Fix))
+}
+
+func hasFinding(findings []cluster.Finding, code cluster.Code) bool {
+	return slices.ContainsFunc(findings, func(f cluster.Finding) bool { return f.Code == code })
+}
+
+func hasCritical(findings []cluster.Finding) bool {
+	return slices.ContainsFunc(findings, func(f cluster.Finding) bool { return f.Critical })
+}
+
+// diagnoseCluster prints all problems of the cluster, one JSON object per line
+// with --json. It returns an error if one is critical, or if there is no
+// leader.
+func diagnoseCluster(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
+	findings, err := t.cluster.Diagnose(ctx)
+	for _, f := range findings {
+		if err := t.print(out, findingObject(f), "%s", describeFinding(f)); err != nil {
+			return err
+		}
+	}
+	if err == nil && !hasCritical(findings) {
+		var s cluster.Status
+		if s, err = t.requestStatus(ctx); err == nil && s.Leader == "" {
+			err = client.ErrNoLeader
+		}
+	}
+	switch {
+	case err != nil:
+		return err
+	case hasCritical(findings):
+		return ErrReported
+	case len(findings) == 0 && !t.connection.JSON:
+		return t.print(out, nil, "no problems were found")
+	}
+	return nil
+}
+
+// DescribeTolerance returns a text such as "tolerates 1 further failure".
+func DescribeTolerance(failures int) string {
+	switch {
+	case failures < 0:
+		return "accepts no messages"
+	case failures == 0:
+		return "tolerates no further failure"
+	case failures == 1:
+		return "tolerates 1 further failure"
+	default:
+		return fmt.Sprintf("tolerates %d further failures", failures)
+	}
+}
+
+// describeLastAnswer returns a text such as "26 h ago".
+func describeLastAnswer(s serverObject) string {
+	silence := max(time.Since(s.LastAnswer), 0) // the clock of the leader may be ahead
+	switch {
+	case s.Alive:
+		return "now"
+	case s.LastAnswer.IsZero():
+		return "no answer"
+	case silence < 2*time.Minute:
+		return fmt.Sprintf("%d s ago", silence/time.Second)
+	case silence < 2*time.Hour:
+		return fmt.Sprintf("%d min ago", silence/time.Minute)
+	default:
+		return fmt.Sprintf("%d h ago", silence/time.Hour)
+	}
+}
+
+// checkReady returns an error if a node of --servers cannot serve clients.
+func (t *toolFlags) checkReady(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	for _, addr := range t.servers {
+		c, err := client.Dial(ctx, []string{addr}, client.WithoutDiscovery(), client.WithTLS(t.tls))
+		if err != nil {
+			return ErrReported
+		}
+		s, err := c.Status(ctx)
+		_ = c.Close() // only read
+		if err != nil || !s.Ready {
+			return ErrReported
+		}
+	}
+	return nil
+}

@@ -1,7 +1,0 @@
-//go:build !unix
-
-package main
-
-// checkOwner accepts all files, because they have no numeric owner on this
-// system.
-func checkOwner(string) error { return nil }
