@@ -21,7 +21,7 @@ import (
 func ensurePrivateDir(path string) error {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return createDir(path)
+		return CreateDir(path)
 	}
 	if err != nil {
 		return err
@@ -52,11 +52,11 @@ func ensurePrivateDir(path string) error {
 		path, info.Mode().Perm())
 }
 
-// createDir creates a directory and its missing parents, durably.
-func createDir(path string) error {
+// CreateDir creates a directory and its missing parents, durably.
+func CreateDir(path string) error {
 	parent := filepath.Dir(path)
 	if _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist) {
-		if err := createDir(parent); err != nil {
+		if err := CreateDir(parent); err != nil {
 			return err
 		}
 	}

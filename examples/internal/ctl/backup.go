@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"example.com/chat"
+	"example.com/chat/fsm/offline"
 	"example.com/chat/membership/cluster"
 )
 
@@ -62,7 +62,7 @@ func writeBackupFile(ctx context.Context, t *toolFlags, out io.Writer) (err erro
 	if err != nil {
 		return err
 	}
-	v, err := chat.Verify(f.Name())
+	v, err := offline.Verify(f.Name())
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func verifyData(_ context.Context, t *toolFlags, in io.Reader, out io.Writer) er
 			return err
 		}
 	}
-	v, err := chat.Verify(path)
+	v, err := offline.Verify(path)
 	if err != nil {
 		return err
 	}
@@ -118,9 +118,9 @@ func restoreBackup(_ context.Context, t *toolFlags, in io.Reader, out io.Writer)
 		defer func() { _ = f.Close() }()
 		in = f
 	}
-	o := chat.RestoreOptions{NodeID: t.id, DataDir: t.dataDir, Advertise: net.JoinHostPort(t.host, strconv.Itoa(t.port))}
+	o := offline.RestoreOptions{NodeID: t.id, DataDir: t.dataDir, Advertise: net.JoinHostPort(t.host, strconv.Itoa(t.port))}
 	o.ResetTime = t.resetTime
-	if err := chat.Restore(in, o); err != nil {
+	if err := offline.Restore(in, o); err != nil {
 		return err
 	}
 	return t.print(out, map[string]any{"node": t.id, "address": o.Advertise, "data_dir": t.dataDir},

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/chat"
+	"example.com/chat/fsm/offline"
 )
 
 // recoverNode shows what a recovery would do. It recovers the node if --lost
@@ -20,8 +20,8 @@ func recoverNode(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 	if t.lost != "" {
 		lost = strings.Split(t.lost, ",")
 	}
-	r, err := chat.Recover(ctx, t.dataDir, lost...)
-	if errors.Is(err, chat.ErrServersNotNamed) && t.lost == "" {
+	r, err := offline.Recover(ctx, t.dataDir, lost...)
+	if errors.Is(err, offline.ErrServersNotNamed) && t.lost == "" {
 		return printRecoveryPlan(t, r, out)
 	}
 	if err != nil {
@@ -33,7 +33,7 @@ func recoverNode(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 			"delete the old directory when the cluster works, because later deletions do not reach it", r.NodeID, r.NewClusterID, r.OldDataDir)
 }
 
-func printRecoveryPlan(t *toolFlags, r chat.Recovery, out io.Writer) error {
+func printRecoveryPlan(t *toolFlags, r offline.Recovery, out io.Writer) error {
 	text := fmt.Sprintf("node %s at %s would become the only node of a new cluster\n", r.NodeID, r.Address)
 	if r.Address == "" {
 		text = fmt.Sprintf("node %s would become the only node of a new cluster\n", r.NodeID)
@@ -70,7 +70,7 @@ func printRecoveryPlan(t *toolFlags, r chat.Recovery, out io.Writer) error {
 }
 
 func replayLog(_ context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
-	r, err := chat.Replay(t.dataDir)
+	r, err := offline.Replay(t.dataDir)
 	if err != nil {
 		return err
 	}

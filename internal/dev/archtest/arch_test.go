@@ -39,9 +39,10 @@ var allowedImports = map[string][]string{
 	"membership/cluster":   {},
 	"internal/replica":     {"internal/limit", "internal/datadir", "internal/replication", "fsm", "fsm/state", "internal/raftlog", "internal/node", "internal/zaplog"},
 	"internal/replication": {},
-	"internal/datadir":     {"fsm", "fsm/state", "internal/raftlog", "internal/files", "internal/memdisk", "internal/node"},
+	"internal/datadir":     {"fsm", "internal/raftlog", "internal/files", "internal/memdisk", "internal/node"},
 	"internal/raftlog":     {"internal/files", "internal/memdisk"},
 	"fsm":                  {"fsm/state", "fsm/fsmpb", "internal/files"},
+	"fsm/offline":          {"internal/datadir", "fsm", "fsm/state", "internal/raftlog", "internal/files", "internal/node"},
 	"fsm/state":            {"fsm/fsmpb", "internal/cursor"},
 	"fsm/fsmpb":            {},
 	"internal/fanout":      {"fsm/state"},
@@ -85,7 +86,7 @@ var allowedImports = map[string][]string{
 	"examples/internal/nearest": {},
 
 	// Tests and measurements.
-	"internal/dev/loadgen":              {"", "rpc/client", "rpc/chatpb", "internal/metrics"},
+	"internal/dev/loadgen":              {"", "fsm/offline", "rpc/client", "rpc/chatpb", "internal/metrics"},
 	"internal/dev/loadgen/compare":      {},
 	"internal/dev/archtest":             {},
 	"internal/dev/hostcost":             {},

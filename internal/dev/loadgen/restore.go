@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/fsm/offline"
 	"example.com/chat/rpc/client"
 )
 
@@ -39,7 +40,7 @@ func (l *longRun) checkBackup(ctx context.Context, extra map[string]float64) (er
 	for _, p := range l.cluster.processes {
 		p.kill()
 	}
-	verified, err := chat.Verify(backup)
+	verified, err := offline.Verify(backup)
 	if err != nil {
 		return err
 	}
@@ -93,7 +94,7 @@ func startRestoredNode(ctx context.Context, backup, dir string) (*node, error) {
 		return nil, err
 	}
 	o := nodeOptions(0, []string{l.Addr().String()}, dir, hostAccounts)
-	if err := chat.Restore(f, chat.RestoreOptions{NodeID: o.NodeID, DataDir: dir, Advertise: o.Advertise}); err != nil {
+	if err := offline.Restore(f, offline.RestoreOptions{NodeID: o.NodeID, DataDir: dir, Advertise: o.Advertise}); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return startNode(ctx, l, o, nil)

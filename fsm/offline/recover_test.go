@@ -1,4 +1,4 @@
-package datadir
+package offline
 
 import (
 	"context"
@@ -11,11 +11,10 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/datadir"
 	"example.com/chat/internal/node"
 )
 
@@ -25,7 +24,7 @@ import (
 func newStoppedNode(t *testing.T, removed bool, others ...raft.Server) (dir, serverID string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "a")
-	d, err := Open(dir, "a")
+	d, err := datadir.Open(dir, "a")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +33,7 @@ func newStoppedNode(t *testing.T, removed bool, others ...raft.Server) (dir, ser
 		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(d.ServerID()), Address: "a:1"})
 	}
 	entry := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(c)}
-	if err := errors.Join(d.Adopt(node.Cluster{ID: "c"}), d.log.StoreLogs([]*raft.Log{entry}), d.Close()); err != nil {
+	if err := errors.Join(d.Adopt(node.Cluster{ID: "c"}), d.Log().StoreLogs([]*raft.Log{entry}), d.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return dir, d.ServerID()
@@ -63,7 +62,7 @@ func TestRecover_Unreachable(t *testing.T) {
 		raft.Server{ID: "b/1", Address: unreachable}, raft.Server{ID: "c/1", Address: addr, Suffrage: raft.Nonvoter})
 	recoverNode := func(want error, text string, lost ...string) Recovery {
 		t.Helper()
-		r, err := Recover(t.Context(), dir, zap.NewNop(), lost)
+		r, err := Recover(t.Context(), dir, lost...)
 		if !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), text) {
 			t.Errorf("with the lost servers %q: got %v, want %v with %q", lost, err, want, text)
 		}
@@ -73,18 +72,18 @@ func TestRecover_Unreachable(t *testing.T) {
 		}
 		return r
 	}
-	recoverNode(chaterr.ErrQuorumAlive, string(addr), "b", "c")
+	recoverNode(ErrQuorumAlive, string(addr), "b", "c")
 	stop()
-	r := recoverNode(chaterr.ErrServersNotNamed, "b, c")
-	if r.NodeID != "a" || r.Address != "a:1" || r.Last != 1 || r.LastTerm != 1 ||
-		len(r.Lost) != 2 || !slices.Equal(r.Unreachable, []string{"b"}) {
+	r := recoverNode(ErrServersNotNamed, "b, c")
+	if r.NodeID != "a" || r.Address != "a:1" || r.LastEntry != 1 || r.LastTerm != 1 ||
+		len(r.Removed) != 2 || !slices.Equal(r.Unreachable, []string{"b"}) {
 		t.Errorf("the plan is %+v", r)
 	}
-	recoverNode(chaterr.ErrServersNotNamed, ": b: make sure", "c")
-	recoverNode(chaterr.ErrNoSuchServer, "the other servers are b, c", "b", "c", "d")
+	recoverNode(ErrServersNotNamed, ": b: make sure", "c")
+	recoverNode(ErrNoSuchServer, "the other servers are b, c", "b", "c", "d")
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := Recover(ended, dir, zap.NewNop(), []string{"b", "c"}); !errors.Is(err, context.Canceled) {
+	if _, err := Recover(ended, dir, "b", "c"); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a context that has ended: %v", err)
 	}
 	if r := recoverNode(nil, "", "c", "b"); r.NewClusterID == "" {
@@ -102,7 +101,7 @@ func TestRecover_Refuses(t *testing.T) {
 		alone:       "start it as before",
 		t.TempDir(): "is not a data directory",
 	} {
-		if _, err := Recover(t.Context(), dir, zap.NewNop(), []string{"b", "c"}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Recover(t.Context(), dir, "b", "c"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -114,7 +113,7 @@ func TestRecover_RemovedServer(t *testing.T) {
 	addr, stop := listen(t)
 	stop()
 	dir, serverID := newStoppedNode(t, false, raft.Server{ID: "b/1", Address: addr})
-	d, err := openExistingDir(dir)
+	d, err := datadir.OpenExisting(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,14 +131,14 @@ func TestRecover_RemovedServer(t *testing.T) {
 		}
 		logs = append(logs, &raft.Log{Index: uint64(len(logs) + 2), Term: 1, Type: raft.LogCommand, Data: data})
 	}
-	if err := errors.Join(d.log.StoreLogs(logs), d.Close()); err != nil {
+	if err := errors.Join(d.Log().StoreLogs(logs), d.Close()); err != nil {
 		t.Fatal(err)
 	}
-	r, err := Recover(t.Context(), dir, zap.NewNop(), []string{"b"})
+	r, err := Recover(t.Context(), dir, "b")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path, want := range map[string]int{r.Aside: 1, dir: 0} {
+	for path, want := range map[string]int{r.OldDataDir: 1, dir: 0} {
 		if servers := removedServers(t, path); len(servers) != want {
 			t.Errorf("%s has the removed servers %v, want %d", path, servers, want)
 		}
@@ -150,15 +149,15 @@ func TestRecover_RemovedServer(t *testing.T) {
 // directory.
 func removedServers(t *testing.T, path string) (ids []string) {
 	t.Helper()
-	d, err := openExistingDir(path)
+	d, err := datadir.OpenExisting(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := openState(d.StateDir(), zap.NewNop())
+	f, err := openState(d.StateDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := d.replayLog(f); err != nil {
+	if err := replayLog(d, f); err != nil {
 		t.Fatal(err)
 	}
 	v, err := f.View()

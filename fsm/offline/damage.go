@@ -1,4 +1,4 @@
-package datadir
+package offline
 
 import (
 	"errors"
@@ -9,15 +9,15 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/datadir"
 	"example.com/chat/internal/raftlog"
 )
 
-// addDamage records an error that means damaged or missing data, and returns
-// any other one. A recovery must not omit data because of a lock, a permission
-// or a newer format.
+// addDamage adds err to r.Damage and returns nil if err means that data is
+// damaged or missing. It returns any other error, because a recovery must not
+// give up data that is only locked, forbidden, or in a newer format.
 func (r *Recovery) addDamage(err error) error {
-	for _, damage := range []error{chaterr.ErrCorrupt, fs.ErrNotExist, io.EOF, io.ErrUnexpectedEOF, raft.ErrLogNotFound} {
+	for _, damage := range []error{ErrCorrupt, fs.ErrNotExist, io.EOF, io.ErrUnexpectedEOF, raft.ErrLogNotFound} {
 		if errors.Is(err, damage) {
 			r.Damage = append(r.Damage, err.Error())
 			return nil
@@ -27,34 +27,30 @@ func (r *Recovery) addDamage(err error) error {
 }
 
 // openDir opens a data directory, even if its log is damaged.
-func (r *Recovery) openDir(dir string) (*Dir, error) {
-	d, err := openExistingDir(dir)
+func (r *Recovery) openDir(dir string) (*datadir.Dir, error) {
+	d, err := datadir.OpenExisting(dir)
 	if err == nil {
 		return d, nil
 	}
-	at := diskLocation(dir)
-	id, exists, idErr := readIdentity(at.FS, dir)
-	if !exists || idErr != nil || r.addDamage(err) != nil {
+	if _, idErr := datadir.ReadIdentity(dir); idErr != nil || r.addDamage(err) != nil {
 		return nil, err
 	}
-	d = &Dir{path: dir, id: id}
-	d.log, err = at.OpenDamaged()
-	return d, err
+	return datadir.OpenDamaged(dir)
 }
 
 // limitLog restricts the log of d to the readable entries that follow the state
 // without a gap. It changes no file.
-func (r *Recovery) limitLog(d *Dir, checked fsm.CheckResult) error {
-	first, firstErr := d.log.FirstIndex()
-	last, lastErr := d.log.LastIndex()
+func (r *Recovery) limitLog(d *datadir.Dir, checked fsm.CheckResult) error {
+	first, firstErr := d.Log().FirstIndex()
+	last, lastErr := d.Log().LastIndex()
 	snapshotErr := checkSnapshotPresent(first, checked.Snapshot)
 	if err := errors.Join(r.addDamage(firstErr), r.addDamage(lastErr), r.addDamage(snapshotErr)); err != nil {
 		return err
 	}
-	usable := logRange{Store: d.log.Store}
+	usable := logRange{Store: d.Log().Store}
 	next := max(checked.Applied, checked.Snapshot) + 1
 	for i := next; i <= last; i++ {
-		if err := d.log.GetLog(i, new(raft.Log)); err != nil {
+		if err := d.Log().GetLog(i, new(raft.Log)); err != nil {
 			if err := r.addDamage(fmt.Errorf("the log entries %d to %d are omitted: %w", i, last, err)); err != nil {
 				return err
 			}
@@ -62,7 +58,7 @@ func (r *Recovery) limitLog(d *Dir, checked fsm.CheckResult) error {
 		}
 		usable.first, usable.last = next, i
 	}
-	d.log.Store = usable
+	d.Log().Store = usable
 	return nil
 }
 
@@ -79,7 +75,7 @@ func (l logRange) LastIndex() (uint64, error)  { return l.last, nil }
 // the entries before the first one in the log.
 func checkSnapshotPresent(first, snapshot uint64) error {
 	if first > snapshot+1 {
-		return fmt.Errorf("%w: the log begins at entry %d, but the snapshots end at entry %d", chaterr.ErrCorrupt, first, snapshot)
+		return fmt.Errorf("%w: the log begins at entry %d, but the snapshots end at entry %d", ErrCorrupt, first, snapshot)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package datadir
+package offline
 
 import (
 	"errors"
@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	"go.uber.org/zap"
 
+	"example.com/chat/internal/datadir"
 	"example.com/chat/internal/node"
 )
 
@@ -22,14 +22,14 @@ func TestRestore_KeepsOtherDirectories(t *testing.T) {
 		if err := os.Mkdir(other, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if err := Restore(strings.NewReader("junk"), dir, "a", "a:1", false, zap.NewNop()); err == nil {
+		if err := Restore(strings.NewReader("junk"), RestoreOptions{NodeID: "a", DataDir: dir, Advertise: "a:1"}); err == nil {
 			t.Error("restored junk")
 		}
 		if _, err := os.Stat(other); err != nil {
 			t.Error(err)
 		}
 	}
-	if _, err := Open(dir, "a"); !errors.Is(err, fs.ErrExist) {
+	if _, err := datadir.Open(dir, "a"); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("Open during a restore: got %v, want fs.ErrExist", err)
 	}
 }
@@ -41,13 +41,27 @@ func TestRecover_SymbolicLink(t *testing.T) {
 	if err := os.Symlink(dir, link); err != nil {
 		t.Skip("this system cannot create symbolic links:", err)
 	}
-	r, err := Recover(t.Context(), link, zap.NewNop(), []string{"b"})
+	r, err := Recover(t.Context(), link, "b")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{dir, link} {
-		if v, err := Verify(path, zap.NewNop()); err != nil || v.ClusterID != r.NewClusterID {
+		if v, err := Verify(path); err != nil || v.ClusterID != r.NewClusterID {
 			t.Errorf("%s has cluster %q, %v, want %q", path, v.ClusterID, err, r.NewClusterID)
+		}
+	}
+}
+
+// TestRestore_InvalidOptions: Restore creates no directory that a node
+// would refuse.
+func TestRestore_InvalidOptions(t *testing.T) {
+	for field, o := range map[string]RestoreOptions{
+		"NodeID":    {NodeID: "a/b", DataDir: t.TempDir(), Advertise: "a:1"},
+		"DataDir":   {NodeID: "a", Advertise: "a:1"},
+		"Advertise": {NodeID: "a", DataDir: t.TempDir(), Advertise: "a"},
+	} {
+		if err := Restore(strings.NewReader(""), o); err == nil || !strings.Contains(err.Error(), field) {
+			t.Errorf("%s: got %v", field, err)
 		}
 	}
 }

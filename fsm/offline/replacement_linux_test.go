@@ -1,12 +1,10 @@
-package datadir
+package offline
 
 import (
 	"os"
 	"strings"
 	"syscall"
 	"testing"
-
-	"go.uber.org/zap"
 )
 
 // TestRestore_MountPoint: a mount point is refused before the backup is read,
@@ -18,7 +16,7 @@ func TestRestore_MountPoint(t *testing.T) {
 	}
 	// after an error, the removal of dir fails the test
 	defer func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) }()
-	err := Restore(strings.NewReader("junk"), dir, "a", "a:1", false, zap.NewNop())
+	err := Restore(strings.NewReader("junk"), RestoreOptions{NodeID: "a", DataDir: dir, Advertise: "a:1"})
 	if err == nil || !strings.Contains(err.Error(), "is a mount point") {
 		t.Errorf("got %v, want the refusal of a mount point", err)
 	}

@@ -1,4 +1,4 @@
-package datadir
+package offline
 
 import (
 	"crypto/sha256"
@@ -8,45 +8,61 @@ import (
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
-	"go.uber.org/zap"
 
 	"example.com/chat/fsm"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/datadir"
 )
 
-// Replayed is the result of Replay.
+// Replayed is the result of [Replay]. If two nodes of a cluster have applied
+// the same log entries, they have the same Hash and Content, whichever version
+// of this library they run.
 type Replayed struct {
-	From, To uint64   // last log entry that the state contained before and after
-	Level    uint32   // feature level of the cluster
-	Hash     uint64   // hash of all changes since feature level 2; 0 below it
-	Content  [32]byte // SHA-256 of all records
+	// From and To are the indexes of the last log entry that the state
+	// contained before and after Replay.
+	From, To uint64
+
+	Level   uint32   // feature level of the cluster
+	Hash    uint64   // hash of all changes that the log has made
+	Content [32]byte // SHA-256 of all records
 }
 
 // replayBatch is the number of entries that are applied at once.
 const replayBatch = 128
 
-// Replay applies the entries of the raft log in a data directory that the state
-// does not contain yet. It uses a temporary copy of the state, because the last
-// entries of the log may not have been committed.
-func Replay(dir string, log *zap.Logger) (r Replayed, err error) {
-	d, err := openExistingDir(dir)
+// Replay tests an upgrade before it is rolled out: a new version must get the
+// same state from the raft log as the old version. Make two copies of the data
+// directory of a stopped node. Call Replay on one copy with the old version of
+// your program, and on the other copy with the new version. The results must be
+// equal.
+//
+// Replay applies the entries of the log that the state in dir does not contain
+// yet. The cluster may not have committed the last of these entries, so Replay
+// applies them to a temporary copy of the state, which it then removes.
+//
+// Replay fails with [ErrUpgradeNeeded] at an entry that this version does not
+// know, with [ErrCorrupt] at a damaged entry, and with [ErrDataDirInUse] if the
+// node is running. After an error, [Replayed.To] is the last entry that was
+// applied.
+func Replay(dir string) (r Replayed, err error) {
+	defer addPrefix(&err, "chat")
+	d, err := datadir.OpenExisting(dir)
 	if err != nil {
 		return r, err
 	}
 	copied := filepath.Join(dir, "replay.tmp")
 	defer func() { err = errors.Join(err, os.RemoveAll(copied), d.Close()) }()
-	if err := os.RemoveAll(copied); err != nil { // of an interrupted call
+	if err := os.RemoveAll(copied); err != nil { // left by an interrupted call
 		return r, err
 	}
 	if err := fsm.CopyDir(d.StateDir(), copied); err != nil {
 		return r, err
 	}
-	f, err := openState(copied, log)
+	f, err := openState(copied)
 	if err != nil {
 		return r, err
 	}
 	r.From = f.Applied()
-	err = d.replayLog(f)
+	err = replayLog(d, f)
 	comparison := f.Comparison()
 	r.To, r.Level, r.Hash = f.Applied(), comparison.Level, comparison.Hash
 	if err == nil {
@@ -56,8 +72,8 @@ func Replay(dir string, log *zap.Logger) (r Replayed, err error) {
 }
 
 // replayLog applies all log entries that the state does not contain yet.
-func (d *Dir) replayLog(f *fsm.FSM) error {
-	log := d.log
+func replayLog(d *datadir.Dir, f *fsm.FSM) error {
+	log := d.Log()
 	first, err := log.FirstIndex()
 	if err != nil {
 		return err
@@ -81,7 +97,7 @@ func (d *Dir) replayLog(f *fsm.FSM) error {
 		if err := log.GetLog(i, entry); err != nil {
 			return fmt.Errorf("entry %d: %w", i, err)
 		}
-		// raft passes only these to a state machine
+		// Raft passes only these two types to a state machine.
 		if entry.Type == raft.LogCommand || entry.Type == raft.LogConfiguration {
 			batch = append(batch, entry)
 		}
@@ -100,7 +116,7 @@ func (d *Dir) replayLog(f *fsm.FSM) error {
 // state covers and the first one in the log.
 func checkLogStart(first, covered uint64) error {
 	if first > covered+1 {
-		return fmt.Errorf("%w: the log begins at entry %d, but the state ends at entry %d", chaterr.ErrCorrupt, first, covered)
+		return fmt.Errorf("%w: the log begins at entry %d, but the state ends at entry %d", ErrCorrupt, first, covered)
 	}
 	return nil
 }

@@ -1,0 +1,149 @@
+package offline_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"example.com/chat"
+	"example.com/chat/fsm/offline"
+)
+
+// A running cluster writes a backup. Restore creates a new cluster of one node
+// from the backup, and other nodes can then join this node. Users keep their
+// accounts and messages, and log in again.
+func ExampleRestore() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	dir, err := os.MkdirTemp("", "chat-")
+	must(err)
+	defer os.RemoveAll(dir)
+	nodes, stop := startCluster(ctx, dir, "node-1")
+
+	file, err := os.Create(filepath.Join(dir, "monday.backup"))
+	must(err)
+	must(nodes[0].Cluster().Backup(ctx, file))
+	must(errors.Join(file.Sync(), file.Close()))
+	backup, err := offline.Verify(file.Name())
+	must(err)
+	stop()
+
+	file, err = os.Open(file.Name())
+	must(err)
+	defer file.Close()
+	dataDir := filepath.Join(dir, "node-2")
+	must(offline.Restore(file, offline.RestoreOptions{
+		NodeID: "node-2", DataDir: dataDir, Advertise: "127.0.0.1:8443",
+	}))
+	restored, err := offline.Verify(dataDir)
+	must(err)
+	fmt.Println("node:", restored.NodeID)
+	fmt.Println("new cluster:", restored.ClusterID != backup.ClusterID)
+
+	// Output:
+	// node: node-2
+	// new cluster: true
+}
+
+// After the permanent loss of the majority, Recover creates a new cluster from
+// one node. Without the names of the lost nodes, it changes nothing and returns
+// its plan.
+func ExampleRecover() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	dir, err := os.MkdirTemp("", "chat-")
+	must(err)
+	defer os.RemoveAll(dir)
+	_, stop := startCluster(ctx, dir, "node-1", "node-2")
+	stop()
+	dataDir := filepath.Join(dir, "node-1")
+
+	plan, err := offline.Recover(ctx, dataDir)
+	if errors.Is(err, offline.ErrServersNotNamed) {
+		fmt.Println("confirm the loss of", plan.Removed[0].ID)
+	}
+	_, err = offline.Recover(ctx, dataDir, "node-2")
+	must(err)
+	found, err := offline.Verify(dataDir)
+	must(err)
+	fmt.Println("the directory of", found.NodeID, "is valid")
+
+	// Output:
+	// confirm the loss of node-2
+	// the directory of node-1 is valid
+}
+
+// Before an upgrade, run Replay with the old and the new version of the
+// program, each on its own copy of the data directory of a stopped node. Both
+// must return the same hash.
+func ExampleReplay() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	dir, err := os.MkdirTemp("", "chat-")
+	must(err)
+	defer os.RemoveAll(dir)
+	_, stop := startCluster(ctx, dir, "node-1")
+	stop()
+
+	var hashes []uint64
+	for _, version := range []string{"old", "new"} { // really two programs
+		copied := filepath.Join(dir, version)
+		must(os.CopyFS(copied, os.DirFS(filepath.Join(dir, "node-1"))))
+		must(os.Chmod(copied, 0o700))
+		replayed, err := offline.Replay(copied)
+		must(err)
+		hashes = append(hashes, replayed.Hash)
+	}
+	fmt.Println("the same hash:", hashes[0] == hashes[1])
+
+	// Output:
+	// the same hash: true
+}
+
+// startCluster runs a cluster until stop is called. The data directory of each
+// node is the subdirectory of dir that is named after the node.
+func startCluster(ctx context.Context, dir string, ids ...string) (nodes []*chat.Node, stop func()) {
+	var listeners []net.Listener
+	var addrs []string
+	for range ids {
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		must(err)
+		listeners, addrs = append(listeners, listener), append(addrs, listener.Addr().String())
+	}
+	var servers []*grpc.Server
+	for i, id := range ids {
+		node, err := chat.New(chat.Options{
+			NodeID: id, DataDir: filepath.Join(dir, id), Advertise: addrs[i],
+			Seeds: addrs, BootstrapExpect: len(ids),
+			ClusterSecret: []byte("32 random bytes that all nodes share"),
+		})
+		must(err)
+		server := grpc.NewServer()
+		node.Register(server)
+		go server.Serve(listeners[i])
+		must(node.Start(ctx))
+		nodes, servers = append(nodes, node), append(servers, server)
+	}
+	for _, node := range nodes {
+		must(node.Ready(ctx))
+	}
+	return nodes, func() {
+		for i, node := range nodes {
+			must(node.Close())
+			servers[i].Stop()
+		}
+	}
+}
+
+func must(err error) {
+	if err != nil {
+		log.Panic(err)
+	}
+}

@@ -1,0 +1,110 @@
+package offline
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm"
+	"example.com/chat/internal/datadir"
+	"example.com/chat/internal/files"
+)
+
+// Verified describes the backup or the data directory that [Verify] has read.
+type Verified struct {
+	Backup    bool   // the path is a backup, not a data directory
+	NodeID    string // empty for a backup
+	ClusterID string
+
+	// FirstEntry and LastEntry are the indexes of the first and the last entry
+	// in the raft log. Both are 0 for a backup and for an empty log.
+	FirstEntry, LastEntry uint64
+
+	// Applied is the index of the last log entry that the state contains.
+	Applied uint64
+
+	Snapshots int // number of snapshots; 0 for a backup
+	Records   int // number of records in the state
+}
+
+// Verify reads all data in a backup, or in the data directory of a stopped
+// node, and changes nothing. To read a backup, Verify unpacks it temporarily in
+// the directory that contains the backup. That directory needs about as much
+// free space as the backup has.
+//
+// The error lists all problems, each with the name of the file. It wraps
+// [ErrCorrupt] if data is damaged, and [ErrDataDirInUse] if the node is
+// running.
+//
+// To repair a node with a damaged data directory, move the directory away, and
+// start the node with Seeds and without BootstrapExpect. The node then copies
+// the state from the other nodes. This is safe as long as the majority of the
+// voters is undamaged, so repair one node after the other. Without such a
+// majority, keep all directories, and use [Recover].
+func Verify(path string) (_ Verified, err error) {
+	defer addPrefix(&err, "chat")
+	info, err := os.Stat(path)
+	if err != nil {
+		return Verified{}, err
+	}
+	if info.IsDir() {
+		return verifyDir(path)
+	}
+	return verifyBackup(path)
+}
+
+// verifyDir reads the data directory of a stopped node.
+func verifyDir(dir string) (v Verified, err error) {
+	report := func(problem error) { err = errors.Join(err, problem) }
+	at := datadir.DiskLocation(dir)
+	at.FS = files.FS{FS: files.NewWatched(at.FS.FS)}
+	id, e := datadir.ReadIdentity(dir)
+	report(e)
+	v.NodeID, v.ClusterID = id.NodeID, id.ClusterID
+	report(id.CheckNotOutdated(dir))
+
+	v.FirstEntry, v.LastEntry, e = at.Verify(report)
+	if errors.Is(e, ErrDataDirInUse) {
+		return v, e
+	} else if e != nil {
+		report(e)
+	}
+
+	state := fsm.Check(datadir.StateDir(dir), zap.NewNop(), report)
+	v.Applied, v.Snapshots, v.Records = state.Applied, state.Snapshots, state.Records
+	for _, clusterID := range state.Clusters {
+		// After a crash, a state that was never flushed has no cluster ID.
+		if clusterID != v.ClusterID && clusterID != "" {
+			report(fmt.Errorf("%s: %w: the state or a snapshot belongs to cluster %q, but the directory to cluster %q",
+				dir, ErrOtherCluster, clusterID, v.ClusterID))
+		}
+	}
+	if e := checkSnapshotPresent(v.FirstEntry, state.Snapshot); e != nil {
+		report(fmt.Errorf("%s: %w", dir, e))
+	}
+	return v, err
+}
+
+// verifyBackup reads a backup. It unpacks the backup in a temporary directory
+// beside it.
+func verifyBackup(name string) (v Verified, err error) {
+	v.Backup = true
+	f, err := os.Open(name)
+	if err != nil {
+		return v, err
+	}
+	defer func() { _ = f.Close() }() // the file was only read
+	temp, err := os.MkdirTemp(filepath.Dir(name), filepath.Base(name)+".check-")
+	if err != nil {
+		return v, err
+	}
+	b, err := fsm.CheckBackup(f, filepath.Join(temp, "state"), zap.NewNop())
+	v.ClusterID, v.Applied, v.Records = b.ClusterID, b.Applied, b.Records
+	if err = errors.Join(err, os.RemoveAll(temp)); err != nil {
+		return v, fmt.Errorf("%s: %w", name, err)
+	}
+	return v, nil
+}

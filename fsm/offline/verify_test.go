@@ -1,0 +1,83 @@
+package offline
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"example.com/chat/internal/datadir"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/raftlog"
+)
+
+// newEntries returns the log entries 1 to n.
+func newEntries(n uint64) (entries []*raft.Log) {
+	for i := range n {
+		entries = append(entries, &raft.Log{Index: i + 1, Term: 1, Type: raft.LogCommand, Data: []byte("x")})
+	}
+	return entries
+}
+
+// TestVerify_Damage damages one part of a data directory at a time. The error
+// of Verify must say what is damaged.
+func TestVerify_Damage(t *testing.T) {
+	for name, tt := range map[string]struct {
+		damage func(d *datadir.Dir) error
+		want   string
+	}{
+		"missing node.json": {func(d *datadir.Dir) error { return os.Remove(filepath.Join(d.Path(), "node.json")) }, "node.json"},
+		"damaged node.json": {func(d *datadir.Dir) error {
+			return os.WriteFile(filepath.Join(d.Path(), "node.json"), []byte("{}\nx"), 0o600)
+		}, "node.json"},
+		"damaged log": {func(d *datadir.Dir) error { // a term must not decrease
+			return d.Log().StoreLogs([]*raft.Log{{Index: 11, Term: 0}})
+		}, "entry 11"},
+		"missing first entries": {func(d *datadir.Dir) error { return d.Log().DeleteRange(1, 5) }, "begins at entry 6"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "a")
+			d, err := datadir.Open(path, "a")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := errors.Join(d.Log().StoreLogs(newEntries(10)), raftlog.SetTerm(d.Log(), 1), d.Close()); err != nil {
+				t.Fatal(err)
+			}
+			if v, err := Verify(path); err != nil || v.FirstEntry != 1 || v.LastEntry != 10 || v.NodeID != "a" {
+				t.Fatalf("without damage: %+v, %v", v, err)
+			}
+			if d, err = datadir.Open(path, "a"); err != nil {
+				t.Fatal(err)
+			}
+			if err := errors.Join(tt.damage(d), d.Close()); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := Verify(path); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), tt.want) {
+				t.Errorf("got %v, want ErrCorrupt with %q", err, tt.want)
+			}
+		})
+	}
+}
+
+// TestVerify_Locked verifies and restores the directory of a running node.
+func TestVerify_Locked(t *testing.T) {
+	heavy.Only(t)
+	path := t.TempDir()
+	d, err := datadir.Open(path, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Verify(path); !errors.Is(err, ErrDataDirInUse) {
+		t.Errorf("Verify: %v", err)
+	}
+	if err := Restore(nil, RestoreOptions{NodeID: "a", DataDir: path, Advertise: "a:1"}); !errors.Is(err, ErrDataDirInUse) {
+		t.Errorf("Restore: %v", err)
+	}
+	if err := d.Close(); err != nil {
+		t.Fatal(err)
+	}
+}
