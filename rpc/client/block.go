@@ -6,15 +6,21 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Block keeps another user from writing to this user, from inviting or
-// mentioning this user, and from seeing when this user is online. This user no
-// longer receives or lists the messages of the other one in any room, but they
-// still count as unread, and as mentions if they mention everyone. Errors:
-// ErrNoSuchUser, ErrInvalid for the own name, ErrLimit for more than 1,000
-// users.
+// Block keeps another user from sending direct messages to this user, from
+// inviting or mentioning this user, from reacting to this user's messages, and
+// from seeing when this user is online.
+//
+// This user neither receives nor lists the messages of the blocked user in any
+// room. These messages still count as unread, and they count as mentions if
+// they mention everyone.
+//
+// Errors: [ErrNoSuchUser], [ErrInvalid] for the name of this user, [ErrLimit]
+// if this user already blocks 1,000 users.
 func (c *Client) Block(ctx context.Context, user string) error { return c.setBlocked(ctx, user, true) }
 
-// Unblock ends a block. Errors: ErrNoSuchUser.
+// Unblock undoes [Client.Block]. It has no effect if the user is not blocked.
+//
+// Errors: [ErrNoSuchUser].
 func (c *Client) Unblock(ctx context.Context, user string) error {
 	return c.setBlocked(ctx, user, false)
 }
@@ -27,6 +33,7 @@ func (c *Client) setBlocked(ctx context.Context, user string, blocked bool) erro
 
 // BlockedUsers returns the names of the users whom this user blocks, sorted.
 func (c *Client) BlockedUsers(ctx context.Context) ([]string, error) {
-	resp, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.ListBlockedAccounts, &chatpb.ListBlockedAccountsRequest{})
+	resp, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.ListBlockedAccounts,
+		&chatpb.ListBlockedAccountsRequest{})
 	return resp.GetUsers(), err
 }

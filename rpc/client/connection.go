@@ -13,19 +13,24 @@ import (
 
 const (
 	// uselessTime is how long calls may fail on a connection before the client
-	// replaces it. Elections take less time.
+	// replaces the connection. An election takes less time.
 	uselessTime = time.Second
-	// maxFailureGap is longer than the pause between two attempts of a call.
+
+	// maxFailureGap is the time after which a failure no longer belongs to the
+	// previous failures, if the connection has served a call in between. It is
+	// longer than the pause between two attempts of a call.
 	maxFailureGap = 3 * time.Second
-	// While the cluster is overloaded or has no leader, all connections are
-	// useless, and new ones would only burden the nodes with handshakes.
-	// So an endpoint gets replaceBurst replacements at once, and then one for
-	// each replaceInterval.
+
+	// While the cluster is overloaded or has no leader, calls fail on all
+	// connections, and new connections would only burden the nodes with
+	// handshakes. So an endpoint gets replaceBurst replacements at once, and
+	// then one in each replaceInterval.
 	replaceBurst    = 8
 	replaceInterval = 10 * time.Second
-	// minLargeRead separates the packets of a large message from pings and
-	// other control frames. It is below the default segment size of TCP (RFC
-	// 9293).
+
+	// minLargeRead is the size in bytes from which a read counts as part of a
+	// large message, and not as a ping or another control frame. It is below
+	// the default segment size of TCP (RFC 9293).
 	minLargeRead = 500
 )
 
@@ -34,21 +39,22 @@ type connection struct {
 	*grpc.ClientConn
 	endpoint *endpoint
 
-	// of an incomplete message or handshake, in nanoseconds since 1970; or 0
+	// lastProgress is when a part of an incomplete message or handshake last
+	// arrived, in nanoseconds since 1970. It is 0 once the message is complete.
 	lastProgress atomic.Int64
 
 	// The mu of endpointList guards the fields below.
 	calls        int         // calls and subscriptions in progress
-	failingSince time.Time   // start of the first of the recent calls that failed
-	lastFailure  failure     // of these calls
-	hasServed    bool        // a call since lastFailure
+	failingSince time.Time   // when the first of the recently failed calls began
+	lastFailure  failure     // the latest of these failures
+	hasServed    bool        // a call has succeeded since lastFailure
 	sendStream   *sendStream // nil before the first send
 }
 
 // failure describes the end of a call that a connection has not served.
 type failure struct {
 	time     time.Time
-	wasOpen  bool // the connection
+	wasOpen  bool // the connection was open at that time
 	timedOut bool
 }
 
@@ -80,9 +86,9 @@ func (l *endpointList) release(conn *connection) {
 	l.closeIfUnusedLocked(conn)
 }
 
-// recordFailureLocked records that a call, which began at start, has failed.
-// Successes between two failures prove nothing, because a node that is cut off
-// still serves reads.
+// recordFailureLocked records that a call, which began at start, has failed. A
+// success between two close failures does not restart failingSince, because a
+// node that is cut off from the others still serves reads.
 func (c *connection) recordFailureLocked(start time.Time, timedOut bool) {
 	if c.failingSince.IsZero() || c.hasServed && start.Sub(c.lastFailure.time) > maxFailureGap {
 		c.failingSince = start
@@ -91,13 +97,14 @@ func (c *connection) recordFailureLocked(start time.Time, timedOut bool) {
 }
 
 // leaveIfUselessLocked makes the next call open a new connection if calls have
-// failed on this one for uselessTime. The connection may be dead, which TCP
-// notices only after a quarter of an hour. And if all nodes share one address,
-// only a new connection reaches another node.
+// failed on the current connection for uselessTime. There are two reasons. The
+// connection may be dead, which TCP notices only after a quarter of an hour.
+// And if all nodes share one address, only a new connection reaches another
+// node.
 //
 // A connection that is still opening may lead to a frozen node, or its path may
-// only be slow. So it continues beside the new connection, and the first one to
-// open wins.
+// only be slow. So it continues beside the new connection, and the connection
+// that opens first is used.
 func (l *endpointList) leaveIfUselessLocked(ep *endpoint) {
 	conn := ep.conn
 	if conn == nil || conn.failingSince.IsZero() || conn.lastFailure.time.Sub(conn.failingSince) < uselessTime {
@@ -109,7 +116,7 @@ func (l *endpointList) leaveIfUselessLocked(ep *endpoint) {
 	case state == connectivity.Connecting && conn.lastFailure.timedOut:
 		l.retireLocked(&ep.conn)
 	case state != connectivity.Ready || !conn.lastFailure.wasOpen:
-		// gRPC dials again, or has just done so
+		// gRPC is dialing again by itself, or has just done so.
 		conn.failingSince = time.Time{}
 	case ep.isNode && !conn.lastFailure.timedOut: // a new connection would reach the same node
 	case ep.allowReplacementLocked():
@@ -117,7 +124,8 @@ func (l *endpointList) leaveIfUselessLocked(ep *endpoint) {
 	}
 }
 
-// allowReplacementLocked counts a replacement, unless there were too many.
+// allowReplacementLocked reports whether the endpoint may replace a connection
+// now, and counts the replacement if so; see replaceBurst.
 func (ep *endpoint) allowReplacementLocked() bool {
 	credit := min(time.Since(ep.replacedAt), replaceBurst*replaceInterval)
 	if credit < replaceInterval {
@@ -127,8 +135,9 @@ func (ep *endpoint) allowReplacementLocked() bool {
 	return true
 }
 
-// retireLocked empties the field conn or slowConn of an endpoint. The calls in
-// progress continue: behind a proxy, they may have reached a healthy node.
+// retireLocked empties the field conn or slowConn of an endpoint, so that no
+// new call uses the connection. The calls in progress continue, because behind
+// a proxy they may have reached a healthy node.
 func (l *endpointList) retireLocked(field **connection) {
 	conn := *field
 	if conn == nil {
@@ -159,12 +168,15 @@ func (c *connection) isReceiving() bool {
 
 func (c *connection) recordProgress() { c.lastProgress.Store(time.Now().UnixNano()) }
 
-// recordMessage is called when a message is complete. The messages of one call
-// thus do not hide the silence of another call.
+// recordMessage records that a message is complete, which ends isReceiving.
+// Otherwise the messages of one call would hide the silence of another call on
+// the same connection.
 func (c *connection) recordMessage() { c.lastProgress.Store(0) }
 
 // observeReads returns a dial function whose connections report to isReceiving.
-func (c *connection) observeReads(dial func(context.Context, string) (net.Conn, error)) func(context.Context, string) (net.Conn, error) {
+func (c *connection) observeReads(
+	dial func(context.Context, string) (net.Conn, error),
+) func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, addr)
 		if err != nil {

@@ -13,19 +13,21 @@ const (
 	// discoveryInterval is the mean time between two requests for the nodes of
 	// the cluster while no node fails.
 	discoveryInterval = 10 * time.Minute
-	// minDiscoveryPause is the time between two requests if a node has failed.
-	// It doubles, up to maxDiscoveryPause, while no node is ready.
+
+	// minDiscoveryPause is the time between two requests after a node has
+	// failed. While no node is ready, the pause doubles up to
+	// maxDiscoveryPause.
 	minDiscoveryPause = time.Second
 	maxDiscoveryPause = time.Minute
 )
 
 // discoverNodes keeps the endpoints up to date until the client is closed, so
-// that the client finds the cluster after all of its nodes were replaced. It
-// requests the nodes when one of them could not serve a call, and otherwise
-// about every discoveryInterval. Calls do not wait for it.
+// that the client finds the cluster even after all nodes were replaced. It
+// requests the list of nodes whenever a node could not serve a call, and
+// otherwise about every discoveryInterval. Calls do not wait for it.
 func (c *Client) discoverNodes() {
 	for c.ctx.Err() == nil {
-		// clients must not ask all at once
+		// The interval is random, so that clients do not all ask at once.
 		timer := time.NewTimer(discoveryInterval/2 + rand.N(discoveryInterval))
 		select {
 		case <-c.endpoints.failed:
@@ -46,8 +48,8 @@ func (c *Client) discoverNodes() {
 }
 
 // requestNodes asks one node after another for the nodes of the cluster, until
-// one that is ready has answered. It returns false if it should be repeated,
-// because no node is ready.
+// a ready node has answered. It returns false if the request should be repeated
+// later, because no node is ready and none has refused the request.
 func (c *Client) requestNodes(mayConnect bool) bool {
 	wasRefused := false // for example by an interceptor of the host program
 	for tried := map[*endpoint]bool{}; c.ctx.Err() == nil; {
@@ -55,7 +57,8 @@ func (c *Client) requestNodes(mayConnect bool) bool {
 		if conn == nil {
 			break
 		}
-		result := callNode(c.ctx, c, conn, chatpb.NewClusterServiceClient, chatpb.ClusterServiceClient.GetStatus, &chatpb.GetStatusRequest{}, answerTimeout)
+		result := callNode(c.ctx, c, conn, chatpb.NewClusterServiceClient, chatpb.ClusterServiceClient.GetStatus,
+			&chatpb.GetStatusRequest{}, answerTimeout)
 		c.endpoints.release(conn)
 		if result.err != nil {
 			wasRefused = wasRefused || classifyError(result.err) == refused || isAccessDenied(result.err)
@@ -85,8 +88,8 @@ func (c *Client) updateEndpoints(status *chatpb.GetStatusResponse) {
 }
 
 // addServers adds the servers in the trailer of a stream to the endpoints. A
-// node that shuts down or was removed names them, because the client may not be
-// able to ask it later.
+// node that shuts down or was removed names the other servers there, because
+// the client may not be able to ask this node later.
 func (c *Client) addServers(trailer metadata.MD) {
 	if addrs := trailer.Get("chat-servers"); len(addrs) > 0 && !c.options.noDiscovery {
 		c.endpoints.update(addrs, false)

@@ -11,13 +11,16 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Export writes the data of this user to w: profile, sessions, rooms, own
-// messages, reactions, reports and lists. Each line is a chatpb.ExportRecord in
-// JSON. Export continues on another node if one fails. After an error, the
-// output is incomplete.
+// Export writes the data that the cluster stores about this user to w: profile,
+// sessions, rooms, own messages, reactions, reports, saved and hidden messages,
+// and blocked users. Each line is a [chatpb.ExportRecord] in JSON.
+//
+// If a node fails, Export continues on another node. If Export returns an
+// error, the output is incomplete.
 func (c *Client) Export(ctx context.Context, w io.Writer) error {
 	records := listPages(func(token string) ([]*chatpb.ExportRecord, string, error) {
-		resp, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.ExportAccount, &chatpb.ExportAccountRequest{PageToken: token})
+		resp, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.ExportAccount,
+			&chatpb.ExportAccountRequest{PageToken: token})
 		return resp.GetRecords(), resp.GetNextPageToken(), err
 	}, func(r *chatpb.ExportRecord) *chatpb.ExportRecord { return r })
 	lines := json.NewEncoder(w) // removes the random spaces of protojson

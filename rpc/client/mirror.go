@@ -21,34 +21,52 @@ import (
 // time.
 const maxRoomLoads = 16
 
-// MirrorOptions configures a Mirror.
+// MirrorOptions configures a [Mirror].
 type MirrorOptions struct {
-	// Recent is the number of messages that the mirror holds of each room. Zero
-	// means 50. Mirror.Load changes it for one room.
+	// Recent is the number of newest messages that the mirror holds for each
+	// room. Zero means 50. [Mirror.Load] changes the number for one room.
 	Recent int
-	// User is the name of this user, as in Account.Name. It is only necessary
-	// if this client has not called Login.
+
+	// User is the name of this user, in the form of [Account.Name]. It is
+	// necessary only if this client has not logged in itself, as with
+	// [WithToken].
 	User string
-	// OnLive is called when the connection is lost or restored, see
-	// SubscribeOptions.
+
+	// OnLive is called when the connection is lost or restored; see
+	// [SubscribeOptions.OnLive].
 	OnLive func(live bool)
-	// RoomSignals, PresenceUsers and Away are as in SubscribeOptions.
-	// Mirror.Next returns the signals, and does not store them.
-	RoomSignals   bool
+
+	// RoomSignals is as in [SubscribeOptions]. [Mirror.Next] returns the
+	// signals, but the mirror does not store them.
+	RoomSignals bool
+
+	// PresenceUsers is as in [SubscribeOptions]. The mirror does not store
+	// presences either.
 	PresenceUsers []string
-	Away          bool
+
+	// Away is as in [SubscribeOptions].
+	Away bool
 }
 
-// Mirror is a local copy of the rooms and followed threads of this user and of
-// their newest messages, for programs with a chat window. It changes only in
-// Next and All, which apply the events of a subscription. A program that
-// iterates over All has a current copy, and can draw it after each change.
+// Mirror is a local copy of the rooms and followed threads of this user, and of
+// their newest messages. It saves a program with a chat window the work of
+// combining lists and events. Create it with [Client.Mirror].
 //
-// A few fields are older than in the results of Client.Room: Members, and for a
-// room to which this user is invited all fields that have changed since the
-// invitation. Room.LastMessage and Message.Quoted are always nil. Messages of
-// blocked users are counted only when another message follows them. The name of
-// a deleted account remains until the mirror reads the room again.
+// The copy changes only in [Mirror.Next] and [Mirror.All], which apply the
+// events of a subscription. A program that iterates over All thus has a current
+// copy, and can draw it after each change.
+//
+// The copy differs from the results of [Client.Room] and [Client.History] in a
+// few ways:
+//
+//   - [Room.Members] can be out of date.
+//   - A room to which this user is invited keeps the fields that it had at the
+//     time of the invitation.
+//   - [Room.LastMessage] and [Message.Quoted] are always nil.
+//   - Messages of blocked users count as unread only once another message
+//     follows them.
+//   - The name of a deleted account remains until the mirror reads the room
+//     again.
 //
 // A Mirror is safe for concurrent use. Do not modify the slices in the messages
 // that it returns.
@@ -61,29 +79,44 @@ type Mirror struct {
 
 	mu    sync.Mutex // guards the fields below
 	rooms map[string]*mirroredRoom
-	stale map[string]bool // rooms to read again; the value says whether to read their messages, too
+
+	// stale has the rooms that must be read again. The value says whether their
+	// messages must be read, too.
+	stale map[string]bool
 }
 
 type mirroredRoom struct {
 	Room
-	messages []Message // the newest ones that this user can read, sorted by Seq
+	messages []Message // the newest readable messages, sorted by Seq
 	limit    int       // maximum number of messages
 }
 
-// Mirror loads the rooms of this user and their newest messages. The mirror
-// lasts until Close, or until the session ends; ctx limits only the call of
-// Mirror. Errors: as for Subscribe, and ErrInvalid if MirrorOptions.User is
-// necessary.
+// Mirror loads the rooms of this user and their newest messages into a new
+// [Mirror]. The mirror lasts until [Mirror.Close], or until the session ends.
+// ctx limits only the call of this method.
+//
+// Errors: as for [Client.Subscribe], and [ErrInvalid] if [MirrorOptions.User]
+// is necessary and empty.
 func (c *Client) Mirror(ctx context.Context, opts MirrorOptions) (*Mirror, error) {
 	m := &Mirror{
-		client: c, user: cmp.Or(opts.User, c.userName()), recent: cmp.Or(max(opts.Recent, 0), 50), turn: make(chan struct{}, 1),
-		rooms: map[string]*mirroredRoom{}, stale: map[string]bool{},
+		client: c,
+		user:   cmp.Or(opts.User, c.userName()),
+		recent: cmp.Or(max(opts.Recent, 0), 50),
+		turn:   make(chan struct{}, 1),
+		rooms:  map[string]*mirroredRoom{},
+		stale:  map[string]bool{},
 	}
 	if m.user == "" {
-		return nil, fmt.Errorf("%w: MirrorOptions.User is empty, and the client has not called Login", chaterr.ErrInvalid)
+		return nil, fmt.Errorf("%w: MirrorOptions.User is empty, and the client has not called Login",
+			chaterr.ErrInvalid)
 	}
 	var err error
-	m.events, err = c.Subscribe(ctx, SubscribeOptions{OnLive: opts.OnLive, RoomSignals: opts.RoomSignals, PresenceUsers: opts.PresenceUsers, Away: opts.Away})
+	m.events, err = c.Subscribe(ctx, SubscribeOptions{
+		OnLive:        opts.OnLive,
+		RoomSignals:   opts.RoomSignals,
+		PresenceUsers: opts.PresenceUsers,
+		Away:          opts.Away,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -96,13 +129,16 @@ func (c *Client) Mirror(ctx context.Context, opts MirrorOptions) (*Mirror, error
 // Close ends the subscription of the mirror. The copy remains readable.
 func (m *Mirror) Close() error { return m.events.Close() }
 
-// Next waits for the next change, applies it to the copy and returns it. If the
-// mirror has read a room again, for example because this user has joined it,
-// the event has only the kind RoomChanged and the RoomID. Rooms does not
-// contain the room if this user is no longer a member.
+// Next waits for the next change, applies it to the copy and returns it.
 //
-// If ctx ends, Next returns its error and may be called again. Other errors are
-// final: ErrUnauthenticated if the session has ended, ErrClosed after Close.
+// Some events make the mirror read a room again, for example when this user
+// joins the room. Next then returns an additional event that has only the kind
+// [RoomChanged] and the RoomID. If this user has left the room, the room is
+// missing from [Mirror.Rooms] afterwards.
+//
+// If ctx ends, Next returns the error of ctx and may be called again. All other
+// errors are final, such as [ErrUnauthenticated] if the session has ended, and
+// [ErrClosed] after Close.
 func (m *Mirror) Next(ctx context.Context) (Event, error) {
 	select {
 	case m.turn <- struct{}{}:
@@ -118,8 +154,8 @@ func (m *Mirror) Next(ctx context.Context) (Event, error) {
 		if ok || err != nil {
 			return e, err
 		}
-		// There are no more events at the moment. So a room is read once after
-		// many changes.
+		// Read stale rooms only when no event is waiting, so that many changes
+		// of a room cause only one read.
 		room, err := m.loadStaleRoom(ctx, true)
 		switch {
 		case err == nil && room != "":
@@ -138,18 +174,19 @@ func (m *Mirror) Next(ctx context.Context) (Event, error) {
 	}
 }
 
-// All returns the changes as a sequence, see Next. The sequence ends when ctx
-// ends. Any other error is its last element.
+// All returns the changes of [Mirror.Next] as a sequence. When ctx ends, the
+// sequence ends without an error. Any other error is the last element of the
+// sequence.
 func (m *Mirror) All(ctx context.Context) iter.Seq2[Event, error] { return allEvents(ctx, m.Next) }
 
-// Rooms returns the rooms of this user, and those to which this user is
+// Rooms returns the rooms of this user, and the rooms to which this user is
 // invited. The room with the newest message is first.
 func (m *Mirror) Rooms() []Room {
 	return slices.DeleteFunc(m.sortedRooms(), func(r Room) bool { return r.Kind == Thread })
 }
 
 // Threads returns the threads that this user follows. The thread with the
-// newest message is first. Client.History reads other threads.
+// newest message is first. Read other threads with [Client.History].
 func (m *Mirror) Threads() []Room {
 	return slices.DeleteFunc(m.sortedRooms(), func(r Room) bool { return r.Kind != Thread })
 }
@@ -167,8 +204,9 @@ func (m *Mirror) sortedRooms() []Room {
 	return rooms
 }
 
-// Messages returns the newest messages of a room, oldest first. Client.History
-// returns older ones.
+// Messages returns the newest messages of a room, oldest first, or nil if the
+// mirror does not have the room. For older messages, use [Mirror.Load] or
+// [Client.History].
 func (m *Mirror) Messages(roomID string) []Message {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -193,8 +231,8 @@ func (m *Mirror) Unread() (messages, mentions uint64) {
 }
 
 // Load makes the mirror hold the newest n messages of a room instead of
-// MirrorOptions.Recent, for example when the user scrolls up. It does not wait:
-// Next reads the messages and returns RoomChanged.
+// [MirrorOptions.Recent], for example when the user scrolls up. Load does not
+// wait: [Mirror.Next] reads the messages and then returns [RoomChanged].
 func (m *Mirror) Load(roomID string, n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -238,8 +276,8 @@ func (m *Mirror) markStale(rooms iter.Seq2[Room, error]) error {
 }
 
 // markThreadsStale makes the mirror read the followed threads of a room, or of
-// all rooms for an empty ID. There are no events for the threads that the user
-// gains or loses together with a room or its history.
+// all rooms if roomID is empty. That is necessary because no events report the
+// threads that the user gains or loses together with a room or its history.
 func (m *Mirror) markThreadsStale(ctx context.Context, roomID string) error {
 	m.mu.Lock()
 	for id, r := range m.rooms {
@@ -255,13 +293,14 @@ func (m *Mirror) markThreadsStale(ctx context.Context, roomID string) error {
 	return err
 }
 
-// loadStaleRoom reads one of the stale rooms and returns its ID, or "" if there
-// is none. With withThreads, the threads of the room become stale if its
-// messages are.
+// loadStaleRoom reads one of the stale rooms and returns its ID, or "" if no
+// room is stale. If withThreads is set and the messages of the room are stale,
+// the threads of the room become stale, too.
 //
-// The result includes all events that the subscription has received, and
-// perhaps later changes. Their events are then applied again. This is harmless,
-// because the last event of each object has its current state.
+// The room that is read includes all events that the subscription has received,
+// and perhaps later changes. The events of these later changes are then applied
+// a second time. That is harmless, because the last event of each object has
+// its current state.
 func (m *Mirror) loadStaleRoom(ctx context.Context, withThreads bool) (id string, err error) {
 	m.mu.Lock()
 	var withMessages bool
@@ -335,7 +374,9 @@ func (m *Mirror) apply(e *Event) {
 		return
 	case e.RoomID == "", e.Kind.IsSignal():
 		return
-	case r == nil, e.Kind == MessagesHidden, e.Kind == MemberChanged && e.User == m.user, e.Kind == SettingsChanged && r.Kind == Thread:
+	case r == nil, e.Kind == MessagesHidden,
+		e.Kind == MemberChanged && e.User == m.user,
+		e.Kind == SettingsChanged && r.Kind == Thread:
 		m.stale[e.RoomID] = true
 		return
 	}
@@ -373,8 +414,8 @@ func (r *mirroredRoom) find(seq uint64) (i int, ok bool) {
 	return slices.BinarySearchFunc(r.messages, seq, func(m Message, seq uint64) int { return cmp.Compare(m.Seq, seq) })
 }
 
-// addMessage adds a new message. The room may have been read after the message
-// was sent: then the counts include it already.
+// addMessage adds a new message. If the room was read after the message was
+// sent, the unread counts include the message already and stay as they are.
 func (r *mirroredRoom) addMessage(m Message, user string) {
 	if i, ok := r.find(m.Seq); !ok {
 		r.messages = slices.Insert(r.messages, i, m)
@@ -394,8 +435,9 @@ func (r *mirroredRoom) addMessage(m Message, user string) {
 	}
 }
 
-// replaceMessage replaces a message that the mirror holds. reactions are the
-// current ones of a user.
+// replaceMessage replaces a message if the mirror holds it. Events lack the
+// user's own reactions, so replaceMessage keeps them, unless reactions has new
+// values for this user.
 func (r *mirroredRoom) replaceMessage(m Message, reactions UserReactions, user string) {
 	i, ok := r.find(m.Seq)
 	if !ok {

@@ -10,16 +10,25 @@ import (
 )
 
 // NotificationSettings determine which messages of a room notify this user.
-// They change no count of the room.
+// They do not change [Room.Unread] or [Room.UnreadMentions].
 type NotificationSettings struct {
-	Level       NotificationLevel
-	MuteEndTime time.Time // until this time, no message notifies the user
-	// the user has marked the room as unread; MarkRead and Send clear the mark
+	// Level selects the messages that notify this user.
+	Level NotificationLevel
+
+	// MuteEndTime mutes the room: until this time, no message notifies this
+	// user.
+	MuteEndTime time.Time
+
+	// MarkedUnread reports that this user has marked the room as unread.
+	// [Client.MarkRead] and [Client.Send] clear the mark.
 	MarkedUnread bool
-	Favorite     bool // programs show the room before others
+
+	// Favorite asks programs to show the room before other rooms.
+	Favorite bool
 }
 
-// Muted reports whether no message notifies the user at the moment.
+// Muted reports whether the room is muted at the moment, either by [NotifyNone]
+// or by MuteEndTime.
 func (s NotificationSettings) Muted() bool {
 	return s.Level == NotifyNone || time.Now().Before(s.MuteEndTime)
 }
@@ -28,31 +37,50 @@ func (s NotificationSettings) Muted() bool {
 type NotificationLevel int
 
 const (
-	// NotifyDefault is NotifyAll in threads and in rooms of up to 100 members,
-	// and NotifyMentions in larger rooms.
+	// NotifyDefault acts like NotifyAll in threads and in rooms of up to 100
+	// members, and like NotifyMentions in larger rooms.
 	NotifyDefault NotificationLevel = iota
-	// NotifyAll selects all messages except silent ones. In rooms of more than
-	// 1,000 members, it is NotifyMentions.
+
+	// NotifyAll selects all messages that are not silent. In rooms of more than
+	// 1,000 members, it acts like NotifyMentions.
 	NotifyAll
+
 	// NotifyMentions selects the messages that mention the user or everyone.
 	NotifyMentions
-	// NotifyNone selects no message. In a thread, the user does not follow it.
+
+	// NotifyNone selects no message. For a thread, it means that the user does
+	// not follow the thread.
 	NotifyNone
 )
 
-// UpdateNotificationSettings replaces the settings of this user for a room, on
-// all devices. Room.Notifications has the current ones. Errors: ErrNoSuchRoom,
-// ErrNotMember, ErrInvalid.
+// UpdateNotificationSettings replaces all settings of this user for a room, in
+// all sessions. To change one setting, start from the current values in
+// [Room.Notifications].
+//
+// Errors: [ErrNoSuchRoom], [ErrNotMember].
 func (c *Client) UpdateNotificationSettings(ctx context.Context, roomID string, s NotificationSettings) error {
-	settings := &chatpb.NotificationSettings{Level: chatpb.NotificationLevel(s.Level), MarkedUnread: s.MarkedUnread, Favorite: s.Favorite}
+	settings := &chatpb.NotificationSettings{
+		Level:        chatpb.NotificationLevel(s.Level),
+		MarkedUnread: s.MarkedUnread,
+		Favorite:     s.Favorite,
+	}
 	if !s.MuteEndTime.IsZero() {
 		settings.MuteEndTime = timestamppb.New(s.MuteEndTime)
 	}
 	_, err := callUnary(ctx, c, chatpb.NewRoomServiceClient, chatpb.RoomServiceClient.UpdateNotificationSettings,
-		&chatpb.UpdateNotificationSettingsRequest{OperationId: c.NewOperationID(), RoomId: roomID, NotificationSettings: settings})
+		&chatpb.UpdateNotificationSettingsRequest{
+			OperationId:          c.NewOperationID(),
+			RoomId:               roomID,
+			NotificationSettings: settings,
+		})
 	return err
 }
 
 func toNotificationSettings(s *chatpb.NotificationSettings) NotificationSettings {
-	return NotificationSettings{NotificationLevel(s.GetLevel()), toTime(s.GetMuteEndTime()), s.GetMarkedUnread(), s.GetFavorite()}
+	return NotificationSettings{
+		Level:        NotificationLevel(s.GetLevel()),
+		MuteEndTime:  toTime(s.GetMuteEndTime()),
+		MarkedUnread: s.GetMarkedUnread(),
+		Favorite:     s.GetFavorite(),
+	}
 }

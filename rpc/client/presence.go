@@ -11,26 +11,32 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// MaxPresenceUsers is the number of users whose presence one subscription or
-// call can ask for.
+// MaxPresenceUsers is the maximum number of users whose presence one
+// subscription or one call can ask for.
 const MaxPresenceUsers = 500
 
-// maxNameBytes is the length above which nodes accept no name.
+// maxNameBytes is the maximum length of a name that a node accepts in a
+// request.
 const maxNameBytes = 256
 
 // PresenceState says whether a user is connected.
 type PresenceState int
 
 const (
-	// PresenceUnknown: the user does not exist, or this user may not see the
-	// presence; see Privacy and Client.Block.
+	// PresenceUnknown means that the user does not exist, or that this user may
+	// not see the presence; see [Privacy] and [Client.Block].
 	PresenceUnknown PresenceState = iota
-	// Offline: the user has no subscription. A closed one counts for 2 more
-	// seconds, and one on a failed node for up to 25.
+
+	// Offline means that the user has no subscription. So that a reconnect goes
+	// unnoticed, a closed subscription counts for 2 more seconds, and a
+	// subscription on a failed node for up to 25 seconds.
 	Offline
-	// Away: all subscriptions of the user are away, see Subscription.SetAway.
+
+	// Away means that all subscriptions of the user are away; see
+	// [Subscription.SetAway].
 	Away
-	// Online: the user has a subscription that is not away.
+
+	// Online means that the user has a subscription that is not away.
 	Online
 )
 
@@ -51,17 +57,20 @@ func (s PresenceState) String() string {
 // Presence says whether a user is connected, as one node knows it.
 type Presence struct {
 	State PresenceState
+
 	// LastActivityTime is when a user who is offline or away was last online.
-	// If the node has started since then, it is the time of the last login. It
-	// is zero in the other states, and before the first login.
+	// Nodes do not store this time, so a node that has started since then
+	// reports the time of the last login instead. The time is zero in the other
+	// states, and before the first login.
 	LastActivityTime time.Time
 }
 
-// Presences returns the current presence of up to MaxPresenceUsers users, by
-// their names as in Account.Name. To receive changes, use
-// SubscribeOptions.PresenceUsers.
+// Presences returns the current presence of up to [MaxPresenceUsers] users. The
+// keys of the map are names in the form of [Account.Name]. To receive changes
+// instead of polling, use [SubscribeOptions.PresenceUsers].
 func (c *Client) Presences(ctx context.Context, users ...string) (map[string]Presence, error) {
-	resp, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.BatchGetPresences, &chatpb.BatchGetPresencesRequest{Users: users})
+	resp, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.BatchGetPresences,
+		&chatpb.BatchGetPresencesRequest{Users: users})
 	if err != nil {
 		return nil, err
 	}
@@ -76,19 +85,23 @@ func toPresence(p *chatpb.Presence) Presence {
 	return Presence{PresenceState(p.State), toTime(p.LastActivityTime)}
 }
 
-// errOptionsChanged ends a stream, which the subscription resumes with its new
-// options.
+// errOptionsChanged ends the current stream of a subscription, so that the
+// subscription resumes on a new stream with its new options.
 var errOptionsChanged = errors.New("the options of the subscription have changed")
 
-// WatchPresence replaces SubscribeOptions.PresenceUsers. It does not wait. If
-// the users have changed, the subscription resumes on a new stream, and misses
-// the signals of that moment. Errors: ErrInvalid for more than MaxPresenceUsers
-// users.
+// WatchPresence replaces [SubscribeOptions.PresenceUsers], and returns without
+// waiting for a node. If the users differ from the current list, the
+// subscription resumes on a new stream. It loses no event, except the signals
+// of that moment (see [EventKind.IsSignal]).
+//
+// Errors: [ErrInvalid] for more than [MaxPresenceUsers] users.
 func (s *Subscription) WatchPresence(users ...string) error {
 	users = slices.Compact(slices.Sorted(slices.Values(users)))
-	// No user has such a name, and a request that cannot be sent would end the
-	// subscription.
-	users = slices.DeleteFunc(users, func(name string) bool { return len(name) > maxNameBytes || !utf8.ValidString(name) })
+	// Drop names that no user can have. They could make the request impossible
+	// to send, which would end the subscription.
+	users = slices.DeleteFunc(users, func(name string) bool {
+		return len(name) > maxNameBytes || !utf8.ValidString(name)
+	})
 	if len(users) > MaxPresenceUsers {
 		return grpcerr.Invalid("presence_users", "has %d users, at most %d are allowed", len(users), MaxPresenceUsers)
 	}
@@ -101,8 +114,9 @@ func (s *Subscription) WatchPresence(users ...string) error {
 	return nil
 }
 
-// SetAway replaces SubscribeOptions.Away, in the same way as WatchPresence.
-// Others see Away after 2 seconds, and Online at once.
+// SetAway replaces [SubscribeOptions.Away]. Like [Subscription.WatchPresence],
+// it does not wait, and resumes the subscription on a new stream. Other users
+// see the change to [Away] after 2 seconds, and the change to [Online] at once.
 func (s *Subscription) SetAway(away bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,9 +126,9 @@ func (s *Subscription) SetAway(away bool) {
 	}
 }
 
-// WatchPresence replaces MirrorOptions.PresenceUsers, see
-// Subscription.WatchPresence.
+// WatchPresence replaces [MirrorOptions.PresenceUsers]; see
+// [Subscription.WatchPresence].
 func (m *Mirror) WatchPresence(users ...string) error { return m.events.WatchPresence(users...) }
 
-// SetAway replaces MirrorOptions.Away, see Subscription.SetAway.
+// SetAway replaces [MirrorOptions.Away]; see [Subscription.SetAway].
 func (m *Mirror) SetAway(away bool) { m.events.SetAway(away) }

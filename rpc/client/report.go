@@ -6,26 +6,32 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Report sends a complaint about a message to the host program, with a copy of
-// the message and of those around it. The reason has at most 1,024 bytes.
-// Errors: ErrNoSuchRoom, ErrNotMember, ErrNoSuchMessage also for a deleted
-// message, ErrInvalid, ErrLimit after 20 reports on one day (UTC).
+// Report sends a complaint about a message to the operators and the host
+// program, with a copy of the message and of the messages around it. Any member
+// of the room may report a message, and the sender is not informed. reason has
+// at most 1,024 bytes.
+//
+// Errors: [ErrNoSuchRoom], [ErrNotMember], [ErrNoSuchMessage] also for a
+// deleted message, [ErrLimit] after 20 reports on one day (UTC).
 func (c *Client) Report(ctx context.Context, roomID string, seq uint64, reason string) error {
 	_, err := callUnary(ctx, c, chatpb.NewMessageServiceClient, chatpb.MessageServiceClient.ReportMessage,
 		&chatpb.ReportMessageRequest{OperationId: c.NewOperationID(), RoomId: roomID, Seq: seq, Reason: reason})
 	return err
 }
 
-// Report has the details of a MessageReported event. The cluster keeps a report
-// for 30 days. Its copies of messages remain when the messages are edited,
-// deleted or expire. The erasure of an account removes the text of this
-// account.
+// Report has the details of a [MessageReported] event. The cluster keeps a
+// report for 30 days.
+//
+// An author could otherwise remove the evidence, so a report has copies of the
+// messages. The copies remain when the messages are edited, deleted or expire.
+// Only the erasure of an account removes what that account has written.
 type Report struct {
 	ID     string
 	Reason string
-	// Context has up to five messages before the reported one and five after
-	// it, oldest first. Their content is only the first 1,024 bytes of the
-	// text.
+
+	// Context has up to five messages before the reported message and five
+	// after it, oldest first. Of their content, only the first 1,024 bytes of
+	// the text are copied.
 	Context []Message
 }
 

@@ -13,25 +13,31 @@ import (
 // SearchQuery restricts a search. The zero value selects all messages that this
 // user can read.
 type SearchQuery struct {
-	// In is a room with its threads, or one thread. The zero value means all
-	// rooms of this user.
+	// In restricts the search to a room with its threads, or to one thread. The
+	// zero value means all rooms of this user.
 	In Target
-	// Sender is the name of a user. Empty means all users.
+
+	// Sender restricts the search to the messages of the user with this name.
+	// Empty means all users.
 	Sender string
-	// Start and End are bounds for Message.Time. Start is inclusive and End is
-	// exclusive. Zero means no bound.
+
+	// Start and End are bounds for [Message.Time]. Start is inclusive and End
+	// is exclusive. Zero means no bound.
 	Start, End time.Time
 }
 
-// Search returns the messages that contain all words in their text or in the
-// names of their files, newest first. The replies in a thread are sorted at the
-// place of their root message. Search compares whole words, and ignores case
-// and punctuation. Words in double quotes must follow each other. words has at
-// most 256 bytes and 16 words or quotations, and may be empty.
+// Search lists the messages that contain all words, in their text or in the
+// names of their attachments. The newest message is first, and the replies in a
+// thread are sorted at the place of their root message. An error ends the
+// sequence.
 //
-// Search omits the same messages as History, and deleted ones. It fetches one
-// page at a time while the caller iterates. An error ends the sequence. Errors:
-// ErrInvalid, and those of History for SearchQuery.In.
+// Search compares whole words, and ignores case and punctuation. Words in
+// double quotes must follow each other. words has at most 256 bytes and at most
+// 16 words or quotations. If it is empty, all messages match.
+//
+// Search omits deleted messages, and the messages that [Client.History] omits.
+//
+// Errors: those of [Client.History] if [SearchQuery.In] is set.
 func (c *Client) Search(ctx context.Context, words string, q SearchQuery) iter.Seq2[Message, error] {
 	return listPages(func(token string) ([]*chatpb.Message, string, error) {
 		req := &chatpb.SearchMessagesRequest{Words: words, Sender: q.Sender, PageToken: token}

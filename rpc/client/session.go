@@ -8,18 +8,26 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Session is a login of this user on one device.
+// Session is one login of this user.
 type Session struct {
-	ID         string // opaque, and not secret
+	// ID identifies the session for [Client.EndSession]. It is not secret.
+	ID string
+
 	CreateTime time.Time
-	Label      string
-	Current    bool // it is the session of this client
+
+	// Label is the description from [Client.UpdateSession].
+	Label string
+
+	// Current reports that this is the session of this client.
+	Current bool
 }
 
-// Sessions returns the sessions of this user, oldest first. Errors:
-// ErrHostAccounts.
+// Sessions returns the sessions of this user, oldest first.
+//
+// Errors: [ErrHostAccounts].
 func (c *Client) Sessions(ctx context.Context) (sessions []Session, err error) {
-	resp, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.ListSessions, &chatpb.ListSessionsRequest{})
+	resp, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.ListSessions,
+		&chatpb.ListSessionsRequest{})
 	for _, s := range resp.GetSessions() {
 		sessions = append(sessions, Session{s.Id, toTime(s.CreateTime), s.Label, s.Current})
 	}
@@ -32,22 +40,25 @@ type SessionUpdate struct {
 	// Label describes the device, such as "Firefox on Linux", in at most 256
 	// bytes.
 	Label *string
+
 	// PushToken is the address of the device for push notifications, in the
-	// form that the host program expects. It has at most 2,048 bytes, and is
-	// deleted when the session ends.
+	// form that the host program expects. It has at most 2,048 bytes. The
+	// cluster deletes it when the session ends.
 	PushToken *string
 }
 
-// UpdateSession changes the session of this client. Errors: ErrInvalid,
-// ErrHostAccounts.
+// UpdateSession changes the label and the push token of this client's session.
+//
+// Errors: [ErrHostAccounts].
 func (c *Client) UpdateSession(ctx context.Context, u SessionUpdate) error {
 	_, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.UpdateSession,
 		&chatpb.UpdateSessionRequest{OperationId: c.NewOperationID(), Label: u.Label, PushToken: u.PushToken})
 	return err
 }
 
-// EndSession logs out another device of this user. It succeeds if that session
-// has already ended. Errors: ErrInvalid.
+// EndSession ends another session of this user, for example on a lost phone. id
+// is a [Session.ID] from [Client.Sessions]. EndSession also succeeds if that
+// session has already ended.
 func (c *Client) EndSession(ctx context.Context, id string) error {
 	if id == "" { // the request would end the session of this client
 		return grpcerr.Invalid("the session ID", "is empty")

@@ -9,58 +9,67 @@ import (
 
 const (
 	// Typing is the name of the signal that says that a user is writing a
-	// message.
+	// message; see [Client.SendSignal].
 	Typing = "typing"
-	// TypingInterval is the time after which a program sends Typing again if
-	// the user still writes.
+
+	// TypingInterval is how often a program should send Typing while the user
+	// keeps writing.
 	TypingInterval = 3 * time.Second
-	// TypingTimeout is how long a program shows Typing, unless a message of the
-	// user arrives earlier.
+
+	// TypingTimeout is how long a program should show that a user is writing,
+	// unless a message of that user arrives earlier.
 	TypingTimeout = 6 * time.Second
 )
 
-// Signal is a short-lived notice of a user, see Client.SendSignal.
+// Signal is a short-lived notice from a user; see [Client.SendSignal].
 type Signal struct {
 	Name string
 	Data []byte
 }
 
-// SendSignal sends a notice to the other members of a room who have a
-// subscription with RoomSignals at this moment. name is Typing or a name of the
-// program, with 1 to 32 of the characters a-z, 0-9, ".", "_" and "-". data has
-// at most 1,024 bytes.
+// SendSignal sends a short-lived notice to the other members of a room. Only
+// members who have a subscription with [SubscribeOptions.RoomSignals] at this
+// moment receive it.
+//
+// name is [Typing] or a name that the program chooses, with 1 to 32 of the
+// characters a-z, 0-9, ".", "_" and "-". data has at most 1,024 bytes. A user
+// can send 50 signals at once, and then 10 per second.
 //
 // Signals are not stored. If a node fails, a signal may be lost or arrive
 // twice. Nobody receives a signal for a direct room or a thread that does not
-// exist yet. A user can send 50 signals at once, and then 10 per second.
+// exist yet.
 //
-// Errors: ErrNoSuchRoom, ErrNoSuchUser, ErrNoSuchMessage, ErrNotMember,
-// ErrNotAllowed if this user may not send messages to the room, ErrLimit if it
-// has more than 100 members, ErrRateLimited.
+// Errors: [ErrNoSuchRoom], [ErrNoSuchUser], [ErrNoSuchMessage], [ErrNotMember],
+// [ErrNotAllowed] if this user may not send messages to the room, [ErrLimit] if
+// the room has more than 100 members.
 func (c *Client) SendSignal(ctx context.Context, to Target, name string, data []byte) error {
 	_, err := callUnary(ctx, c, chatpb.NewEventServiceClient, chatpb.EventServiceClient.SendSignal,
 		&chatpb.SendSignalRequest{Target: to.proto(), Name: name, Data: data})
 	return err
 }
 
-// IsSignal reports whether events of this kind are short-lived. A subscription
-// delivers them only if its options ask for them, and does not deliver those
-// that it has missed. Their Cursor is the current one of the subscription, and
-// their Time is that of their arrival.
+// IsSignal reports whether events of this kind are signals, which the cluster
+// does not store. A subscription delivers signals only if its options ask for
+// them, and does not deliver the signals that it missed while it was
+// disconnected. The [Event.Cursor] of a signal is the current position of the
+// subscription, and its [Event.Time] is the time of its arrival.
 func (k EventKind) IsSignal() bool {
 	return k == PresenceChanged || k == SignalSent || k == MemberRead
 }
 
-// toSignalEvent leaves Kind zero if this version does not know the signal.
+// toSignalEvent converts a signal. It leaves Kind zero if this version does not
+// know the signal.
 func toSignalEvent(s *chatpb.Signal, cursor string) Event {
 	e := Event{Cursor: cursor, Time: time.Now()}
 	switch k := s.Kind.(type) {
 	case *chatpb.Signal_Presence:
 		e.Kind, e.User, e.Presence = PresenceChanged, k.Presence.User, toPresence(k.Presence)
 	case *chatpb.Signal_UserSignal:
-		e.Kind, e.RoomID, e.User, e.Signal = SignalSent, k.UserSignal.RoomId, k.UserSignal.User, Signal{k.UserSignal.Name, k.UserSignal.Data}
+		e.Kind, e.RoomID, e.User = SignalSent, k.UserSignal.RoomId, k.UserSignal.User
+		e.Signal = Signal{k.UserSignal.Name, k.UserSignal.Data}
 	case *chatpb.Signal_ReadMarker:
-		e.Kind, e.RoomID, e.User, e.Seqs = MemberRead, k.ReadMarker.RoomId, k.ReadMarker.User, []uint64{k.ReadMarker.Seq}
+		e.Kind, e.RoomID, e.User = MemberRead, k.ReadMarker.RoomId, k.ReadMarker.User
+		e.Seqs = []uint64{k.ReadMarker.Seq}
 	}
 	return e
 }

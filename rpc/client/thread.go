@@ -8,7 +8,9 @@ import (
 )
 
 // Threads lists the threads of a room, in the order of their root messages. An
-// error ends the sequence. Errors: ErrNoSuchRoom, ErrNotMember.
+// error ends the sequence.
+//
+// Errors: [ErrNoSuchRoom], [ErrNotMember].
 func (c *Client) Threads(ctx context.Context, roomID string) iter.Seq2[Room, error] {
 	return c.listThreads(ctx, roomID, false)
 }
@@ -27,15 +29,22 @@ func (c *Client) listThreads(ctx context.Context, roomID string, onlyFollowed bo
 	}, toRoom)
 }
 
-// Follow makes this user receive the events of a thread, with the default
-// notification settings. The user stops following a thread after beginning to
-// follow 1,000 others. Errors: ErrNoSuchRoom, ErrNotMember.
+// Follow makes this user receive the events of a thread. threadID is the
+// [Message.ThreadID] of the root message. Follow sets the user's notification
+// settings for the thread to their defaults.
+//
+// The number of followed threads is limited: the user stops following a thread
+// after beginning to follow 1,000 newer threads.
+//
+// Errors: [ErrNoSuchRoom], [ErrNotMember].
 func (c *Client) Follow(ctx context.Context, threadID string) error {
 	return c.UpdateNotificationSettings(ctx, threadID, NotificationSettings{})
 }
 
 // Unfollow makes this user stop following a thread, until the user replies or
-// is mentioned there. Errors: as for Follow.
+// is mentioned there.
+//
+// Errors: as for [Client.Follow].
 func (c *Client) Unfollow(ctx context.Context, threadID string) error {
 	return c.UpdateNotificationSettings(ctx, threadID, NotificationSettings{Level: NotifyNone})
 }
