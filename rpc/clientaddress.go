@@ -50,7 +50,7 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 // and this node can read a password in the call.
 func (s *Service) requireSecureTransport(ctx context.Context) error {
 	if !s.clientAddressOf(ctx).isPrivate {
-		return fmt.Errorf("%w; if a proxy ends TLS, the server has to set chat.Options.ClientAddress", chaterr.ErrTLSRequired)
+		return fmt.Errorf("%w; if a proxy ends TLS, the server has to configure the source of client addresses", chaterr.ErrTLSRequired)
 	}
 	return nil
 }

@@ -21,7 +21,6 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/internal/ctl"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/web"
 )
@@ -198,7 +197,7 @@ func reportState(ctx context.Context, node *chat.Node, dataDir string, out io.Wr
 			_, _ = fmt.Fprintf(out, "%s is ready; the leader is %s\n", s.NodeID, s.Leader)
 		case !s.Ready && !ready && s.Detail != detail && time.Since(reported) > notReadyTime:
 			detail, reported = s.Detail, time.Now()
-			_, _ = fmt.Fprintf(out, "%s is not ready: %s\n", s.NodeID, ctl.FlagNames.Replace(detail))
+			_, _ = fmt.Fprintf(out, "%s is not ready: %s\n", s.NodeID, detail)
 		}
 	}
 }

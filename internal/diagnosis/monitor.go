@@ -153,8 +153,8 @@ func (m *Monitor) Findings() (findings []cluster.Finding) {
 		findings = append(findings, cluster.Finding{Code: code, Node: m.nodeID, Critical: critical, Text: fmt.Sprintf(format, args...), Fix: fix})
 	}
 	if p.totalDisk > 0 && p.lowDisk {
-		add(cluster.LowDisk, true, "add space: enlarge the disk, or delete other files on it; deleting large rooms, or many old messages "+
-			"with Retention, cannot be undone, takes minutes, and may free too little",
+		add(cluster.LowDisk, true, "add space: enlarge the disk, or delete other files on it; deleting large rooms "+
+			"or shortening the retention cannot be undone, takes minutes, and may free too little",
 			"%s has %d MiB of free disk space, which is %d %%: if most voters have so little, the cluster refuses new messages", m.nodeID, p.freeDisk>>20, 100*p.freeDisk/p.totalDisk)
 	}
 	if m.slowDisk != "" {
@@ -180,7 +180,7 @@ func (m *Monitor) Findings() (findings []cluster.Finding) {
 	if n := len(m.elections); n > maxLeaderChanges {
 		findings = append(findings, cluster.Finding{
 			Code: cluster.LeaderChanges, Text: fmt.Sprintf("the cluster had %d leaders in the last hour", n),
-			Fix: "use machines and disks that are less busy, or a higher Heartbeat",
+			Fix: "use machines and disks that are less busy, or give all nodes a longer heartbeat timeout",
 		})
 	}
 	return findings

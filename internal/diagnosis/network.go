@@ -39,7 +39,7 @@ func CheckConnections(ctx context.Context, nodeID string, servers []node.Server,
 		}
 		err = cmp.Or(ctx.Err(), err) // after the timeout, a tunnel may report that it was canceled
 		return []cluster.Finding{node.Warning(cluster.AddressWrong, s.ID, fmt.Sprintf("%s cannot reach %s at %s: %s", nodeID, s.ID, s.Address, shortText(err)),
-			fmt.Sprintf("set Advertise of %s to an address that all nodes reach, or let the firewall accept its port", s.ID))}
+			fmt.Sprintf("give %s an advertised address that all nodes reach, or let the firewall accept its port", s.ID))}
 	})
 }
 

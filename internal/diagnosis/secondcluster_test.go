@@ -64,7 +64,7 @@ func TestSecondCluster_FormedAlone(t *testing.T) {
 		if err := s.Refusal(); (err != nil) != refuses {
 			t.Errorf("with %d entries, the refusal is %v", applied, err)
 		}
-		if fix := s.Findings()[0].Fix; !strings.HasPrefix(fix, "delete nothing") || !strings.Contains(fix, "stop the nodes of the other one") {
+		if fix := s.Findings()[0].Fix; !strings.HasPrefix(fix, "Delete nothing") || !strings.Contains(fix, "stop all nodes of n2's cluster") {
 			t.Errorf("with %d entries, the advice is %q", applied, fix)
 		}
 	}
@@ -75,7 +75,7 @@ func TestSecondCluster_FormedAlone(t *testing.T) {
 func TestSecondCluster_ReplicaHasData(t *testing.T) {
 	var s SecondCluster
 	s.Record(OwnCluster{ID: "new", NodeID: "n1", Servers: []node.Server{{ID: "n1"}}, FormedAlone: true}, OtherCluster{ID: "old", NodeID: "n2"})
-	if fix := s.Findings()[0].Fix; !strings.Contains(fix, "if n2 has it, stop n1") {
+	if fix := s.Findings()[0].Fix; !strings.Contains(fix, "If your data is on n2, stop n1,") {
 		t.Errorf("the advice is %q", fix)
 	}
 }

@@ -115,7 +115,7 @@ func (r *Replica) ClockFindings() (findings []cluster.Finding) {
 			fmt.Sprintf("the log has the time %s, but the clock of %s has %s: new messages get the time of the log, and changes can fail",
 				format(logTime), id, format(now)),
 			"correct the clocks; if they are right, wait until that time, or stop the clients, write a backup, stop all nodes, "+
-				"and restore it with RestoreOptions.ResetTime"))
+				"and restore the backup with a reset of the time"))
 	}
 	if others, _ := r.otherVoters(r.raft.Load()); len(others) == 0 && r.startLogTime.Load() != nil && r.delaysExpiry() {
 		findings = append(findings, node.Warning(cluster.ClockUnconfirmed, id,

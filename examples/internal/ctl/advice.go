@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strings"
 	"syscall"
 
 	"example.com/chat"
@@ -28,14 +27,6 @@ var advice = []struct {
 	{chat.ErrCorrupt, "for a backup, use another one; for a node, delete nothing: if the other nodes have a leader, " +
 		"move its data directory away and start it with --join; otherwise the command recover shows what it can save"},
 }
-
-// FlagNames replaces the options of package chat in its advice by the flags of
-// this program.
-var FlagNames = strings.NewReplacer(
-	"in Seeds and without BootstrapExpect", "in --join", "in Seeds", "in --join", "set Advertise", "set --host",
-	"set Options.ClientAddress", "set --proxies", "with Retention", "with admin update-settings --retention",
-	"RestoreOptions.ResetTime", "--reset-time", "higher Heartbeat", "higher --heartbeat",
-)
 
 // WithAdvice adds advice to an error if there is some for its cause.
 func WithAdvice(err error) error {

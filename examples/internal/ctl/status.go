@@ -122,7 +122,7 @@ func printStatus(out io.Writer, s cluster.Status) error {
 	fmt.Fprintf(&b, "cluster %s, feature level %d, leader %s\n", cmp.Or(s.ClusterID, "unknown"), s.Level, cmp.Or(s.Leader, "unknown"))
 	fmt.Fprintf(&b, "the cluster %s\n", DescribeTolerance(s.FailuresTolerated))
 	if !hasLeader {
-		fmt.Fprintf(&b, "%s answers, but is not ready: %s\n", s.NodeID, FlagNames.Replace(cmp.Or(s.Detail, "it cannot call the leader")))
+		fmt.Fprintf(&b, "%s answers, but is not ready: %s\n", s.NodeID, cmp.Or(s.Detail, "it cannot call the leader"))
 	}
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for i, v := range toServerObjects(s) {
@@ -159,7 +159,7 @@ func describeFinding(f cluster.Finding) string {
 	if f.Critical {
 		severity = "critical"
 	}
-	return fmt.Sprintf("%s %s\n  %s\n  next step: %s", severity, f.Code, f.Text, FlagNames.Replace(f.Fix))
+	return fmt.Sprintf("%s %s\n  %s\n  next step: %s", severity, f.Code, f.Text, f.Fix)
 }
 
 func hasFinding(findings []cluster.Finding, code cluster.Code) bool {
