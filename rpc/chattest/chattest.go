@@ -1,57 +1,3 @@
-// Package chattest runs clusters of complete chat nodes inside a test. The
-// nodes use the real raft, gossip and gRPC code, on a simulated network and
-// in-memory disks. A host program can test its own code while nodes fail:
-//
-//	func TestOrders(t *testing.T) {
-//		synctest.Test(t, func(t *testing.T) {
-//			c := chattest.New(t, 3)
-//			alice := c.Client("alice")
-//			c.Leader().Kill()
-//			receipt, err := alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"})
-//			...
-//		})
-//	}
-//
-// Inside synctest.Test, time is simulated, and a test with several elections
-// ends in less than a second. A cluster also works without synctest.Test, in
-// real time.
-//
-// # Faults
-//
-// Node.Kill simulates a power failure, and Node.Stop shuts a node down
-// gracefully. Node.Restart starts the node again with the data on its disk.
-// Before the restart, Node.Wipe can erase the disk, and Node.Move can change
-// the address.
-//
-// Cluster.Cut and Cluster.Isolate interrupt the network between nodes until
-// Cluster.Heal. Leader, WaitStable and Until wait for a state of the cluster,
-// so that tests need not sleep:
-//
-//	old := c.Leader()
-//	c.Isolate(old)
-//	c.Leader(old) // waits for another leader
-//	c.Heal()
-//	c.WaitStable()
-//
-// # Disks
-//
-// By default, each node has an in-memory disk, on which an fsync takes no time.
-// Kill loses the data that was not synced. With the option OnDisk, all nodes
-// store their data in files, which a test can inspect. To store the data of
-// only one node in files, set its Options.DataDir.
-//
-// # Testing a host program
-//
-// WithOptions changes the options of the nodes. WithServer creates their gRPC
-// servers, with the credentials, interceptors and services of the host program.
-// WithLogin and WithClient configure the clients. A Node embeds its chat.Node,
-// which a test can pass to the code of the host program. TestHost checks with
-// one call that chat works in such a setup.
-//
-// # Cleanup
-//
-// All nodes and clients are closed at the end of the test. The test fails if
-// goroutines of the cluster are still running then.
 package chattest
 
 import (
@@ -78,40 +24,48 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// Password is the password of all users that Cluster.Client registers.
+// Password is the password of all users that [Cluster.Client] registers.
 const Password = "correct horse"
 
 // waitTimeout limits each wait for a state of the cluster.
 const waitTimeout = 5 * time.Minute
 
-// Cluster is a group of nodes on one simulated network. Call its methods only
-// from the goroutine of the test, because they end the test if they fail.
+// Cluster is a group of nodes on one simulated network. Its methods return no
+// errors, but end the test if they fail. So call them only from the goroutine
+// of the test.
 type Cluster struct {
-	// Nodes are all nodes that New, Start and Add have created, including
-	// stopped ones.
+	// Nodes has all nodes that [New], [Start] and [Cluster.Add] have created,
+	// in this order. Stopped nodes remain in the list.
 	Nodes []*Node
 
 	t       testing.TB
 	options options
-	// for the files of the nodes; also identifies the cluster in goroutineLabel
-	dir       string
+
+	// dir contains the files of the nodes. Its name is unique, so it also
+	// identifies the cluster in goroutineLabel.
+	dir string
+
 	seeds     []string // addresses of the first nodes
 	net       *simnet.Net
 	startTime time.Time
-	// for the end of all goroutines after the test; only outside a bubble
+
+	// goroutineTimeout is how long the cleanup waits for the goroutines of the
+	// cluster to end. It applies only outside a synctest bubble.
 	goroutineTimeout time.Duration
 }
 
-// Node is a chat.Node with its gRPC server. The embedded chat.Node is nil while
-// the node is stopped.
+// Node is a [chat.Node] with its gRPC server. The embedded chat.Node is nil
+// while the node is stopped, and each restart creates a new chat.Node.
 type Node struct {
 	*chat.Node
-	// Name is the host name of the node: n1 for the first node. It is also the
-	// node ID, unless the test sets another ID or calls Move. Addr is the
-	// address of the node on the simulated network.
+
+	// Name is the host name of the node, such as n1 for the first node. It is
+	// also the node ID, unless the test sets another ID or calls [Node.Move].
+	// Addr is the address of the node on the simulated network.
 	Name, Addr string
+
 	// Options are the options with which the node was started. Changes take
-	// effect at the next Restart.
+	// effect at the next [Node.Restart].
 	Options chat.Options
 
 	cluster *Cluster
@@ -119,7 +73,7 @@ type Node struct {
 	disk    *memdisk.Disk // nil if the node stores its data in files
 }
 
-// Option configures a cluster.
+// Option configures a cluster. Pass options to [New], [Start] or [TestHost].
 type Option func(*options)
 
 type options struct {
@@ -132,43 +86,45 @@ type options struct {
 }
 
 // WithOptions calls f to change the options of each node before its first
-// start. i is the index of the node in Cluster.Nodes. f is not called for nodes
-// that Add creates later.
+// start. i is the index of the node in [Cluster.Nodes]. f is not called for the
+// nodes that [Cluster.Add] creates later.
 func WithOptions(f func(i int, o *chat.Options)) Option {
 	return func(o *options) { o.changeOptions = append(o.changeOptions, f) }
 }
 
 // WithServer calls f at each start of a node to create its gRPC server, for
-// example with the interceptors, limits and services of the host program.
-// Afterwards, chat registers its services on the server. The default is a
-// server without options.
+// example with the interceptors, limits and services of the host program. f
+// must not call [chat.Node.Register], because the cluster does that afterwards.
+// The default is a server without options.
 func WithServer(f func(*chat.Node) *grpc.Server) Option {
 	return func(o *options) { o.newServer = f }
 }
 
-// WithLogin is for host programs that authenticate the users themselves, see
-// chat.Options.Authenticator. f returns the client option with the credentials
-// of a user. Cluster.Client uses it instead of registering the user and logging
-// in.
+// WithLogin is for host programs that authenticate the users themselves, with
+// [chat.Options.Authenticator]. f returns the client option with the
+// credentials of a user. [Cluster.Client] then uses this option instead of
+// registering the user and logging in.
 func WithLogin(f func(user string) client.Option) Option {
 	return func(o *options) { o.loginOption = f }
 }
 
-// WithClient sets options for all clients, such as client.WithTLS if the
+// WithClient sets options for all clients, such as [client.WithTLS] if the
 // servers use TLS.
 func WithClient(opts ...client.Option) Option {
 	return func(o *options) { o.clientOptions = append(o.clientOptions, opts...) }
 }
 
-// OnDisk makes all nodes store their data in files below t.TempDir instead of
-// in memory. Node.Kill then keeps all written data, even if it was not synced.
+// OnDisk makes all nodes store their data in files in a temporary directory of
+// the test, instead of in memory. [Node.Kill] then keeps all written data, even
+// if it was not synced.
 func OnDisk() Option { return func(o *options) { o.onDisk = true } }
 
 // WithLogs writes the logs of the nodes to the log of the test.
 func WithLogs() Option { return func(o *options) { o.logToTest = true } }
 
-// New starts a cluster of n nodes and waits until it is stable, see WaitStable.
-// If n is 0, the cluster has no nodes until the test calls Add.
+// New starts a cluster of n nodes and waits until it is stable; see
+// [Cluster.WaitStable]. If n is 0, the cluster has no nodes until the test
+// calls [Cluster.Add].
 func New(t testing.TB, n int, opts ...Option) *Cluster {
 	t.Helper()
 	c := Start(t, n, opts...)
@@ -178,13 +134,17 @@ func New(t testing.TB, n int, opts ...Option) *Cluster {
 	return c
 }
 
-// Start starts a cluster like New, but does not wait.
+// Start starts a cluster like [New], but returns before the nodes are ready.
 func Start(t testing.TB, n int, opts ...Option) *Cluster {
 	t.Helper()
 	testenv.UseCheapHashes()
 	c := &Cluster{
-		t: t, options: options{newServer: func(*chat.Node) *grpc.Server { return grpc.NewServer() }}, net: simnet.New(200 * time.Microsecond), dir: t.TempDir(),
-		startTime: time.Now(), goroutineTimeout: 30 * time.Second,
+		t:                t,
+		options:          options{newServer: func(*chat.Node) *grpc.Server { return grpc.NewServer() }},
+		net:              simnet.New(200 * time.Microsecond),
+		dir:              t.TempDir(),
+		startTime:        time.Now(),
+		goroutineTimeout: 30 * time.Second,
 	}
 	for _, o := range opts {
 		o(&c.options)
@@ -194,9 +154,9 @@ func Start(t testing.TB, n int, opts ...Option) *Cluster {
 			c.seeds = append(c.seeds, hostAddr(fmt.Sprintf("n%d", i+1)))
 		}
 	}
-	// This cleanup runs before that of t.TempDir, which may hold the data of
-	// nodes. It also runs after t.Fatal, so that no goroutines remain, which
-	// would make the bubble panic.
+	// This cleanup runs before the cleanup of t.TempDir, which may hold the
+	// data of nodes. It also runs after t.Fatal, because remaining goroutines
+	// would make a synctest bubble panic.
 	t.Cleanup(c.cleanUp)
 	for i := range n {
 		c.Add(func(o *chat.Options) {
@@ -210,8 +170,8 @@ func Start(t testing.TB, n int, opts ...Option) *Cluster {
 }
 
 // Add starts another node and returns before the node is ready. By default, the
-// node joins the cluster. change can modify its options before the start, and
-// may be nil.
+// node joins the cluster. change can modify the options of the node before its
+// start, and may be nil.
 func (c *Cluster) Add(change func(*chat.Options)) *Node {
 	c.t.Helper()
 	name := fmt.Sprintf("n%d", len(c.Nodes)+1)
@@ -221,6 +181,7 @@ func (c *Cluster) Add(change func(*chat.Options)) *Node {
 		NodeID: name, DataDir: dir, Advertise: n.Addr, Seeds: c.seeds,
 		ClusterSecret: bytes.Repeat([]byte("s"), 32), Dial: c.net.Dialer(n.Addr),
 		// tests send without pauses
+		// Tests send without pauses, so turn the rates off.
 		Limits: chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},
 	}
 	if c.options.logToTest {
@@ -261,8 +222,8 @@ func (n *Node) createAndStart() {
 	}
 }
 
-// Stop shuts the node down as a host program should: it calls Drain,
-// GracefulStop and Close.
+// Stop shuts the node down as a host program should: it calls
+// [chat.Node.Drain], [grpc.Server.GracefulStop] and [chat.Node.Close].
 func (n *Node) Stop() {
 	n.cluster.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -275,9 +236,11 @@ func (n *Node) Stop() {
 }
 
 // Kill simulates a power failure: it closes all connections of the node, stops
-// the node, and discards all data on its in-memory disk that was not synced.
-// Unlike a real power failure, it syncs the replicated state first, because it
-// calls Close. A node that stores its data in files keeps all written data.
+// the node, and discards all data on its disk in memory that was not synced.
+//
+// The simulation has two limits. Kill has to call [chat.Node.Close], which
+// syncs the replicated state first. And a node that stores its data in files
+// keeps all written data.
 func (n *Node) Kill() {
 	n.cluster.t.Helper()
 	for _, o := range n.cluster.Nodes {
@@ -300,9 +263,9 @@ func (n *Node) Wipe() {
 	}
 }
 
-// Move changes the address of a stopped node to that of another host, such as
-// "spare". The node keeps its ID and its data. Restart starts it at the new
-// address.
+// Move gives a stopped node the address of another host, whose name can be
+// anything, such as "spare". The node keeps its ID and its data. [Node.Restart]
+// starts it at the new address.
 func (n *Node) Move(host string) {
 	n.Name, n.Addr = host, hostAddr(host)
 	n.Options.Advertise, n.Options.Dial = n.Addr, n.cluster.net.Dialer(n.Addr)
@@ -325,9 +288,9 @@ func (c *Cluster) cleanUp() {
 		}
 	}
 	if inBubble(c.startTime) {
-		// Simulated time stops when the test function returns. Goroutines that
-		// still wait for a timer, such as a probe of memberlist, must end
-		// before.
+		// Simulated time stops when the test function returns. So let time pass
+		// for the goroutines that still wait for a timer, such as a probe of
+		// memberlist.
 		time.Sleep(time.Minute)
 		return
 	}
@@ -338,8 +301,9 @@ func (c *Cluster) cleanUp() {
 // clock starts at the beginning of the year 2000.
 func inBubble(now time.Time) bool { return now.Year() == 2000 }
 
-// goroutineLabel is the pprof label of the cluster's goroutines. Goroutines
-// inherit it from the one that starts them.
+// goroutineLabel is the pprof label by which checkGoroutines finds the
+// goroutines of the cluster. A new goroutine inherits the label from the
+// goroutine that starts it.
 const goroutineLabel = "chattest"
 
 // runWithLabel calls f and gives goroutineLabel to the goroutines that f
@@ -354,7 +318,7 @@ func (c *Cluster) runWithLabel(f func()) {
 }
 
 // checkGoroutines waits until the goroutines of the cluster have ended. After
-// goroutineTimeout it fails the test and lists the remaining ones.
+// goroutineTimeout, it fails the test and lists the remaining goroutines.
 func (c *Cluster) checkGoroutines() {
 	start := time.Now()
 	for {
@@ -373,7 +337,8 @@ func (c *Cluster) checkGoroutines() {
 			return
 		}
 		if time.Since(start) > c.goroutineTimeout {
-			c.t.Errorf("chattest: these goroutines of the cluster still run %v after the test:\n%s", c.goroutineTimeout, strings.Join(running, "\n\n"))
+			c.t.Errorf("chattest: these goroutines of the cluster still run %v after the test:\n%s",
+				c.goroutineTimeout, strings.Join(running, "\n\n"))
 			return
 		}
 		time.Sleep(10 * time.Millisecond)
@@ -411,9 +376,10 @@ func (c *Cluster) runningNodes() (nodes []*Node) {
 	return nodes
 }
 
-// Leader waits until the cluster has a leader, and returns it. It ignores the
-// nodes in except, for example a leader that was isolated and does not know yet
-// that it has lost its leadership. The test fails after five minutes.
+// Leader waits until a node considers itself the leader, and returns that node.
+// An isolated leader does not know at once that it has lost its leadership, so
+// Leader ignores the nodes in except. The test fails after five minutes without
+// a leader.
 func (c *Cluster) Leader(except ...*Node) (leader *Node) {
 	c.t.Helper()
 	c.Until("there is a leader", func() bool {
@@ -444,9 +410,9 @@ func (c *Cluster) Others(except *Node) (others []*Node) {
 	return others
 }
 
-// Until waits until isMet returns true, and returns the elapsed time. The test
-// fails after five minutes, with a message that contains condition, such as
-// "all nodes are ready".
+// Until calls isMet every 10 milliseconds until it returns true, and returns
+// the elapsed time. After five minutes, the test fails with a message that
+// contains condition, such as "all nodes are ready".
 func (c *Cluster) Until(condition string, isMet func() bool) time.Duration {
 	c.t.Helper()
 	start := time.Now()
@@ -468,40 +434,44 @@ func (c *Cluster) String() string {
 			continue
 		}
 		s := n.Status()
-		fmt.Fprintf(&b, "%s %v term %d leader %q applied %d %s\n", n.Name, s.Role, s.Term, s.Leader, s.Applied, s.Detail)
+		fmt.Fprintf(&b, "%s %v term %d leader %q applied %d %s\n",
+			n.Name, s.Role, s.Term, s.Leader, s.Applied, s.Detail)
 	}
 	return b.String()
 }
 
-// Cut interrupts the network between two nodes, in both directions, until Heal.
-// a and b are the names of the nodes, which may be added later. As with TCP, no
-// data is lost: it arrives after Heal, unless the connection was closed
-// meanwhile.
+// Cut interrupts the network between two nodes, in both directions, until
+// [Cluster.Heal]. a and b are the names of the nodes, which need not exist yet.
+// As with TCP, no data is lost: the data arrives after Heal, unless its
+// connection was closed meanwhile.
 func (c *Cluster) Cut(a, b string) { c.net.Cut(hostAddr(a), hostAddr(b)) }
 
-// CutOneWay interrupts only the data that one node sends to another, until
-// Heal. Meanwhile, neither of the two can open a new connection to the other.
+// CutOneWay interrupts only the data that one node sends to another node, until
+// [Cluster.Heal]. Meanwhile, neither of the two nodes can open a new connection
+// to the other.
 func (c *Cluster) CutOneWay(from, to string) { c.net.CutOneWay(hostAddr(from), hostAddr(to)) }
 
-// Reset closes all connections between two nodes. They can connect again at
-// once.
+// Reset closes all connections between the two nodes with these names. The
+// nodes can connect again at once.
 func (c *Cluster) Reset(a, b string) { c.net.Reset(hostAddr(a), hostAddr(b)) }
 
 func hostAddr(name string) string { return name + ".sim:8443" }
 
-// Isolate calls Cut between a node and each other node of the cluster. Clients
-// still reach the node.
+// Isolate calls [Cluster.Cut] between a node and each other node of the
+// cluster. Clients still reach the node.
 func (c *Cluster) Isolate(n *Node) {
 	for _, o := range c.Others(n) {
 		c.Cut(n.Name, o.Name)
 	}
 }
 
-// Heal ends the effects of Cut, CutOneWay and Isolate.
+// Heal ends the effects of [Cluster.Cut], [Cluster.CutOneWay] and
+// [Cluster.Isolate].
 func (c *Cluster) Heal() { c.net.HealAll() }
 
-// Dialer returns a function that connects to the nodes by their addresses. from
-// is the name of the caller on the simulated network, and can be any name.
+// Dialer returns a function that connects to the nodes by their addresses, for
+// example for [client.WithDialer]. from is the name of the caller on the
+// simulated network, and can be any name.
 func (c *Cluster) Dialer(from string) func(ctx context.Context, addr string) (net.Conn, error) {
 	return c.net.Dialer(from)
 }
@@ -541,9 +511,10 @@ func (c *Cluster) dialWithOptions(nodes []*Node, opts ...client.Option) *client.
 	return cl
 }
 
-// Client returns a client that is logged in as the user. It registers the user
-// with Password if necessary. The client first connects to one of the given
-// nodes, or to any node if none are given. It is closed at the end of the test.
+// Client returns a client that is logged in as user. It registers the user with
+// [Password] if necessary; see [WithLogin] for other ways to log in. The client
+// first connects to one of the given nodes, or to any node if none are given.
+// It is closed at the end of the test.
 func (c *Cluster) Client(user string, nodes ...*Node) *client.Client {
 	c.t.Helper()
 	if c.options.loginOption != nil {

@@ -20,11 +20,11 @@ import (
 const gracefulStopTimeout = time.Minute
 
 // TestHost checks that chat works with the gRPC server and the options of a
-// host program. Describe them with WithServer, WithOptions, WithLogin and
-// WithClient. Call TestHost from a test of the host program, inside or outside
-// synctest.Test. It takes some seconds.
+// host program. Describe that setup with [WithServer], [WithOptions],
+// [WithLogin] and [WithClient]. Call TestHost from a test of the host program,
+// inside or outside [testing/synctest.Test]. It takes some seconds.
 //
-// It checks that
+// TestHost checks that
 //
 //   - three nodes in one process form a cluster through the servers of the host
 //     program,
@@ -36,8 +36,8 @@ const gracefulStopTimeout = time.Minute
 //   - nothing is printed, and the flags, the standard logger, the environment
 //     and the working directory stay the same.
 //
-// During the test, TestHost replaces os.Stdout, os.Stderr and the output of the
-// standard logger. Therefore no parallel test may write to them.
+// To detect output, TestHost replaces [os.Stdout], [os.Stderr] and the output
+// of the standard logger while it runs. So no parallel test may write to these.
 func TestHost(t testing.TB, opts ...Option) {
 	t.Helper()
 	before := describeProcess(t)
@@ -62,7 +62,8 @@ func waitReady(c *Cluster) {
 	defer cancel()
 	for _, n := range c.Nodes {
 		if err := n.Ready(ctx); err != nil {
-			c.t.Fatalf("chattest: node %s: %v\nCheck that the interceptors of the server accept calls of other nodes (chat.IsPeerMethod), and that PeerTLS matches its credentials.\n%s", n.Name, err, c)
+			c.t.Fatalf("chattest: node %s: %v\nCheck that the interceptors of the server accept calls of other nodes "+
+				"(chat.IsPeerMethod), and that PeerTLS matches its credentials.\n%s", n.Name, err, c)
 		}
 	}
 }
@@ -157,7 +158,8 @@ func checkDrain(c *Cluster) {
 		}
 		defer func() { _ = sub.Close() }()
 		timer := time.AfterFunc(gracefulStopTimeout, func() {
-			c.t.Errorf("chattest: node %s and its server have not stopped within %v. Check that the streams of the host program's own services end.", n.Name, gracefulStopTimeout)
+			c.t.Errorf("chattest: node %s and its server have not stopped within %v. "+
+				"Check that the streams of the host program's own services end.", n.Name, gracefulStopTimeout)
 			n.server.Stop()
 		})
 		n.Stop()
@@ -179,12 +181,13 @@ func describeProcess(t testing.TB) string {
 	}
 	flags := 0
 	flag.VisitAll(func(*flag.Flag) { flags++ })
-	return fmt.Sprintf("directory %s, %d flags, log %q %d, environment %q", dir, flags, log.Prefix(), log.Flags(), strings.Join(os.Environ(), " "))
+	return fmt.Sprintf("directory %s, %d flags, log %q %d, environment %q",
+		dir, flags, log.Prefix(), log.Flags(), strings.Join(os.Environ(), " "))
 }
 
 // captureOutput redirects standard output, standard error and the standard
-// logger to a file. The returned function ends this and returns the captured
-// text. It is called at the end of the test if the test has not called it.
+// logger to a file. The returned function ends the redirection and returns the
+// captured text. If the test does not call that function, its cleanup does.
 func captureOutput(t testing.TB) func() string {
 	t.Helper()
 	file, err := os.CreateTemp(t.TempDir(), "printed")
