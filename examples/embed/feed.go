@@ -10,17 +10,17 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// feed receives everything that happens in the chat. Its log stands for the
-// mail server and the support desk of the shop.
+// feed receives everything that happens in the chat. Where a real shop would
+// call its mail server or its support desk, feed writes to a log.
 type feed struct {
 	node  *chat.Node
 	index searchIndex
 	log   *slog.Logger
 }
 
-// deliver is the sink of the shop: it indexes, moderates and notifies. After an
-// error or a change of the leader, it receives events again, so each step must
-// tolerate a repetition.
+// deliver is the sink of the shop: it indexes and moderates messages, and
+// notifies users. After an error or a change of the leader, deliver receives
+// some events again, so each step must tolerate a repetition.
 func (f *feed) deliver(ctx context.Context, events []chat.Event) (err error) {
 	for _, e := range events {
 		switch e.Kind {
@@ -42,8 +42,9 @@ func (f *feed) deliver(ctx context.Context, events []chat.Event) (err error) {
 	return err
 }
 
-// notify writes to the users who are not online. A mail server recognizes a
-// repetition by the recipient and the cursor.
+// notify sends a mail to each recipient of a message who is not online. The
+// recipient and the cursor identify the mail, so that a mail server can drop a
+// repetition.
 func (f *feed) notify(ctx context.Context, e chat.Event) error {
 	for r, err := range f.node.Recipients(ctx, e.Message) {
 		if err != nil {
@@ -54,10 +55,13 @@ func (f *feed) notify(ctx context.Context, e chat.Event) error {
 	return nil
 }
 
-// searchIndex has the texts of messages by room and number. It stands for a
-// search engine that all nodes share, because the sink moves with the
-// leadership. Load the results of a search with Client.Messages of the user,
-// which checks the permissions.
+// searchIndex has the texts of messages by room and number. Only the leader
+// runs the sink, and the leader changes, so a real shop needs a search engine
+// that all nodes share.
+//
+// The index does not know who may read a message. So load the results of a
+// search with [client.Client.Messages] of the searching user, which checks the
+// permissions.
 type searchIndex map[string]map[uint64]string
 
 // put adds or replaces a message. A deleted message has no text.

@@ -98,7 +98,7 @@ func run(ctx context.Context, out io.Writer) (err error) {
 		ClusterSecret:   secret,
 		PeerTLS:         &tls.Config{RootCAs: roots}, // for connections to other nodes
 		Authenticator:   userFromContext,             // the users of the shop are the users of chat
-		// they receive messages before they have used chat
+		// Users of the shop can receive messages before they have used chat.
 		UserExists:    sessions.userExists,
 		ReservedNames: []string{"orders"}, // the shop writes as this user
 		Sinks:         map[string]chat.Sink{"shop": {Deliver: feed.deliver}},
@@ -129,7 +129,8 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	if err := node.Ready(ctx); err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintf(out, "The shop is open at http://localhost:%d (Ctrl+C closes it)\n", siteListener.Addr().(*net.TCPAddr).Port)
+	_, _ = fmt.Fprintf(out, "The shop is open at http://localhost:%d (Ctrl+C closes it)\n",
+		siteListener.Addr().(*net.TCPAddr).Port)
 	select {
 	case <-ctx.Done():
 		return nil
@@ -138,11 +139,14 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	}
 }
 
-// newServer creates the gRPC server of the shop. Three parts of it are there
-// for chat: the limits of chat.ServerOptions protect the program from
-// strangers, the stream interceptor does not authenticate other chat nodes (see
-// streamInterceptor), and the health service has the service "chat". The shop
-// itself stays available while chat is not ready.
+// newServer creates the gRPC server of the shop. Three parts of the server are
+// there for chat:
+//
+//   - The limits of [chat.ServerOptions] protect the program from strangers.
+//   - The stream interceptor lets the calls of other chat nodes pass; see
+//     streamInterceptor.
+//   - The health service reports chat under the name "chat", so the shop itself
+//     stays available while chat is not ready.
 func newServer(sessions *sessionStore, orders *orderService, node *chat.Node, opts ...grpc.ServerOption) *grpc.Server {
 	server := grpc.NewServer(append(append(chat.ServerOptions(), opts...),
 		grpc.UnaryInterceptor(sessions.unaryInterceptor),
@@ -153,8 +157,9 @@ func newServer(sessions *sessionStore, orders *orderService, node *chat.Node, op
 }
 
 // shutdown stops the node and the servers. Calls in progress have five seconds
-// to finish. Node.Drain ends the event streams, for which the servers would
-// wait, and makes clients continue on another node.
+// to finish. The servers would wait for the event streams, which never end by
+// themselves. So [chat.Node.Drain] comes first: it ends these streams, and
+// makes clients continue on another node.
 func shutdown(node *chat.Node, orders *orderService, site *http.Server, server *grpc.Server) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

@@ -10,7 +10,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// isFraud stands for a classifier that is too slow for Options.BeforeCommit.
+// isFraud stands for a classifier that is too slow to run before each message
+// is stored, in [chat.Options.BeforeCommit]. The sink calls it afterwards
+// instead.
 func isFraud(m client.Message) bool { return strings.Contains(strings.ToLower(m.Text), "gift card") }
 
 // deleteMessage deletes any message for everybody, for example after a

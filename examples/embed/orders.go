@@ -65,8 +65,10 @@ func (s *orderService) close() error {
 // orderServiceDesc describes the service to gRPC. A real program generates this
 // code from a .proto file.
 var orderServiceDesc = grpc.ServiceDesc{
-	ServiceName: "shop.v1.OrderService", HandlerType: (*any)(nil),
-	Methods: []grpc.MethodDesc{{MethodName: "Place", Handler: func(srv any, ctx context.Context, decode func(any) error, interceptor grpc.UnaryServerInterceptor) (any, error) {
+	ServiceName: "shop.v1.OrderService",
+	HandlerType: (*any)(nil),
+	Methods: []grpc.MethodDesc{{MethodName: "Place", Handler: func(srv any, ctx context.Context, decode func(any) error,
+		interceptor grpc.UnaryServerInterceptor) (any, error) {
 		item := new(wrapperspb.StringValue)
 		if err := decode(item); err != nil {
 			return nil, err

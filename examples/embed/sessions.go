@@ -19,9 +19,9 @@ import (
 const sessionCookie = "session"
 
 // sessionStore contains the sessions of the shop. gRPC clients send the token
-// of their session as a bearer token, and browsers as a cookie. For both, the
-// user is in the context of the call. A real shop stores the sessions in its
-// database, which all nodes share.
+// of their session as a bearer token, and browsers send it as a cookie. In both
+// cases, the store puts the user into the context of the call. A real shop
+// keeps the sessions in its database, which all nodes share.
 type sessionStore struct {
 	mu     sync.Mutex        // guards the maps
 	users  map[string]bool   // everybody who has logged in
@@ -33,7 +33,7 @@ func newSessionStore() *sessionStore {
 }
 
 // signIn returns the token of a new session. A real shop checks the password
-// before.
+// first.
 func (s *sessionStore) signIn(user string) (token string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -49,12 +49,13 @@ func (s *sessionStore) signOut(token string) {
 }
 
 // userKey is the context key of a function that returns the name of the user,
-// or an empty name.
+// or "" if the caller is not logged in.
 type userKey struct{}
 
-// withUser returns ctx with the user of a token. It does not refuse other
-// tokens: userFromContext does. Each call of userFromContext looks the token up
-// again, so that a stream does not outlive its session.
+// withUser returns a context with the user of a token. It accepts any token,
+// and leaves the refusal to userFromContext. A stream must not outlive its
+// session, so the context holds a function that looks the token up again for
+// each call of userFromContext.
 func (s *sessionStore) withUser(ctx context.Context, token string) context.Context {
 	return context.WithValue(ctx, userKey{}, func() string {
 		s.mu.Lock()
@@ -64,10 +65,11 @@ func (s *sessionStore) withUser(ctx context.Context, token string) context.Conte
 }
 
 // userFromContext returns the user who makes a call. The services and pages of
-// the shop call it. It is also the chat.Options.Authenticator: chat calls it
-// for each call, and creates an account when a user calls for the first time. A
-// shop in which names can change, or can pass to another customer, must return
-// a permanent ID instead.
+// the shop use it, and so does chat, as its [chat.Options.Authenticator]. Chat
+// creates an account when a user calls for the first time.
+//
+// The result is the name of the chat account. If names in your shop can change,
+// or can pass to another customer, return a permanent ID instead.
 func userFromContext(ctx context.Context) (string, error) {
 	if lookUp, ok := ctx.Value(userKey{}).(func() string); ok {
 		if user := lookUp(); user != "" {
@@ -77,7 +79,7 @@ func userFromContext(ctx context.Context) (string, error) {
 	return "", status.Error(codes.Unauthenticated, "you are not logged in to the shop")
 }
 
-// userExists is the chat.Options.UserExists of the shop. A real shop asks its
+// userExists is the [chat.Options.UserExists] of the shop. A real shop asks its
 // database. The user "orders" is the shop itself.
 func (s *sessionStore) userExists(_ context.Context, user string) (bool, error) {
 	s.mu.Lock()
@@ -85,7 +87,7 @@ func (s *sessionStore) userExists(_ context.Context, user string) (bool, error) 
 	return user == "orders" || s.users[user], nil
 }
 
-// middleware finds the users of HTTP requests.
+// middleware puts the user of an HTTP request into its context.
 func (s *sessionStore) middleware(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if cookie, err := r.Cookie(sessionCookie); err == nil {
@@ -95,12 +97,15 @@ func (s *sessionStore) middleware(next http.Handler) http.Handler {
 	})
 }
 
-// unaryInterceptor and streamInterceptor find the users of gRPC calls.
-func (s *sessionStore) unaryInterceptor(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+// unaryInterceptor puts the user of a gRPC call into its context.
+func (s *sessionStore) unaryInterceptor(ctx context.Context, req any, _ *grpc.UnaryServerInfo,
+	handler grpc.UnaryHandler) (any, error) {
 	return handler(s.withUser(ctx, bearerToken(ctx)), req)
 }
 
-func (s *sessionStore) streamInterceptor(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+// streamInterceptor puts the user of a gRPC stream into its context.
+func (s *sessionStore) streamInterceptor(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo,
+	handler grpc.StreamHandler) error {
 	if chat.IsPeerMethod(info.FullMethod) { // chat authenticates other nodes itself
 		return handler(srv, stream)
 	}

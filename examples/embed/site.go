@@ -19,11 +19,12 @@ type site struct {
 	orders   *orderService
 }
 
-// newHandler serves the pages of the shop and the chat. The middleware
-// authenticates the users of both. The protection from other origins is for the
-// forms of the shop: the handler of chat has its own. With several nodes, a
-// load balancer gives them one address, so that browsers send the cookie to
-// each of them.
+// newHandler serves the pages of the shop and the chat, and one middleware
+// authenticates the users of both. The protection against other origins is for
+// the forms of the shop; the handler of chat protects itself.
+//
+// With several nodes, put a load balancer in front of them. Browsers then see
+// one address, and send the cookie to each node.
 func (s *site) newHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", s.serveShop)
@@ -95,9 +96,10 @@ func (s *site) signIn(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
-// signOut ends the session of the browser, and then the chat of the user on all
-// nodes. Otherwise an event stream would continue for up to a minute. The other
-// devices of the user authenticate again, and continue.
+// signOut ends the session of the browser. An open event stream would notice
+// that only after up to a minute, so signOut also ends the user's chat sessions
+// on all nodes. The other browsers and apps of the user then authenticate
+// again, and continue.
 func (s *site) signOut(w http.ResponseWriter, r *http.Request) {
 	user, _ := userFromContext(r.Context())
 	cookie, _ := r.Cookie(sessionCookie)
@@ -115,6 +117,7 @@ func (s *site) placeOrder(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	// the browser keeps the page, and the confirmation arrives in the chat
+	// No Content makes the browser keep the page. The confirmation arrives in
+	// the chat.
 	w.WriteHeader(http.StatusNoContent)
 }

@@ -1,47 +1,56 @@
 // Package page contains a complete chat for browsers. It is plain HTML, CSS and
 // JavaScript without a framework, and meant to be copied into other programs.
 //
-//	mux.Handle("/chat/", http.StripPrefix("/chat", web.NewHandler(node, web.Options{})))
+//	api := web.NewHandler(node, web.Options{})
+//	mux.Handle("/chat/", http.StripPrefix("/chat", api))
 //	mux.Handle("/", page.Handler())
 //
-// The page loads session.json from its own directory, if the host program
-// serves it:
+// # Who is logged in
 //
-//	{"user": "alice", "token": "…", "endpoints": ["https://node1.example/chat", …]}
+// By default, the page shows a form to log in, and calls /chat/ on its own
+// server. To change that, the host program serves a [Session] as session.json
+// in the directory of the page:
 //
-// All fields are optional. user is the logged-in user. token is the token of
-// that user; without it, the cookies of the host program authenticate the
-// calls. endpoints lists the nodes; without it, the page calls /chat/ on its
-// own server. Without session.json or user, the page shows a form to log in.
-// With the further field pushKey, the public key of package webpush, users with
-// a password can turn on notifications (push.js).
+//	{"user": "alice", "token": "…", "endpoints": ["https://n1.test/chat"]}
+//
+// # Files
 //
 // app.js starts the page. It reads everything from a Mirror of client.js, which
-// is a current copy of the rooms and messages of the user, and draws the page
-// after each change:
+// is a current copy of the rooms and messages of the user, and it draws the
+// page after each change. Each part of the page has a file:
 //
 //	rooms.js          the conversations, the search and the invitations
-//	view.js           the open room or thread; header.js has the line above it
-//	messages.js       the messages of a view; message.js draws one, and actions.js has its menu
+//	view.js           the open room or thread
+//	header.js         the line above the view
+//	messages.js       the messages of the view
+//	message.js        one message
+//	actions.js        the menu of a message
 //	composer.js       the field for new messages
-//	details.js        the panel with the settings of a room; members.js lists its members, and collection.js its pinned messages
+//	details.js        the panel with the settings of a room
+//	members.js        the members in that panel
+//	collection.js     the pinned messages in that panel
 //	rules.js          the dialog for the rules of a room
 //	search.js         the panel that finds messages
 //	notifications.js  the settings of the user for a room
 //	person.js         the name, the picture and the presence of a user
-//	account.js        the form to log in, and the menu of the user; privacy.js and sessions.js have its other items
+//	account.js        the form to log in, and the menu of the user
+//	privacy.js        the privacy settings in that menu
+//	sessions.js       the sessions in that menu
+//	push.js           the subscription to push notifications
 //
-// The other files have functions for them. chat.css defines all colors at its
-// beginning.
+// The other scripts have functions that these files share. chat.css defines all
+// colors at its beginning.
 //
 // The directory admin has the page for operators, with one file for each of its
-// sections. It needs web.Options.RegisterAdmin. Operators find it in their
-// menu, and other users do not download it.
+// sections. That page needs web.Options.RegisterAdmin. Operators find it in
+// their menu, and other users do not download it.
 //
-// The page shows the picture of a user only if its URI has the form
-// avatars/NAME.EXTENSION, because a foreign server would learn who reads the
-// messages. A host program with pictures serves this directory beside the page,
-// and sets the URIs.
+// # Pictures of users
+//
+// If the page loaded pictures from any URI, a foreign server could learn who
+// reads the messages. So the page shows the picture of a user only if its URI
+// has the form avatars/NAME.EXTENSION. A host program with pictures serves this
+// directory beside the page, and sets the URIs.
 package page
 
 import (
@@ -54,10 +63,12 @@ import (
 //go:embed *.html *.css *.js *.svg admin
 var files embed.FS
 
-// Handler serves the page. nodes are the origins of nodes on other servers,
-// such as "https://node1.example".
+// Handler serves the files of the page. A Content-Security-Policy keeps the
+// page from calling other servers than its own. So if nodes run on other
+// servers, pass their origins, such as "https://node1.example".
 func Handler(nodes ...string) http.Handler {
-	policy := "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src " + strings.Join(append([]string{"'self'"}, nodes...), " ") +
+	policy := "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
+		"connect-src " + strings.Join(append([]string{"'self'"}, nodes...), " ") +
 		"; frame-src 'self'; frame-ancestors 'self'; base-uri 'none'; form-action 'none'"
 	content := http.FileServerFS(files)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -71,13 +82,24 @@ func Handler(nodes ...string) http.Handler {
 	})
 }
 
-// Session is the content of session.json. The comment of the package describes
-// the fields.
+// Session is the content of session.json, which tells the page who is logged in
+// and where the nodes are. All fields are optional.
 type Session struct {
-	User      string   `json:"user,omitempty"`
-	Token     string   `json:"token,omitempty"`
+	// User is the name of the user who is logged in. If it is empty, the page
+	// shows a form to log in.
+	User string `json:"user,omitempty"`
+
+	// Token is the token of that user. If it is empty, the cookies of the host
+	// program authenticate the calls.
+	Token string `json:"token,omitempty"`
+
+	// Endpoints has the URLs of the API on all nodes. If it is empty, the page
+	// calls /chat/ on its own server.
 	Endpoints []string `json:"endpoints,omitempty"`
-	PushKey   string   `json:"pushKey,omitempty"`
+
+	// PushKey is the public key of package webpush. If it is set, users with a
+	// password can turn on push notifications.
+	PushKey string `json:"pushKey,omitempty"`
 }
 
 // ServeHTTP writes the session as JSON, and forbids caches to store it.
@@ -89,7 +111,7 @@ func (s Session) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 }
 
 // Endpoints returns [Session.Endpoints] for nodes that serve the API under
-// /chat/. The nodes are origins, such as "https://node1.example".
+// /chat/. nodes are origins, such as "https://node1.example".
 func Endpoints(nodes []string) (urls []string) {
 	for _, n := range nodes {
 		urls = append(urls, n+"/chat")

@@ -34,7 +34,8 @@ func run() (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	// A real program loads a secret that all nodes and the receiver share.
-	// Libraries expect it as "whsec_" and its base64 form.
+	// Libraries for Standard Webhooks expect the secret in base64, with the
+	// prefix "whsec_".
 	secret := []byte(rand.Text())
 
 	received := make(chan struct{})
@@ -54,7 +55,8 @@ func run() (err error) {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	node, err := chat.New(chat.Options{
-		// without a server; see examples/embed
+		// This node needs no server, because it is alone and only the program
+		// calls it. examples/embed has a node with a server.
 		NodeID: "node1", DataDir: dir, Advertise: "localhost:8443", BootstrapExpect: 1,
 		Sinks: map[string]chat.Sink{"webhook": {Deliver: sender{receiver.URL, secret}.deliver}},
 	})

@@ -17,6 +17,7 @@ import (
 
 const (
 	maxBodyBytes = 1 << 20
+
 	// maxAge limits the time in which somebody who has recorded a request can
 	// repeat it.
 	maxAge = 5 * time.Minute
@@ -24,8 +25,8 @@ const (
 
 // newReceiver returns a handler that calls process for each event with a valid
 // signature. An event can arrive more than once. If that matters, process
-// stores the cursor in the same transaction as its result, and ignores cursors
-// that it knows.
+// should store the cursor of the event in the same transaction as its result,
+// and ignore events whose cursor it has stored before.
 func newReceiver(secret []byte, process func(client.Event) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
@@ -34,7 +35,7 @@ func newReceiver(secret []byte, process func(client.Event) error) http.HandlerFu
 		}
 		var e chatpb.Event
 		if err == nil {
-			// later versions add fields
+			// A newer sender may add fields.
 			err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(body, &e)
 		}
 		if err != nil {
@@ -45,15 +46,16 @@ func newReceiver(secret []byte, process func(client.Event) error) http.HandlerFu
 	}
 }
 
-// verify checks the signature and the age of a request. body must be the bytes
-// that were received.
+// verify checks the signature and the age of a request. body must be exactly
+// the bytes that were received.
 func verify(secret []byte, h http.Header, body []byte, now time.Time) error {
 	timestamp := h.Get("Webhook-Timestamp")
-	if seconds, err := strconv.ParseInt(timestamp, 10, 64); err != nil || now.Sub(time.Unix(seconds, 0)).Abs() > maxAge {
+	seconds, err := strconv.ParseInt(timestamp, 10, 64)
+	if err != nil || now.Sub(time.Unix(seconds, 0)).Abs() > maxAge {
 		return errors.New("the timestamp is not the current time")
 	}
 	want := sign(secret, h.Get("Webhook-Id"), timestamp, body)
-	// several while a sender changes its secret
+	// The header has several signatures while a sender changes its secret.
 	for signature := range strings.FieldsSeq(h.Get("Webhook-Signature")) {
 		if hmac.Equal([]byte(signature), []byte(want)) {
 			return nil

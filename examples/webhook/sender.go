@@ -17,22 +17,22 @@ import (
 	"example.com/chat"
 )
 
-// httpClient follows no redirect, which could turn a POST into a successful GET
-// without the event.
+// A redirect could turn the POST into a GET, which would succeed without
+// delivering the event. So httpClient follows no redirect.
 var httpClient = &http.Client{
 	Timeout:       15 * time.Second,
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// sender sends events to one receiver. Each receiver needs its own sink, so
-// that it does not delay the others.
+// sender sends events to one receiver. Give each receiver its own sink, so that
+// a slow receiver does not delay the others.
 type sender struct {
 	url    string
 	secret []byte
 }
 
-// deliver is a sink. It needs no queue and no retries, because the node repeats
-// the call after an error.
+// deliver is the function for [chat.Sink.Deliver]. It needs no queue and no
+// retries, because the node repeats the call after an error.
 func (s sender) deliver(ctx context.Context, events []chat.Event) error {
 	for _, e := range events {
 		if err := s.postEvent(ctx, e); err != nil {

@@ -42,7 +42,8 @@ func encryptWith(key *ecdh.PrivateKey, salt []byte, sub subscription, content []
 		return nil, err
 	}
 	const recordSize, lastRecord = 4096, 2 // RFC 8188
-	header := slices.Concat(salt, binary.BigEndian.AppendUint32(nil, recordSize), []byte{byte(len(serverKey))}, serverKey)
+	header := slices.Concat(salt, binary.BigEndian.AppendUint32(nil, recordSize),
+		[]byte{byte(len(serverKey))}, serverKey)
 	return aead.Seal(header, nonce, slices.Concat(content, []byte{lastRecord}), nil), nil
 }
 

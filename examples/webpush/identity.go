@@ -41,11 +41,15 @@ func newIdentity(secret []byte, contact string) (id identity, err error) {
 	return identity{key, base64URL.EncodeToString(public), contact}, err
 }
 
-// authorization returns the header for requests to the push service with an
-// origin.
+// authorization returns the value of the header Authorization for requests to
+// the push service at origin.
 func (id identity) authorization(origin string) (string, error) {
-	// never fails
-	claims, _ := json.Marshal(map[string]any{"aud": origin, "exp": time.Now().Add(12 * time.Hour).Unix(), "sub": id.contact})
+	// Strings and numbers can always be encoded.
+	claims, _ := json.Marshal(map[string]any{
+		"aud": origin,
+		"exp": time.Now().Add(12 * time.Hour).Unix(),
+		"sub": id.contact,
+	})
 	signed := base64URL.EncodeToString([]byte(`{"typ":"JWT","alg":"ES256"}`)) + "." + base64URL.EncodeToString(claims)
 	hash := sha256.Sum256([]byte(signed))
 	r, s, err := ecdsa.Sign(rand.Reader, id.key, hash[:])

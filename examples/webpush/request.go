@@ -49,26 +49,35 @@ func (s *Sender) postMessage(ctx context.Context, token string, content []byte) 
 	if err != nil {
 		return fmt.Errorf("%s: %w", req.URL.Host, errors.Unwrap(err))
 	}
-	// only the status counts
+	// Only the status counts.
 	_ = res.Body.Close()
-	// these two: unsubscribed
+	// Gone and Not Found mean that the browser has unsubscribed.
 	if code := res.StatusCode; code/100 != 2 && code != http.StatusGone && code != http.StatusNotFound {
 		return fmt.Errorf("%s answers with status %d", req.URL.Host, code)
 	}
 	return nil
 }
 
-// newPublicClient returns a client with which users cannot reach the network of
-// the operator. It checks the address of each connection, because a name can
-// lead anywhere. For the same reason it uses no proxy and follows no redirect.
+// newPublicClient returns a client that connects only to public addresses.
+// Users choose the URLs, and must not reach the network of the operator through
+// them. A name can lead anywhere, so the client checks the address of each
+// connection. For the same reason, it uses no proxy and follows no redirect.
 func newPublicClient() *http.Client {
-	dialer := &net.Dialer{Timeout: requestTimeout, Control: func(_, address string, _ syscall.RawConn) error { return checkAddress(address) }}
+	dialer := &net.Dialer{
+		Timeout: requestTimeout,
+		Control: func(_, address string, _ syscall.RawConn) error { return checkAddress(address) },
+	}
 	return &http.Client{
 		Timeout:       requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			DialContext: dialer.DialContext, ForceAttemptHTTP2: true, TLSHandshakeTimeout: requestTimeout,
-			MaxIdleConns: 64, MaxIdleConnsPerHost: 16, IdleConnTimeout: 10 * time.Second, MaxResponseHeaderBytes: 16 << 10,
+			DialContext:            dialer.DialContext,
+			ForceAttemptHTTP2:      true,
+			TLSHandshakeTimeout:    requestTimeout,
+			MaxIdleConns:           64,
+			MaxIdleConnsPerHost:    16,
+			IdleConnTimeout:        10 * time.Second,
+			MaxResponseHeaderBytes: 16 << 10,
 		},
 	}
 }
@@ -76,12 +85,17 @@ func newPublicClient() *http.Client {
 var (
 	errNotPublic = errors.New("not port 443 of a public address")
 	publicIPv6   = netip.MustParsePrefix("2000::/3")
+
 	// specialNetworks are not public or lead to IPv4 addresses, although
 	// package netip counts them as global (RFC 6890).
 	specialNetworks = []netip.Prefix{
-		netip.MustParsePrefix("0.0.0.0/8"), netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("192.0.0.0/24"),
-		netip.MustParsePrefix("198.18.0.0/15"), netip.MustParsePrefix("240.0.0.0/4"),
-		netip.MustParsePrefix("2001::/23"), netip.MustParsePrefix("2002::/16"),
+		netip.MustParsePrefix("0.0.0.0/8"),
+		netip.MustParsePrefix("100.64.0.0/10"),
+		netip.MustParsePrefix("192.0.0.0/24"),
+		netip.MustParsePrefix("198.18.0.0/15"),
+		netip.MustParsePrefix("240.0.0.0/4"),
+		netip.MustParsePrefix("2001::/23"),
+		netip.MustParsePrefix("2002::/16"),
 	}
 )
 
@@ -89,7 +103,8 @@ func checkAddress(address string) error {
 	target, err := netip.ParseAddrPort(address)
 	addr := target.Addr().Unmap()
 	special := slices.ContainsFunc(specialNetworks, func(p netip.Prefix) bool { return p.Contains(addr) })
-	if err != nil || target.Port() != 443 || !addr.IsGlobalUnicast() || addr.IsPrivate() || special || addr.Is6() && !publicIPv6.Contains(addr) {
+	if err != nil || target.Port() != 443 ||
+		!addr.IsGlobalUnicast() || addr.IsPrivate() || special || addr.Is6() && !publicIPv6.Contains(addr) {
 		return errNotPublic
 	}
 	return nil

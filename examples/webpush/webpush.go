@@ -1,43 +1,54 @@
 // Package webpush notifies browsers of new messages with Web Push (RFC 8030,
 // 8291 and 8292). It is meant to be copied into other programs.
-// examples/standalone uses it, and push.js of examples/page is the part for the
-// browser.
+// examples/standalone uses this package, and push.js in examples/page is the
+// part for the browser.
 //
 //	push, err := webpush.New(secret, "mailto:admin@example.com", logger)
 //	defer push.Close()
 //	var node *chat.Node
 //	options.Sinks = map[string]chat.Sink{"push": {
-//		MaxLag:  time.Hour,
-//		Deliver: func(ctx context.Context, events []chat.Event) error { return push.Deliver(ctx, node, events) },
+//		MaxLag: time.Hour,
+//		Deliver: func(ctx context.Context, events []chat.Event) error {
+//			return push.Deliver(ctx, node, events)
+//		},
 //	}}
 //	node, err = chat.New(options)
 //
-// A page subscribes with Sender.PublicKey, and stores its PushSubscription as
-// JSON in the push token of its session. With chat.Options.Authenticator there
-// are no push tokens: store the subscriptions with the devices in your own
-// database, and look them up by Recipient.User.
+// A page subscribes with [Sender.PublicKey], and stores its PushSubscription as
+// JSON in the push token of its session. With [chat.Options.Authenticator],
+// there are no push tokens. Store the subscriptions in your own database then,
+// and look them up by [chat.Recipient.User].
 //
-// Users choose the endpoints, so the sink does not wait for them: each
-// notification has one attempt in the background. It is lost if the push
-// service refuses it, or if the process is killed during the attempt. The
-// message stays unread in any case.
+// Users choose the URLs to which notifications go, and a slow URL must not
+// delay the notifications of everybody else. So the sink does not wait, and
+// each notification gets one attempt in the background. The notification is
+// lost if the push service refuses it, or if the process is killed during the
+// attempt. The message stays unread in any case.
 //
 // # FCM and APNs
 //
-// A mobile app stores its device token as the push token, with a prefix such as
-// "fcm:" or "apns:" by which postMessage selects the service. For Android, post
-// {"message": {"token": …, "notification": {"title": …, "body": …}}} to
-// https://fcm.googleapis.com/v1/projects/PROJECT/messages:send, with the OAuth
-// token of a service account. For iOS, post {"aps": {"alert": {"title": …,
-// "body": …}, "badge": …}} over HTTP/2 to
-// https://api.push.apple.com/3/device/TOKEN, with a JWT of your team, the
-// bundle ID in apns-topic, and "alert" in apns-push-type. Put the room ID into
-// android.notification.tag or apns-collapse-id, so that a repeated notification
-// replaces the first one. Both services can read the content. To avoid that,
-// send only the room and the number of the message, and let the app load it.
+// This package does not notify mobile apps, but a copy can do so with few
+// changes. The app stores its device token as the push token, with a prefix
+// such as "fcm:" or "apns:". postMessage selects the service by this prefix.
 //
-// An app in the background must close its event stream, or subscribe with away.
-// A user who is online gets no notifications.
+// For Android, send this request with the OAuth token of a service account:
+//
+//	POST https://fcm.googleapis.com/v1/projects/PROJECT/messages:send
+//	{"message": {"token": …, "notification": {"title": …, "body": …}}}
+//
+// For iOS, send this request over HTTP/2, with a JWT of your team, the bundle
+// ID in the header apns-topic, and "alert" in the header apns-push-type:
+//
+//	POST https://api.push.apple.com/3/device/TOKEN
+//	{"aps": {"alert": {"title": …, "body": …}, "badge": …}}
+//
+// Put the room ID into android.notification.tag or apns-collapse-id, so that a
+// later notification for the room replaces the earlier notification. Both
+// services can read the content. To avoid that, send only the room and the
+// number of the message, and let the app load the message.
+//
+// A user who is online gets no notifications. So an app in the background must
+// close its event stream, or subscribe with away.
 package webpush
 
 import (
@@ -57,22 +68,26 @@ import (
 )
 
 const (
-	// maxRequests is the number of concurrent requests. Each user has at most
-	// one.
+	// maxRequests is the maximum number of concurrent requests. Each user has
+	// at most one request at a time.
 	maxRequests = 256
-	// maxUsers is the number of users for whom notifications wait, and
-	// maxQueued the number of notifications for each of them.
+
+	// maxUsers is the maximum number of users with waiting notifications, and
+	// maxQueued is the maximum number of notifications that wait for one user.
 	maxUsers, maxQueued = 10_000, 8
-	// A request that takes longer than slowRequest is followed by a pause of
-	// slowFactor times its duration for the same user. So it takes thousands of
-	// hostile accounts to occupy all requests permanently.
+
+	// Hostile users could occupy all requests with slow URLs. So after a
+	// request that takes longer than slowRequest, the same user must pause for
+	// slowFactor times its duration. Occupying all requests permanently then
+	// takes thousands of accounts.
 	slowRequest, slowFactor = time.Second, 10
+
 	// closeTimeout is the time for which Close waits for notifications.
 	closeTimeout = 2 * time.Second
 )
 
-// Sender sends notifications. It has one goroutine for each user with waiting
-// notifications.
+// Sender sends push notifications. Create it with [New]. It runs one goroutine
+// for each user with waiting notifications.
 type Sender struct {
 	identity
 	client          *http.Client
@@ -84,7 +99,9 @@ type Sender struct {
 	goroutines sync.WaitGroup
 
 	mu sync.Mutex // guards queues
-	// by user; the entry exists while the goroutine of the user runs
+
+	// queues has the waiting notifications by user. An entry exists while the
+	// goroutine of its user runs.
 	queues map[string][]notification
 }
 
@@ -93,19 +110,27 @@ type Sender struct {
 type notification struct {
 	Title string `json:"title"`
 	Body  string `json:"body"`
-	// room or thread; a notification replaces an earlier one with the same tag
-	Tag    string `json:"tag"`
+
+	// Tag is the ID of the room or thread. A notification replaces an earlier
+	// notification with the same tag.
+	Tag string `json:"tag"`
+
 	RoomID string `json:"roomId"` // room to open
 	Badge  int    `json:"badge"`
 
 	tokens []string
 }
 
-// New returns a Sender. Its key depends only on secret, which has at least 32
-// random bytes and is the same on all nodes. After a change of the secret, a
-// browser receives nothing until it opens the page again, so do not use the
-// cluster secret. contact is a mailto: or https: URL at which push services
-// reach the operator. log receives an info line for each failed request.
+// New returns a Sender.
+//
+// The key of the Sender is derived from secret, which must have at least 32
+// random bytes and be the same on all nodes. After a change of the secret, a
+// browser receives nothing until it opens the page again. So do not use the
+// cluster secret, which operators may have to change.
+//
+// contact is a mailto: or https: URL at which push services can reach the
+// operator. log must not be nil, and receives an info line for each failed
+// request.
 func New(secret []byte, contact string, log *zap.Logger) (*Sender, error) {
 	id, err := newIdentity(secret, contact)
 	if err != nil {
@@ -119,7 +144,8 @@ func New(secret []byte, contact string, log *zap.Logger) (*Sender, error) {
 	return s, nil
 }
 
-// PublicKey returns the applicationServerKey for PushManager.subscribe.
+// PublicKey returns the key that a page passes to PushManager.subscribe as
+// applicationServerKey.
 func (s *Sender) PublicKey() string { return s.publicKey }
 
 // Close waits up to two seconds for the remaining notifications, and ends the
@@ -131,8 +157,10 @@ func (s *Sender) Close() {
 	s.client.CloseIdleConnections()
 }
 
-// Deliver notifies the recipients of the new messages among the events of a
-// sink.
+// Deliver queues notifications for the new messages among events, for the users
+// that [chat.Node.Recipients] returns. Call it from [chat.Sink.Deliver]. It
+// does not wait for the push services, unless 10,000 users already have waiting
+// notifications.
 func (s *Sender) Deliver(ctx context.Context, node *chat.Node, events []chat.Event) error {
 	for _, e := range selectMessages(events) {
 		n := newNotification(e)
@@ -148,9 +176,9 @@ func (s *Sender) Deliver(ctx context.Context, node *chat.Node, events []chat.Eve
 	return nil
 }
 
-// selectMessages returns the new messages, without those whose notifications a
-// later message would replace. So a user who floods a large room causes few
-// calls of Recipients.
+// selectMessages returns the events of new messages. A user who floods a large
+// room would cause many calls of Recipients. So selectMessages omits a message
+// if a later message would replace its notifications anyway.
 func selectMessages(events []chat.Event) (selected []chat.Event) {
 	for _, e := range events {
 		m := e.Message
@@ -165,9 +193,15 @@ func selectMessages(events []chat.Event) (selected []chat.Event) {
 	return selected
 }
 
-// newNotification shortens the texts, because a push message has at most 4 KiB.
+// newNotification returns the notification for a message. It shortens the
+// texts, because a push message has at most 4 KiB.
 func newNotification(e chat.Event) notification {
-	n := notification{Title: e.Message.Sender, Body: fmt.Sprintf("%.300s", cmp.Or(e.Message.Text, "New message")), Tag: e.RoomID, RoomID: e.RoomID}
+	n := notification{
+		Title:  e.Message.Sender,
+		Body:   fmt.Sprintf("%.300s", cmp.Or(e.Message.Text, "New message")),
+		Tag:    e.RoomID,
+		RoomID: e.RoomID,
+	}
 	if e.Room.Kind == client.Thread {
 		n.Title, n.RoomID = n.Title+" in a thread", e.Room.ParentID
 	} else if name := cmp.Or(e.Room.DisplayName, e.Room.Name); name != "" {
@@ -176,8 +210,9 @@ func newNotification(e chat.Event) notification {
 	return n
 }
 
-// enqueue adds a notification, which replaces a waiting one with the same tag
-// or, in a full queue, the oldest one.
+// enqueue adds a notification to the queue of a user. The notification replaces
+// a waiting notification with the same tag. If the queue is full, the oldest
+// notification is dropped.
 func (s *Sender) enqueue(ctx context.Context, node *chat.Node, user string, n notification) error {
 	select {
 	case s.users <- struct{}{}:
