@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"math"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -70,22 +69,18 @@ func TestOptions_Faults(t *testing.T) {
 		"only an old secret": {func(o *Options) {
 			o.OldClusterSecret, o.ClusterSecret, o.PeerTLS = o.ClusterSecret, nil, &tls.Config{RootCAs: x509.NewCertPool()}
 		}, "OldClusterSecret is set, but ClusterSecret is not"},
-		"no secret":                  {func(o *Options) { o.ClusterSecret = nil }, "ClusterSecret and PeerTLS are empty"},
-		"no secret, on one machine":  {func(o *Options) { o.ClusterSecret, o.Advertise = nil, "127.0.0.1:8443" }, "ClusterSecret and PeerTLS are empty"},
-		"no secret, to join":         {func(o *Options) { o.ClusterSecret, o.BootstrapExpect = nil, 0 }, "ClusterSecret and PeerTLS are empty"},
-		"TLS without an authority":   {func(o *Options) { o.ClusterSecret, o.PeerTLS = nil, &tls.Config{} }, "PeerTLS has no RootCAs"},
-		"no secret, but TLS":         {func(o *Options) { o.ClusterSecret, o.PeerTLS = nil, &tls.Config{RootCAs: x509.NewCertPool()} }, ""},
-		"no secret, alone":           {func(o *Options) { o.ClusterSecret, o.BootstrapExpect, o.Seeds = nil, 1, nil }, ""},
-		"a fast heartbeat":           {func(o *Options) { o.Heartbeat = 49 * time.Millisecond }, "Heartbeat 49ms: want 50ms or more"},
-		"a heartbeat back in time":   {func(o *Options) { o.Heartbeat = -time.Second }, "Heartbeat -1s"},
-		"an impatient disk":          {func(o *Options) { o.DiskTimeout = 99 * time.Millisecond }, "DiskTimeout 99ms: want 100ms or more"},
-		"a timeout back in time":     {func(o *Options) { o.ProposeTimeout = -1 }, "ProposeTimeout -1ns"},
-		"a queue below zero":         {func(o *Options) { o.MaxPending = -1 }, "MaxPending -1"},
-		"bytes below zero":           {func(o *Options) { o.MaxPendingBytes = math.MinInt }, "MaxPendingBytes -9223372036854775808"},
-		"an even number of voters":   {func(o *Options) { o.MaxVoters = 4 }, "MaxVoters 4: want a positive odd number"},
-		"messages for a second":      {func(o *Options) { o.Retention = time.Second }, "Retention 1s"},
-		"less than no voters":        {func(o *Options) { o.MaxVoters = -3 }, "MaxVoters -3"},
-		"stable before it was there": {func(o *Options) { o.StableFor = -time.Second }, "StableFor -1s"},
+		"no secret":                 {func(o *Options) { o.ClusterSecret = nil }, "ClusterSecret and PeerTLS are empty"},
+		"no secret, on one machine": {func(o *Options) { o.ClusterSecret, o.Advertise = nil, "127.0.0.1:8443" }, "ClusterSecret and PeerTLS are empty"},
+		"no secret, to join":        {func(o *Options) { o.ClusterSecret, o.BootstrapExpect = nil, 0 }, "ClusterSecret and PeerTLS are empty"},
+		"TLS without an authority":  {func(o *Options) { o.ClusterSecret, o.PeerTLS = nil, &tls.Config{} }, "PeerTLS has no RootCAs"},
+		"no secret, but TLS":        {func(o *Options) { o.ClusterSecret, o.PeerTLS = nil, &tls.Config{RootCAs: x509.NewCertPool()} }, ""},
+		"no secret, alone":          {func(o *Options) { o.ClusterSecret, o.BootstrapExpect, o.Seeds = nil, 1, nil }, ""},
+		"a fast heartbeat":          {func(o *Options) { o.Heartbeat = 49 * time.Millisecond }, "Heartbeat 49ms: want 50ms or more"},
+		"a heartbeat back in time":  {func(o *Options) { o.Heartbeat = -time.Second }, "Heartbeat -1s"},
+		"an impatient disk":         {func(o *Options) { o.DiskTimeout = 99 * time.Millisecond }, "DiskTimeout 99ms: want 100ms or more"},
+		"an even number of voters":  {func(o *Options) { o.MaxVoters = 4 }, "MaxVoters 4: want a positive odd number"},
+		"messages for a second":     {func(o *Options) { o.Retention = time.Second }, "Retention 1s"},
+		"less than no voters":       {func(o *Options) { o.MaxVoters = -3 }, "MaxVoters -3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")
@@ -142,17 +137,17 @@ func TestOptions_Defaults(t *testing.T) {
 	}
 	got.Logger = nil
 	want := Options{
-		ClusterName: "chat", Heartbeat: 300 * time.Millisecond, DiskTimeout: 10 * time.Second, ProposeTimeout: 10 * time.Second,
-		MaxPending: 4096, MaxPendingBytes: 8 << 20, MaxVoters: 5, StableFor: 2 * time.Second,
-		Limits: Limits{FailedLoginsPerMinute: 20, RegistrationsPerHour: 20, MessagesPerSecond: 50, MessageBytesPerSecond: 256 << 10, RoomsPerDay: 100},
+		ClusterName: "chat", Heartbeat: 300 * time.Millisecond, DiskTimeout: 10 * time.Second,
+		MaxVoters: 5,
+		Limits:    Limits{FailedLoginsPerMinute: 20, RegistrationsPerHour: 20, MessagesPerSecond: 50, MessageBytesPerSecond: 256 << 10, RoomsPerDay: 100},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	set := Options{
-		ClusterName: "x", Heartbeat: time.Second, DiskTimeout: time.Minute, ProposeTimeout: time.Hour,
-		MaxPending: 1, MaxPendingBytes: 2, MaxVoters: 3, StableFor: 4,
-		Limits: Limits{FailedLoginsPerMinute: -1, RegistrationsPerHour: 5, MessagesPerSecond: 1, MessageBytesPerSecond: 2, RoomsPerDay: -1},
+		ClusterName: "x", Heartbeat: time.Second, DiskTimeout: time.Minute,
+		MaxVoters: 3,
+		Limits:    Limits{FailedLoginsPerMinute: -1, RegistrationsPerHour: 5, MessagesPerSecond: 1, MessageBytesPerSecond: 2, RoomsPerDay: -1},
 	}
 	got = set.withDefaults()
 	got.Logger = nil

@@ -72,7 +72,7 @@ func (m *Membership) serverStates(servers []node.Server, leaving []string) (stat
 		c := contacts[s.ServerID]
 		states = append(states, serverState{
 			Server: s, Answers: c.unanswered == 0, Silence: c.silence(now), Leaving: slices.Contains(leaving, s.ServerID), ReadReplica: c.info.ReadReplica,
-			Ready:   !c.caughtUpSince.IsZero() && (s.Voter || !c.info.LowDisk && now.Sub(c.caughtUpSince) >= m.options.StableFor),
+			Ready:   !c.caughtUpSince.IsZero() && (s.Voter || !c.info.LowDisk && now.Sub(c.caughtUpSince) >= stableFor),
 			LowDisk: c.info.LowDisk,
 		})
 	}

@@ -18,7 +18,7 @@ import (
 func (r *Replica) addServer(run *raftRun, serverID, addr string, change func(timeout time.Duration) raft.IndexFuture) (changed raft.IndexFuture) {
 	servers, _, err := r.Servers()
 	if err != nil || serverID == r.options.ServerID || !slices.ContainsFunc(servers, func(s node.Server) bool { return s.ServerID == serverID && s.Address != addr }) {
-		return change(r.options.ProposeTimeout)
+		return change(ProposeTimeout)
 	}
 	run.replication.ChangeAddress(raft.ServerID(serverID), run.CurrentTerm(), func() {
 		changed = change(r.options.Heartbeat)

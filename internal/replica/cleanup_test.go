@@ -13,7 +13,7 @@ import (
 // newRetentionSim starts a cluster in which messages expire after a minute.
 func newRetentionSim(t *testing.T) (*Replica, *clientLoad) {
 	s := prepareSimulation(t, 3, 2, bugs{})
-	s.configure = func(o *Options) { o.Retention, o.MaxPending = time.Minute, 4096 }
+	s.configure = func(o *Options) { o.Retention, o.maxPending = time.Minute, 4096 }
 	s.run()
 	l := startLoad(s, 0)
 	return s.leader().node().replica, l

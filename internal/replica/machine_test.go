@@ -278,7 +278,7 @@ func (m *machine) tryStart() error {
 	o := Options{
 		NodeID: m.id, ServerID: m.id, // no machine gets another data directory
 		Dir: n.dir, FSM: n.fsm, Peers: &faultyPeers{Calls: n.calls, sim: m.sim, answers: map[string]termAnswer{}}, Logger: zap.NewNop(), Transport: transport,
-		Heartbeat: heartbeat, ProposeTimeout: 5 * time.Second, MaxPending: 1000, MaxPendingBytes: 1 << 20,
+		Heartbeat: heartbeat, maxPending: 1000, maxPendingBytes: 1 << 20,
 		DiskTimeout: 2 * time.Second, SnapshotEntries: 20, TrailingEntries: 1, ComparisonInterval: m.sim.compareEvery, newStorage: m.newStorage,
 		OnFailure: func() { _ = n.fsm.Close() },
 	}

@@ -19,6 +19,13 @@ const (
 	maxBatchBytes = 256 << 10
 )
 
+// maxPending and maxPendingBytes limit the number and the size of the waiting
+// commands.
+const (
+	maxPending      = 4096
+	maxPendingBytes = 8 << 20
+)
+
 // proposal is a command that has no result yet.
 type proposal struct {
 	command   *state.Command

@@ -176,7 +176,7 @@ func TestReplica_Joins(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := prepareSimulation(t, 3, 0, bugs{})
 				s.compareEvery = 24 * time.Hour
-				s.configure = func(o *Options) { o.MaxPending, o.MaxPendingBytes = 4096, 4<<20 }
+				s.configure = func(o *Options) { o.maxPending, o.maxPendingBytes = 4096, 4<<20 }
 				s.run()
 				l := startLoad(s, 0)
 				leader := s.leader()
@@ -258,7 +258,7 @@ func TestReplica_Beside(t *testing.T) {
 // meanwhile. Acknowledged messages must exist under their sequence numbers.
 // Without faults, the leader must keep their order.
 func TestReplica_Submit(t *testing.T) {
-	const n = 1000 // MaxPending of the simulation
+	const n = 1000 // maxPending of the simulation
 	for name, tt := range map[string]struct {
 		leader bool
 		fault  func(s *simulation, leader *machine)
@@ -336,7 +336,7 @@ func TestPropose_Fair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
 		s.compareEvery = 24 * time.Hour
-		s.configure = func(o *Options) { o.MaxPending, o.MaxPendingBytes = 4096, 8<<20 }
+		s.configure = func(o *Options) { o.maxPending, o.maxPendingBytes = 4096, 8<<20 }
 		s.run()
 		user, attacker := newLoad(s, "alice", 1), newLoad(s, "mallory", 2)
 		for _, m := range s.machines {

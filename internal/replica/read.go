@@ -68,7 +68,7 @@ func (r *Replica) LeaderReadIndex(ctx context.Context) (uint64, error) {
 // fetchReadIndex returns the read index from the leader, which may be this
 // node.
 func (r *Replica) fetchReadIndex() (uint64, error) {
-	ctx, cancel := context.WithTimeout(r.ctx, r.options.ProposeTimeout)
+	ctx, cancel := context.WithTimeout(r.ctx, ProposeTimeout)
 	defer cancel()
 	for {
 		if r.Leading() {

@@ -73,11 +73,11 @@ func startRealNode(b *testing.B, path string, c node.Cluster, self node.Info, li
 	calls := peer.NewCalls(tunnels)
 	const heartbeat = 300 * time.Millisecond
 	r = New(Options{
-		NodeID: self.ID, ServerID: self.ID, Dir: dir, FSM: f, Peers: calls, Logger: zap.NewNop(), Heartbeat: heartbeat, ProposeTimeout: 10 * time.Second,
+		NodeID: self.ID, ServerID: self.ID, Dir: dir, FSM: f, Peers: calls, Logger: zap.NewNop(), Heartbeat: heartbeat,
 		Transport: func() Transport {
 			return peer.NewRaftTransport(tunnels, self.Address, noAddress, heartbeat, hclog.NewNullLogger())
 		},
-		MaxPending: 4096, MaxPendingBytes: 4 << 20, DiskTimeout: 10 * time.Second, OnFailure: func() {},
+		DiskTimeout: 10 * time.Second, OnFailure: func() {},
 	})
 	server := grpc.NewServer()
 	tunnels.Register(server)

@@ -19,7 +19,7 @@ import (
 // non-voters and answers to requests from before the call. DESIGN.md contains
 // the proof for this function.
 func (r *Replica) confirmReadIndex() (uint64, error) {
-	ctx, cancel := context.WithTimeout(r.ctx, r.options.ProposeTimeout)
+	ctx, cancel := context.WithTimeout(r.ctx, ProposeTimeout)
 	defer cancel()
 	for {
 		run := r.raft.Load()
@@ -70,7 +70,7 @@ func (r *Replica) commitInTerm(run *raftRun, term uint64) error {
 	if r.confirmedTerm.Load() == term {
 		return nil
 	}
-	if err := r.awaitFuture(run, run.Barrier(r.options.ProposeTimeout)); err != nil {
+	if err := r.awaitFuture(run, run.Barrier(ProposeTimeout)); err != nil {
 		return fmt.Errorf("%w: %w", chaterr.ErrNoLeader, err)
 	}
 	if run.CurrentTerm() != term { // the barrier may belong to another term

@@ -24,7 +24,7 @@ var shortConnections = grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnec
 func newTransferSim(t *testing.T, prepare func(*simulation)) (*simulation, *clientLoad) {
 	s := prepareSimulation(t, 3, 0, bugs{})
 	s.compareEvery = time.Hour
-	s.configure = func(o *Options) { o.SnapshotEntries, o.TrailingEntries, o.MaxPendingBytes = 0, 0, 64<<20 }
+	s.configure = func(o *Options) { o.SnapshotEntries, o.TrailingEntries, o.maxPendingBytes = 0, 0, 64<<20 }
 	if prepare != nil {
 		prepare(s)
 	}

@@ -99,7 +99,6 @@ func simulate(t *testing.T, seed uint64, founders int, schedule func(*simulation
 	s.load = newLoad(s.history, seed)
 	alone := founders == 1
 	s.Cluster = chattest.New(t, founders, chattest.WithOptions(func(_ int, o *chat.Options) {
-		o.StableFor = time.Second
 		if alone {
 			o.Seeds = nil
 		}

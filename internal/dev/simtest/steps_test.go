@@ -179,7 +179,7 @@ func (s *simulation) move(n *chattest.Node) {
 // add starts one more node, with an empty disk.
 func (s *simulation) add(id string, readReplica bool) *chattest.Node {
 	n := s.Add(func(o *chat.Options) {
-		o.NodeID, o.Seeds, o.StableFor, o.ReadReplica = id, s.addresses(), time.Second, readReplica
+		o.NodeID, o.Seeds, o.ReadReplica = id, s.addresses(), readReplica
 	})
 	s.load.open(n)
 	return n

@@ -43,7 +43,7 @@ func runServer(seed string) error {
 	options := chat.Options{
 		NodeID: fmt.Sprint("node", os.Getpid()), DataDir: dir + "/node", Advertise: forGRPC.Addr().String(), BootstrapExpect: 1, Authenticator: bearerName,
 		Limits:        chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},
-		ClusterSecret: []byte("only for a measurement on loopback"), StableFor: time.Second,
+		ClusterSecret: []byte("only for a measurement on loopback"),
 	}
 	if seed != "" {
 		options.BootstrapExpect, options.Seeds = 0, []string{seed}
