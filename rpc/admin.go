@@ -173,16 +173,13 @@ func (s adminService) GetSettings(ctx context.Context, _ *adminpb.GetSettingsReq
 }
 
 func (s adminService) UpdateSettings(ctx context.Context, r *adminpb.UpdateSettingsRequest) (*adminpb.UpdateSettingsResponse, error) {
-	if r.ResetRetention && r.Retention != nil {
-		return nil, grpcerr.Invalid("reset_retention", "cannot be combined with retention")
-	}
 	edit, editErr := parseTimeLimit("edit_window", r.EditWindow)
 	deletion, deletionErr := parseTimeLimit("delete_window", r.DeleteWindow)
 	retention, retentionErr := parseTimeLimit("retention", r.Retention)
 	if err := cmp.Or(editErr, deletionErr, retentionErr); err != nil {
 		return nil, err
 	}
-	err := s.proposeChange(ctx, r, &state.AdminUpdateSettings{ResetRetention: r.ResetRetention, Settings: &state.Settings{
+	err := s.proposeChange(ctx, r, &state.AdminUpdateSettings{Settings: &state.Settings{
 		EditWindowMs: edit, DeleteWindowMs: deletion, RetentionMs: retention, GuestsAllowed: r.GuestsAllowed, RegistrationClosed: r.RegistrationClosed,
 	}})
 	if err != nil {

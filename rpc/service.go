@@ -127,9 +127,7 @@ type Options struct {
 	Status func() *chatpb.GetStatusResponse
 	// Cluster returns the servers and the problems of the cluster.
 	Cluster func(context.Context) (*adminpb.GetClusterResponse, error)
-	// Retention is the lifetime of messages unless an operator has set one.
-	Retention time.Duration
-	Logger    *zap.Logger
+	Logger  *zap.Logger
 	// ObserveRequest receives the time of each unary call, and CountError the
 	// reason of each failed call and message. They must be fast, and may be
 	// nil.

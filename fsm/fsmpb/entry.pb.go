@@ -4068,11 +4068,10 @@ func (x *AdminResolveReport) GetResolution() string {
 
 // AdminUpdateSettings changes the settings that are set in the command.
 type AdminUpdateSettings struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Settings       *Settings              `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
-	ResetRetention bool                   `protobuf:"varint,2,opt,name=reset_retention,json=resetRetention,proto3" json:"reset_retention,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Settings      *Settings              `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AdminUpdateSettings) Reset() {
@@ -4110,13 +4109,6 @@ func (x *AdminUpdateSettings) GetSettings() *Settings {
 		return x.Settings
 	}
 	return nil
-}
-
-func (x *AdminUpdateSettings) GetResetRetention() bool {
-	if x != nil {
-		return x.ResetRetention
-	}
-	return false
 }
 
 // Settings apply to the whole cluster. A field that is not set has its default,
@@ -4599,10 +4591,9 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x06report\x18\x01 \x01(\x04R\x06report\x12\x1e\n" +
 	"\n" +
 	"resolution\x18\x02 \x01(\tR\n" +
-	"resolution\"q\n" +
+	"resolution\"H\n" +
 	"\x13AdminUpdateSettings\x121\n" +
-	"\bsettings\x18\x01 \x01(\v2\x15.chat.fsm.v1.SettingsR\bsettings\x12'\n" +
-	"\x0freset_retention\x18\x02 \x01(\bR\x0eresetRetention\"\xd2\x02\n" +
+	"\bsettings\x18\x01 \x01(\v2\x15.chat.fsm.v1.SettingsR\bsettings\"\xd2\x02\n" +
 	"\bSettings\x12)\n" +
 	"\x0eedit_window_ms\x18\x01 \x01(\x03H\x00R\feditWindowMs\x88\x01\x01\x12-\n" +
 	"\x10delete_window_ms\x18\x02 \x01(\x03H\x01R\x0edeleteWindowMs\x88\x01\x01\x12&\n" +

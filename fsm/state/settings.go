@@ -9,9 +9,7 @@ import (
 // adminUpdateSettings changes settings of the cluster.
 func (t *tx) adminUpdateSettings(c *AdminUpdateSettings) *Result {
 	s := t.settings()
-	if proto.Merge(s, c.Settings); c.ResetRetention {
-		s.RetentionMs = nil
-	}
+	proto.Merge(s, c.Settings)
 	for _, ms := range []int64{s.GetEditWindowMs(), s.GetDeleteWindowMs(), s.GetRetentionMs()} {
 		if ms != 0 && ms < MinRetention.Milliseconds() {
 			return newRefusal(fsmpb.Reason_REASON_INVALID)
@@ -29,12 +27,8 @@ func (r *reader) settings() *Settings {
 	return s
 }
 
-// Settings returns the settings of the cluster. defaultRetentionMS applies
-// unless an operator has set a retention time.
-func (v *View) Settings(defaultRetentionMS int64) (*Settings, error) {
+// Settings returns the settings of the cluster.
+func (v *View) Settings() (*Settings, error) {
 	s := v.settings()
-	if s.RetentionMs == nil {
-		s.RetentionMs = &defaultRetentionMS
-	}
 	return s, v.err
 }

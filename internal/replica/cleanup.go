@@ -63,7 +63,7 @@ func (r *Replica) cleanupLoop() {
 
 // retention returns the lifetime of messages in rooms without one of their own.
 func (r *Replica) retention(v *state.View) (time.Duration, error) {
-	s, err := v.Settings(r.options.Retention.Milliseconds())
+	s, err := v.Settings()
 	return time.Duration(s.GetRetentionMs()) * time.Millisecond, err
 }
 
@@ -112,21 +112,21 @@ func (r *Replica) removeObsoleteData(erased erasedRooms) error {
 	if err := r.removeDeletedData(erased); err != nil {
 		return err
 	}
-	e, err := r.confirmExpiry(r.ctx)
+	now, err := r.ExpiryTime(r.ctx)
 	if err != nil {
 		return err
 	}
-	if err := r.deleteExpiredReports(e.now); err != nil {
+	if err := r.deleteExpiredReports(now); err != nil {
 		return err
 	}
-	if err := r.deleteExpiredGuests(e.now); err != nil {
+	if err := r.deleteExpiredGuests(now); err != nil {
 		return err
 	}
 	rooms, err := readState(r, (*state.View).RoomsWithRetention)
 	if err != nil {
 		return err
 	}
-	return r.trimRooms(rooms, e)
+	return r.trimRooms(rooms, now)
 }
 
 func (r *Replica) deleteExpiredReports(now time.Time) error {
@@ -204,7 +204,7 @@ func (r *Replica) eraseAccount(account uint64, erased erasedRooms, end time.Time
 
 // trimAllRooms removes the expired messages of all rooms.
 func (r *Replica) trimAllRooms() error {
-	e, err := r.confirmExpiry(r.ctx)
+	now, err := r.ExpiryTime(r.ctx)
 	if err != nil {
 		return err
 	}
@@ -213,7 +213,7 @@ func (r *Replica) trimAllRooms() error {
 		if err != nil || len(rooms) == 0 {
 			return err
 		}
-		if err := r.trimRooms(rooms, e); err != nil {
+		if err := r.trimRooms(rooms, now); err != nil {
 			return err
 		}
 		last = rooms[len(rooms)-1]
@@ -221,8 +221,8 @@ func (r *Replica) trimAllRooms() error {
 }
 
 // trimRooms removes the expired messages of rooms and of their threads.
-func (r *Replica) trimRooms(rooms []uint64, e expiry) error {
-	if err := r.removeExpiredMessages(rooms, e); err != nil {
+func (r *Replica) trimRooms(rooms []uint64, now time.Time) error {
+	if err := r.removeExpiredMessages(rooms, now); err != nil {
 		return err
 	}
 	for _, room := range rooms {
@@ -232,7 +232,7 @@ func (r *Replica) trimRooms(rooms []uint64, e expiry) error {
 				return threads, err
 			})
 			if err == nil && len(threads) > 0 {
-				err = r.removeExpiredMessages(threads, e)
+				err = r.removeExpiredMessages(threads, now)
 			}
 			if err != nil {
 				return err
@@ -244,12 +244,12 @@ func (r *Replica) trimRooms(rooms []uint64, e expiry) error {
 
 // removeExpiredMessages removes the expired messages of rooms, without those of
 // their threads.
-func (r *Replica) removeExpiredMessages(rooms []uint64, e expiry) error {
+func (r *Replica) removeExpiredMessages(rooms []uint64, now time.Time) error {
 	var trims []pendingTrim
 	if _, err := readState(r, func(v *state.View) (bool, error) {
-		settings, _ := v.Settings(e.retention.Milliseconds()) // FirstUnexpired returns the error
+		settings, _ := v.Settings() // FirstUnexpired returns the error
 		for _, room := range rooms {
-			seq, expired, err := v.FirstUnexpired(room, e.now.UnixMilli(), settings.GetRetentionMs())
+			seq, expired, err := v.FirstUnexpired(room, now.UnixMilli(), settings.GetRetentionMs())
 			if err != nil {
 				return false, err
 			}

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,10 +12,20 @@ import (
 // newRetentionSim starts a cluster in which messages expire after a minute.
 func newRetentionSim(t *testing.T) (*Replica, *clientLoad) {
 	s := prepareSimulation(t, 3, 2, bugs{})
-	s.configure = func(o *Options) { o.Retention, o.maxPending = time.Minute, 4096 }
+	s.configure = func(o *Options) { o.maxPending = 4096 }
 	s.run()
 	l := startLoad(s, 0)
-	return s.leader().node().replica, l
+	r := s.leader().node().replica
+	setRetention(t, r, time.Minute)
+	return r, l
+}
+
+func setRetention(t *testing.T, r *Replica, age time.Duration) {
+	t.Helper()
+	update := &state.AdminUpdateSettings{Settings: &state.Settings{RetentionMs: new(age.Milliseconds())}}
+	if err := r.proposeInternal(t.Context(), update); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // sendTogether sends n messages at once, and waits for their results.
@@ -124,19 +133,20 @@ func TestCleanup_PassAfterDelayedPass(t *testing.T) {
 	})
 }
 
-// The leader repeats a failed pass after a minute, also if passes are days
+// The leader repeats a failed pass after a minute, also if passes are minutes
 // apart.
 func TestCleanup_PassAfterFailedPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const retention = 365 * 24 * time.Hour
+		const retention = 10 * time.Hour
 		s := prepareSimulation(t, 1, 0, bugs{})
-		var ahead atomic.Int64
-		s.configure = func(o *Options) {
-			o.Retention, o.WallClock = retention, func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-		}
 		r, l := runWithOneMessage(s)
-		ahead.Store(int64(retention)) // the message expires
-		r.clock.set(time.Now().Add(retention))
+		m := s.leader()
+		m.stop()
+		s.configure = func(o *Options) { o.WallClock = func() time.Time { return time.Now().Add(retention) } }
+		m.start()
+		s.converge()
+		r = m.node().replica
+		setRetention(t, r, retention)
 		// the queue refuses the commands of the first pass
 		for want, maxPending := range []int{0, 10} {
 			r.proposals.mu.Lock()
@@ -171,9 +181,10 @@ func TestCleanup_IgnoresMachineClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 1, 0, bugs{})
 		s.configure = func(o *Options) {
-			o.Retention, o.WallClock = time.Hour, func() time.Time { return time.Now().AddDate(-1, 0, 0) }
+			o.WallClock = func() time.Time { return time.Now().AddDate(-1, 0, 0) }
 		}
 		r, l := runWithOneMessage(s)
+		setRetention(t, r, time.Hour)
 		time.Sleep(cleanupInterval + time.Second)
 		if n := l.removedMessages(r); n != 0 {
 			t.Errorf("removed %d messages", n)

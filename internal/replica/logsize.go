@@ -56,13 +56,14 @@ func (r *Replica) limitLog(run *raftRun, lastRequest uint64) uint64 {
 	return run.LastIndex()
 }
 
-// CatchUpFindings reports the followers to which this leader sends one snapshot
-// after the other.
-func (r *Replica) CatchUpFindings() (findings []cluster.Finding) {
+// Findings returns the problems that a leader has with the time of the cluster,
+// and with followers that need one snapshot after the other. It does not block.
+func (r *Replica) Findings() []cluster.Finding {
 	run := r.raft.Load()
 	if run == nil || !r.Leading() {
 		return nil
 	}
+	findings := r.clock.Findings()
 	for _, server := range run.replication.RepeatedSnapshots() {
 		id := node.IDOfServer(string(server))
 		findings = append(findings, node.Warning(cluster.CatchUpRepeats, id,

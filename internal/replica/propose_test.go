@@ -417,11 +417,10 @@ func isolateMachine(s *simulation, of *machine) {
 // sessions.
 func TestPropose_ClosedBeforeClockCheck(t *testing.T) {
 	runSimulation(t, func(s *simulation, l *clientLoad) {
-		leader := s.leader()
-		r := leader.node().replica
+		r := s.leader().node().replica
 		r.cancel()      // the first step of Close
 		synctest.Wait() // until proposeLoop has returned
-		r.clockTerm = 0
+		r.clock = newClock(r, r.options)
 		var got error
 		command := l.newMessage(newOperationID(rand.New(rand.NewPCG(1, 2))), "x")
 		r.proposals.push(&proposal{command: command, done: func(o outcome) { got = o.err }})

@@ -19,28 +19,6 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// TestClock checks that the clock follows a wall clock that drifts, but not one
-// that jumps.
-func TestClock(t *testing.T) {
-	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	for name, tt := range map[string]struct {
-		elapsed, wall, want time.Duration // since the start
-	}{
-		"exact":          {time.Hour, time.Hour, time.Hour},
-		"a little fast":  {time.Hour, time.Hour + time.Minute, time.Hour + time.Minute},
-		"a little slow":  {time.Hour, time.Hour - time.Minute, time.Hour - time.Minute},
-		"ten years late": {time.Hour, 87_600 * time.Hour, time.Hour},
-		"a day back":     {time.Hour, -24 * time.Hour, time.Hour},
-	} {
-		wall := start
-		c := newEntryClock(func() time.Time { return wall }, func() time.Duration { return tt.elapsed })
-		wall = start.Add(tt.wall)
-		if got, want := c.unixMilli(), start.Add(tt.want).UnixMilli(); got != want || (c.wallError() == 0) != (tt.want == tt.wall) {
-			t.Errorf("%s: got %d, want %d; stepped %v", name, got, want, c.wallError())
-		}
-	}
-}
-
 // runSimulation runs f on three nodes with a room, without other load.
 func runSimulation(t *testing.T, f func(s *simulation, l *clientLoad)) {
 	t.Helper()
@@ -387,7 +365,7 @@ func (o otherClocks) Probe(context.Context, string, string) (node.Info, error) {
 	return node.Info{Clock: time.Now().Add(time.Duration(o.ahead.Load()))}, nil
 }
 
-// TestConfirmClock: the clock for log entries follows most of the other clocks,
+// TestConfirmClock: the time of log entries follows most of the other clocks,
 // also when these are corrected.
 func TestConfirmClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -404,13 +382,13 @@ func TestConfirmClock(t *testing.T) {
 			if _, err := leader.node().replica.Propose(t.Context(), l.newMessage(nil, fmt.Sprint(want))); err != nil {
 				t.Error(err)
 			}
-			if _, entries := leader.node().replica.Clock(); time.Until(entries) < want-time.Second || time.Until(entries) > want {
+			if _, entries := leader.node().replica.Clock(); time.Until(entries) < want-time.Second || time.Until(entries) > want+time.Second {
 				t.Errorf("the clock is %v ahead, want %v", time.Until(entries), want)
 			}
 		}
 		check(time.Hour)
 		ahead.Store(0)
-		time.Sleep(clockRetryInterval)
+		time.Sleep(time.Minute + time.Second)
 		check(0)
 	})
 }

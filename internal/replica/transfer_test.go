@@ -380,17 +380,17 @@ func TestTransfer_Repeats(t *testing.T) {
 		leader.node().transport.Load().snapshotDelay.Store(int64(10 * time.Second))
 		follower.start()
 		for start := time.Now(); s.installCount() == 0; time.Sleep(3 * time.Second) {
-			if f := r.CatchUpFindings(); len(f) > 0 || l.sendBytes(leader, 1) != nil || time.Since(start) > time.Minute {
+			if f := r.Findings(); len(f) > 0 || l.sendBytes(leader, 1) != nil || time.Since(start) > time.Minute {
 				t.Fatalf("the first transfer has failed, or has the findings %v", f)
 			}
 		}
 		time.Sleep(time.Second)
-		if f := r.CatchUpFindings(); len(f) != 1 || f[0].Code != "CATCH_UP_REPEATS" || f[0].Node != follower.id {
+		if f := r.Findings(); len(f) != 1 || f[0].Code != "CATCH_UP_REPEATS" || f[0].Node != follower.id {
 			t.Errorf("got %v during the second transfer", f)
 		}
 		s.converge()
-		if time.Sleep(3 * time.Second); len(r.CatchUpFindings()) > 0 {
-			t.Errorf("got %v after the follower has caught up", r.CatchUpFindings())
+		if time.Sleep(3 * time.Second); len(r.Findings()) > 0 {
+			t.Errorf("got %v after the follower has caught up", r.Findings())
 		}
 	})
 }

@@ -1828,16 +1828,14 @@ type UpdateSettingsRequest struct {
 	OperationId  string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	EditWindow   *durationpb.Duration   `protobuf:"bytes,2,opt,name=edit_window,json=editWindow,proto3" json:"edit_window,omitempty"`
 	DeleteWindow *durationpb.Duration   `protobuf:"bytes,3,opt,name=delete_window,json=deleteWindow,proto3" json:"delete_window,omitempty"`
-	// It replaces the time in the options of the host program. Older messages are
-	// removed permanently.
+	// The age at which messages are removed permanently, in rooms without a
+	// retention of their own. The default 0 keeps all messages. A message expires
+	// when the clocks of a majority of the voters say so.
 	Retention          *durationpb.Duration `protobuf:"bytes,4,opt,name=retention,proto3" json:"retention,omitempty"`
 	GuestsAllowed      *bool                `protobuf:"varint,5,opt,name=guests_allowed,json=guestsAllowed,proto3,oneof" json:"guests_allowed,omitempty"`
 	RegistrationClosed *bool                `protobuf:"varint,6,opt,name=registration_closed,json=registrationClosed,proto3,oneof" json:"registration_closed,omitempty"`
-	// Use the retention time of the host program again. It cannot be combined
-	// with retention.
-	ResetRetention bool `protobuf:"varint,7,opt,name=reset_retention,json=resetRetention,proto3" json:"reset_retention,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *UpdateSettingsRequest) Reset() {
@@ -1908,13 +1906,6 @@ func (x *UpdateSettingsRequest) GetGuestsAllowed() bool {
 func (x *UpdateSettingsRequest) GetRegistrationClosed() bool {
 	if x != nil && x.RegistrationClosed != nil {
 		return *x.RegistrationClosed
-	}
-	return false
-}
-
-func (x *UpdateSettingsRequest) GetResetRetention() bool {
-	if x != nil {
-		return x.ResetRetention
 	}
 	return false
 }
@@ -2389,7 +2380,7 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x15ResolveReportResponse\"\x14\n" +
 	"\x12GetSettingsRequest\"D\n" +
 	"\x13GetSettingsResponse\x12-\n" +
-	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\xa5\x03\n" +
+	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\xfc\x02\n" +
 	"\x15UpdateSettingsRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12:\n" +
 	"\vedit_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
@@ -2397,8 +2388,7 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\rdelete_window\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\fdeleteWindow\x127\n" +
 	"\tretention\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\tretention\x12*\n" +
 	"\x0eguests_allowed\x18\x05 \x01(\bH\x00R\rguestsAllowed\x88\x01\x01\x124\n" +
-	"\x13registration_closed\x18\x06 \x01(\bH\x01R\x12registrationClosed\x88\x01\x01\x12'\n" +
-	"\x0freset_retention\x18\a \x01(\bR\x0eresetRetentionB\x11\n" +
+	"\x13registration_closed\x18\x06 \x01(\bH\x01R\x12registrationClosed\x88\x01\x01B\x11\n" +
 	"\x0f_guests_allowedB\x16\n" +
 	"\x14_registration_closed\"G\n" +
 	"\x16UpdateSettingsResponse\x12-\n" +

@@ -63,7 +63,7 @@ var adminCommands = []adminCommand{
 	{"list-reports", "[--resolved]", "list the open reports of the last 30 days", listReports},
 	{"resolve-report", "REPORT [--resolution TEXT]", "mark a report as resolved", resolveReport},
 	{"get-settings", "", "show the settings of the cluster", getSettings},
-	{"update-settings", "[--edit-window TIME] [--delete-window TIME] [--retention TIME] [--reset-retention] [--guests-allowed] [--registration-closed] [--yes]", "change settings of the cluster", updateSettings},
+	{"update-settings", "[--edit-window TIME] [--delete-window TIME] [--retention TIME] [--guests-allowed] [--registration-closed] [--yes]", "change settings of the cluster", updateSettings},
 	{"list-attachments", "", "list the URIs to which messages refer", listAttachments},
 	{"list-sinks", "", "show the progress of sinks, such as push notifications", listSinks},
 	{"get-cluster", "", "show the nodes and the findings of the cluster", getCluster},
@@ -142,7 +142,6 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 	s.BoolVar(&f.endSessions, "end-sessions", false, "end all sessions of the account, which revokes the tokens of a bot")
 	s.BoolVar(&f.erase, "erase", false, "also delete all messages and reactions of the account,\nor of senders whose accounts are deleted")
 	s.BoolVar(&f.resolved, "resolved", false, "list the resolved reports instead")
-	s.BoolVar(&f.settings.ResetRetention, "reset-retention", false, "use the retention time in the options of the nodes again")
 	addSwitch(&f.operator, "operator", "let the user manage all accounts, rooms and settings")
 	addSwitch(&f.disabled, "disabled", "refuse the logins of the account, and end its sessions")
 	addSwitch(&f.settings.GuestsAllowed, "guests-allowed", "let people chat as guests, without a registration")

@@ -42,9 +42,6 @@ func updateSettings(ctx context.Context, a *adminCall) error {
 
 // confirmRetention requires --yes if the retention time may become shorter.
 func confirmRetention(ctx context.Context, a *adminCall) error {
-	if a.settings.ResetRetention { // the API does not return the time in the options
-		return a.confirm("remove old messages if the options of the nodes have a shorter retention time")
-	}
 	resp, err := a.api.GetSettings(ctx, &adminpb.GetSettingsRequest{})
 	if err != nil {
 		return err

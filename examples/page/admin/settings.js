@@ -54,23 +54,20 @@ function askForDuration({ name, title, text }, value, save) {
   const old = toSeconds(value);
   const [size] = largestUnit(old);
   const options = [[0, "No limit"], ...units.map(([size, noun]) => [size, `Limit in ${noun}s`])];
-  if (name === "retention") options.push(["default", "Default of the host program"]);
   const fields = [
     { name: "unit", type: "select", label: "Limit", options, value: old && size },
     { name: "amount", type: "number", label: "Number", value: old / size || "", min: 1, required: true },
   ];
   const { elements } = ask({ title, text, fields, action: "Save" }, async ({ unit, amount }) => {
-    if (unit === "default") await save({ resetRetention: true });
-    else if (unit * amount !== old) await save({ [name]: { seconds: BigInt(unit * amount) } });
+    if (unit * amount !== old) await save({ [name]: { seconds: BigInt(unit * amount) } });
   });
   elements.unit.onchange = () => void (elements.amount.disabled = elements.amount.parentElement.hidden = !+elements.unit.value);
   elements.unit.onchange();
 }
 
 /** describeLoss returns a warning if a change can remove messages, and otherwise "". */
-async function describeLoss(admin, { retention, resetRetention }) {
+async function describeLoss(admin, { retention }) {
   const effect = "are removed from all rooms without their own rule. This cannot be undone.";
-  if (resetRetention) return `The default may be shorter than the current time. Then older messages ${effect}`;
   if (!toSeconds(retention)) return "";
   const { settings } = await admin.getSettings({}); // another operator may have changed them
   const isShorter = toSeconds(retention) < (toSeconds(settings.retention) || Infinity);

@@ -35,9 +35,10 @@ var allowedImports = map[string][]string{
 	"rpc/client":           {"rpc/chatpb", "internal/grpcdial", "internal/grpcerr", "internal/cursor"},
 	"internal/peer":        {"internal/peer/peerpb", "internal/limit", "internal/grpcdial", "internal/grpcerr", "internal/node"},
 	"internal/peer/peerpb": {},
-	"membership":           {"internal/node"},
+	"membership":           {"internal/clock", "internal/node"},
 	"membership/cluster":   {},
-	"internal/replica":     {"internal/limit", "internal/datadir", "internal/replication", "fsm", "fsm/state", "internal/raftlog", "internal/node", "internal/zaplog"},
+	"internal/replica":     {"internal/clock", "internal/limit", "internal/datadir", "internal/replication", "fsm", "fsm/state", "internal/raftlog", "internal/node", "internal/zaplog"},
+	"internal/clock":       {"internal/node"},
 	"internal/replication": {},
 	"internal/datadir":     {"fsm", "internal/raftlog", "internal/files", "internal/memdisk", "internal/node"},
 	"internal/raftlog":     {"internal/files", "internal/memdisk"},
@@ -86,7 +87,7 @@ var allowedImports = map[string][]string{
 	"examples/internal/nearest": {},
 
 	// Tests and measurements.
-	"internal/dev/loadgen":              {"", "fsm/offline", "rpc/client", "rpc/chatpb", "internal/metrics"},
+	"internal/dev/loadgen":              {"", "fsm/offline", "rpc/client", "rpc/chatpb", "rpc/adminpb", "internal/metrics"},
 	"internal/dev/loadgen/compare":      {},
 	"internal/dev/archtest":             {},
 	"internal/dev/hostcost":             {},

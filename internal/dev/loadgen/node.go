@@ -21,8 +21,10 @@ import (
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"example.com/chat"
+	"example.com/chat/rpc/adminpb"
 )
 
 // nodeCommand is the first argument of a process that startProcesses starts as
@@ -83,9 +85,8 @@ func runNode(args []string, in io.Reader, out io.Writer) error {
 	ctx := context.Background()
 	all := strings.Split(*addrs, ",")
 	o := nodeOptions(*i, all, *dir, *accounts)
-	o.Retention = *retention
 	var applies *applyRecorder
-	if o.Retention > 0 {
+	if *retention > 0 {
 		applies = &applyRecorder{}
 	}
 	w := &logWatcher{out: json.NewEncoder(out), dir: *dir}
@@ -105,7 +106,12 @@ func runNode(args []string, in io.Reader, out io.Writer) error {
 		return err
 	}
 	go func() { // ends when the node closes
-		if n.Ready(ctx) == nil {
+		err := n.Ready(ctx)
+		if err == nil && *retention > 0 {
+			settings := &adminpb.UpdateSettingsRequest{Retention: durationpb.New(*retention)}
+			_, err = n.Cluster().Admin().UpdateSettings(ctx, settings)
+		}
+		if err == nil {
 			w.printEvent(nodeEvent{Kind: readyEvent})
 		}
 	}()

@@ -1,0 +1,161 @@
+package clock
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/node"
+)
+
+// measure sets the time from the clocks of the voters. If commands wait for the
+// result, hurry is true, and measure stops as soon as a majority agrees. The
+// caller holds the slot c.measuring.
+func (c *Clock) measure(ctx context.Context, hurry bool) error {
+	m := measurement{wall: c.Wall(), at: time.Now(), term: c.options.Raft.Term()}
+	others, voters := c.otherVoters()
+	if voters == 1 && len(others) == 0 {
+		m.time = c.timeOfOnlyVoter(m.wall)
+	} else {
+		majority := voters/2 + 1
+		clocks := c.readClocks(ctx, m, others, voters, hurry)
+		if len(clocks) < majority {
+			return fmt.Errorf("%w: only %d of %d voters have reported their clocks",
+				chaterr.ErrNoLeader, len(clocks), voters)
+		}
+		m.time = reachedTime(clocks, majority, time.UnixMilli(c.options.LogTimeMS()))
+	}
+	c.storeExpiryLimit(m.time) // before an entry can have this time
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.last = m
+	return nil
+}
+
+// otherVoters returns the voters except for this node, and the number of all
+// voters.
+func (c *Clock) otherVoters() (others []node.Server, voters int) {
+	servers, _, _ := c.options.Raft.Servers() // none after raft was shut down
+	for _, s := range servers {
+		if s.Voter {
+			voters++
+			if s.ServerID != c.options.ServerID {
+				others = append(others, s)
+			}
+		}
+	}
+	return others, voters
+}
+
+// timeOfOnlyVoter returns the time of a cluster in which only this node votes.
+// Its monotonic clock serves as a second voter, so that a jump of the wall
+// clock into the future has no effect.
+func (c *Clock) timeOfOnlyVoter(wall time.Time) time.Time {
+	monotonic := c.Now()
+	if agree(wall, monotonic) {
+		return wall
+	}
+	logTime := time.UnixMilli(c.options.LogTimeMS())
+	if c.hasJustRestarted() {
+		// NTP may have corrected a clock that was ahead at the start. The
+		// entries since the start have the time of that clock, so they do not
+		// prove the correction wrong.
+		logTime = c.startLogTime
+	}
+	clocks := []time.Time{wall, monotonic}
+	slices.SortFunc(clocks, time.Time.Compare)
+	return reachedTime(clocks, 2, logTime)
+}
+
+// readClocks returns what the clocks of the voters showed at the moment of m,
+// the earliest first. It omits the voters that do not answer in time.
+func (c *Clock) readClocks(
+	ctx context.Context, m measurement, others []node.Server, voters int, hurry bool,
+) (clocks []time.Time) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	ctx, cancel := context.WithTimeout(ctx, 2*c.options.Heartbeat)
+	defer cancel()
+	answers := make(chan time.Time, len(others)) // zero after an error
+	for _, s := range others {
+		calls.Go(func() { answers <- c.readClock(ctx, m, s) })
+	}
+	if len(others) < voters {
+		clocks = append(clocks, m.wall)
+	}
+	for range others {
+		if t := <-answers; !t.IsZero() {
+			clocks = append(clocks, t)
+			slices.SortFunc(clocks, time.Time.Compare)
+		}
+		if hurry && majorityAgrees(clocks, voters/2+1) {
+			break
+		}
+	}
+	return clocks
+}
+
+// readClock returns what the clock of a server showed at the moment of m, or
+// zero if the server does not answer.
+func (c *Clock) readClock(ctx context.Context, m measurement, s node.Server) time.Time {
+	info, err := c.options.Probe(ctx, s.ID, s.Address)
+	if err != nil {
+		return time.Time{}
+	}
+	// The server has read its clock at an unknown moment of the call. Assume
+	// the moment that fits our own clock best, so that the delay of the network
+	// does not make equal clocks differ.
+	delay := min(max(info.Clock.Sub(m.wall), 0), time.Since(m.at))
+	return info.Clock.Add(-delay)
+}
+
+// reachedTime returns the latest time that a majority of the sorted clocks has
+// reached.
+//
+// If no majority agrees, some of the clocks are wrong. A clock before the time
+// of the log is then ignored, because time does not go back. But if a majority
+// agrees on such a time, it is the log that is wrong.
+func reachedTime(clocks []time.Time, majority int, logTime time.Time) time.Time {
+	reached := clocks[len(clocks)-majority:]
+	if !majorityAgrees(clocks, majority) {
+		for _, t := range reached {
+			if t.After(logTime) || agree(t, logTime) {
+				return t
+			}
+		}
+	}
+	return reached[0]
+}
+
+// majorityAgrees reports whether a majority of the sorted clocks agree with
+// each other.
+func majorityAgrees(clocks []time.Time, majority int) bool {
+	for i := 0; i+majority <= len(clocks); i++ {
+		if agree(clocks[i], clocks[i+majority-1]) {
+			return true
+		}
+	}
+	return false
+}
+
+func agree(a, b time.Time) bool { return a.Sub(b).Abs() <= MaxError }
+
+// storeExpiryLimit stores the time of the last log entry for as long as the
+// time now is unconfirmed. After a restart, the log could not show that
+// expiryDelay was interrupted, because its new entries have the unconfirmed
+// time.
+func (c *Clock) storeExpiryLimit(now time.Time) {
+	var ms int64
+	if c.isUnconfirmed(now) {
+		ms = c.options.StartLogTimeMS
+	}
+	if err := c.options.Store.SetExpiryLimitMS(ms); err != nil {
+		c.options.Logger.Warn("cannot store whether the clock is confirmed; check the disk and the clock",
+			zap.Error(err))
+	}
+}
