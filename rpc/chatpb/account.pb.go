@@ -25,8 +25,8 @@ const (
 type AccountKind int32
 
 const (
-	// Treat it as PERSON. It is set for users of the host program who have no
-	// account yet.
+	// The kind of a user of the host program who has no account yet. Treat it as
+	// PERSON.
 	AccountKind_ACCOUNT_KIND_UNSPECIFIED AccountKind = 0
 	AccountKind_ACCOUNT_KIND_PERSON      AccountKind = 1
 	// A person who has not registered, see CreateGuest.
@@ -82,8 +82,8 @@ type PresenceState int32
 
 const (
 	// The user does not exist, or the caller may not see the presence: one of the
-	// two has set Privacy.hide_presence, the user blocks the caller, or the host
-	// program refuses it.
+	// two users has set Privacy.hide_presence, the user blocks the caller, or the
+	// host program refuses it.
 	PresenceState_PRESENCE_STATE_UNSPECIFIED PresenceState = 0
 	// The user has no stream.
 	PresenceState_PRESENCE_STATE_OFFLINE PresenceState = 1
@@ -142,11 +142,11 @@ type Account struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Not set for a user of the host program who has not used the chat yet.
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	// The time of the last login. Not set before the first one, and if the caller
-	// may not see when the user is online.
+	// The time of the last login. Not set before the first login, and if the
+	// caller may not see the presence of the user.
 	LoginTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=login_time,json=loginTime,proto3" json:"login_time,omitempty"`
 	// The name for display, such as "Alice Smith". Several users can have the
-	// same one.
+	// same display name.
 	DisplayName string `protobuf:"bytes,4,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	AvatarUri   string `protobuf:"bytes,5,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
 	// Custom data, which the cluster stores and does not interpret.
@@ -257,14 +257,14 @@ func (x *Account) GetOperator() bool {
 // Privacy contains the privacy settings of an account.
 type Privacy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Other users do not see when this user is online, and this user does not see
-	// it of others.
+	// Other users do not see when this user is online. In return, this user does
+	// not see the presence of others.
 	HidePresence bool `protobuf:"varint,1,opt,name=hide_presence,json=hidePresence,proto3" json:"hide_presence,omitempty"`
-	// Other users do not see how far this user has read, and this user does not
-	// see it of others.
+	// Other users do not see how far this user has read. In return, this user
+	// does not see the read markers of others.
 	HideReadMarkers bool `protobuf:"varint,2,opt,name=hide_read_markers,json=hideReadMarkers,proto3" json:"hide_read_markers,omitempty"`
-	// Only users who already have a direct room with this user can write to this
-	// user or send invitations.
+	// Only users who already have a direct room with this user can send direct
+	// messages or invitations to this user.
 	RefuseNewContacts bool `protobuf:"varint,3,opt,name=refuse_new_contacts,json=refuseNewContacts,proto3" json:"refuse_new_contacts,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -321,10 +321,11 @@ func (x *Privacy) GetRefuseNewContacts() bool {
 	return false
 }
 
-// Session is a login of a user on one device.
+// Session is one login of a user.
 type Session struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Clients must not interpret it. It is not secret.
+	// Identifies the session for Logout. Clients must not interpret the ID. It is
+	// not secret.
 	Id         string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	// A description of the device, from UpdateSession.
@@ -395,13 +396,18 @@ func (x *Session) GetCurrent() bool {
 
 type RegisterRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A ULID (26 characters), which the client creates once and uses for all
-	// retries. A UUID is INVALID. Case is ignored, and each account has its own
-	// IDs. Its timestamp may be up to 24 hours behind the clock of the cluster
-	// and up to five minutes ahead of it, see LoginResponse.server_time. A call
-	// that was refused can be corrected and sent with the same ID, unless the
-	// host program has refused it. If the ID is empty, the cluster does not
-	// detect retries. This applies to operation_id in all requests.
+	// Lets the cluster recognize a retry, so that the operation takes effect only
+	// once. This comment applies to operation_id in all requests.
+	//
+	// The ID is a ULID (26 characters), which the client creates once and uses
+	// for all retries. A UUID is INVALID. Case is ignored, and each account has
+	// its own IDs. The timestamp in the ULID may be up to 24 hours behind the
+	// clock of the cluster and up to five minutes ahead of it; see
+	// LoginResponse.server_time.
+	//
+	// A call that was refused can be corrected and sent again with the same ID,
+	// unless the host program has refused it. If the ID is empty, the cluster
+	// does not detect retries.
 	OperationId   string `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Password      string `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"`
@@ -729,10 +735,11 @@ func (x *CreateGuestResponse) GetServerTime() *timestamppb.Timestamp {
 type LogoutRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
-	// End all sessions of the account, not only this one.
+	// End all sessions of the account, not only the session of the caller.
 	All bool `protobuf:"varint,2,opt,name=all,proto3" json:"all,omitempty"`
-	// End this session of the account instead of the caller's. There is no effect
-	// if it has ended already. It cannot be combined with all.
+	// End the session with this Session.id instead of the session of the caller.
+	// The call has no effect if that session has already ended. This field cannot
+	// be combined with all.
 	SessionId     string `protobuf:"bytes,3,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -927,7 +934,7 @@ type DeleteAccountRequest struct {
 	Password    string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
 	// Also delete all messages and reactions of the account, in all rooms. This
 	// takes some minutes. After a deletion without erase, only an operator can
-	// erase the account, and needs the ID of one of its messages.
+	// erase the account, and needs the ID of one of its messages for that.
 	Erase         bool `protobuf:"varint,3,opt,name=erase,proto3" json:"erase,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1068,10 +1075,10 @@ func (x *ExportAccountRequest) GetPageToken() string {
 
 type ExportAccountResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A page ends after 1 MiB at the latest.
+	// At most about 1 MiB of records.
 	Records []*ExportRecord `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
-	// Only the last page has none. A page may be short or empty although more
-	// pages follow.
+	// The page_token of the next page. Empty only on the last page. A page may be
+	// short or empty although more pages follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1268,21 +1275,23 @@ type ExportRecord_Account struct {
 }
 
 type ExportRecord_Session struct {
-	// Users whom the host program authenticates have none.
+	// A session of the user. Users whom the host program authenticates have no
+	// sessions.
 	Session *Session `protobuf:"bytes,2,opt,name=session,proto3,oneof"`
 }
 
 type ExportRecord_Room struct {
 	// A room in which the user has or had a role, or a thread in which the user
-	// has taken part. Its messages and reactions follow it. It has only id,
-	// kind, peer, thread_root, role, read_seq and notification_settings, and
-	// its names if the user can still see the room.
+	// has taken part. The records of the user's messages and reactions in this
+	// room follow. The room has only id, kind, peer, thread_root, role,
+	// read_seq and notification_settings, and also its names if the user can
+	// still see the room.
 	Room *Room `protobuf:"bytes,3,opt,name=room,proto3,oneof"`
 }
 
 type ExportRecord_Message struct {
-	// A message of the user, also if the user can no longer read its room. It
-	// has no reactions, pin or thread.
+	// A message of the user, even if the user can no longer read its room. The
+	// message has no reactions, pin or thread.
 	Message *Message `protobuf:"bytes,4,opt,name=message,proto3,oneof"`
 }
 
@@ -1299,7 +1308,7 @@ type ExportRecord_HiddenMessage struct {
 }
 
 type ExportRecord_BlockedUser struct {
-	// The name of a user whom this one blocks.
+	// The name of a user whom the caller blocks.
 	BlockedUser string `protobuf:"bytes,8,opt,name=blocked_user,json=blockedUser,proto3,oneof"`
 }
 
@@ -1508,7 +1517,7 @@ func (x *ListAccountsRequest) GetPageToken() string {
 type ListAccountsResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Accounts []*Account             `protobuf:"bytes,1,rep,name=accounts,proto3" json:"accounts,omitempty"`
-	// The page_token of the next page. Only the last page has none. A page
+	// The page_token of the next page. Empty only on the last page. A page
 	// without results can have a next page, because a call examines at most 500
 	// records.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
@@ -1729,8 +1738,8 @@ func (x *BatchGetAccountsResponse) GetAccounts() []*Account {
 	return nil
 }
 
-// UpdateAccountRequest has the fields of Account and Privacy. An empty string
-// deletes a field.
+// UpdateAccountRequest has new values for the fields of Account and Privacy. A
+// field that is not set does not change, and an empty string deletes the value.
 type UpdateAccountRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -2126,7 +2135,8 @@ func (x *ListSessionsResponse) GetSessions() []*Session {
 	return nil
 }
 
-// UpdateSessionRequest changes a session. An empty string deletes a field.
+// UpdateSessionRequest has new values for the session of the caller. A field
+// that is not set does not change, and an empty string deletes the value.
 type UpdateSessionRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -2273,8 +2283,8 @@ func (x *BatchGetPresencesRequest) GetUsers() []string {
 
 type BatchGetPresencesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One for each user, sorted by name. Names that no account can have are
-	// omitted.
+	// One presence for each user, sorted by name. Names that no account can have
+	// are omitted.
 	Presences     []*Presence `protobuf:"bytes,1,rep,name=presences,proto3" json:"presences,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2318,19 +2328,23 @@ func (x *BatchGetPresencesResponse) GetPresences() []*Presence {
 }
 
 // Presence says whether a user has an EventService.Subscribe stream on any
-// node. A new stream counts within a second. A stream that its client has ended
-// counts for 2 more seconds. If its node stops, fails or becomes unreachable,
-// it counts for 10 to 25 more seconds, so that the client can resume on another
-// node. The stream of a device that loses its network counts until the
-// connection times out.
+// node. A new stream counts within a second.
+//
+// A client that reconnects should not appear offline, so a stream still counts
+// for a while after its end:
+//
+//   - for 2 seconds if the client has ended the stream,
+//   - for 10 to 25 seconds if the node stops, fails or becomes unreachable, so
+//     that the client can resume on another node,
+//   - until the connection times out if the device has lost its network.
 type Presence struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Account.name.
 	User  string        `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
 	State PresenceState `protobuf:"varint,2,opt,name=state,proto3,enum=chat.v1.PresenceState" json:"state,omitempty"`
-	// When the user was last online. If the node has started since then, it is
-	// the time of the last login. Only set for OFFLINE and AWAY, and not before
-	// the first login.
+	// When the user was last online. Nodes do not store this time, so a node that
+	// has started since then reports the time of the last login instead. Only set
+	// for OFFLINE and AWAY, and not before the first login.
 	LastActivityTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=last_activity_time,json=lastActivityTime,proto3" json:"last_activity_time,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache

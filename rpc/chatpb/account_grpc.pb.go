@@ -44,26 +44,31 @@ const (
 // AccountService manages accounts and sessions.
 //
 // The rest of this comment applies to all services of chat.v1. Clients can send
-// each call to any node.
+// each call to any node. The host program is the program that embeds the nodes.
 //
 // First steps: A new client knows only the addresses in its configuration, so
-// it should have those of several nodes. After Login, GetStatus returns all
-// servers. The client then calls EventService.Subscribe, waits for the first
+// it should have the addresses of several nodes. After Login, GetStatus returns
+// all servers.
+//
+// A client that lists first and subscribes afterwards would miss the changes in
+// between. So the client calls EventService.Subscribe, waits for the first
 // frame, and only then lists its rooms and messages, on the same node or with
-// "chat-consistency: linearizable". In this order, it misses no change. It can
-// get a message twice, in a list and as an event, with the same room_id and
-// seq.
+// "chat-consistency: linearizable". It can then get a message twice, in a list
+// and as an event, and recognizes the duplicate by room_id and seq.
 //
-// Callers: Most methods are for users. A user is a caller with a session, whose
-// token from Login is in the metadata "authorization: Bearer TOKEN", or a
-// caller whom the host program authenticates by its own means. A session ends
-// 90 days after its login, except that of a guest or a bot. It also ends
-// through Logout, DeleteAccount, a ChangePassword in another session, an
-// operator, or when 32 newer sessions exist.
+// Users: Most methods are for users. A user is a caller who sends the token
+// from Login in the metadata "authorization: Bearer TOKEN", or a caller whom
+// the host program authenticates by its own means.
 //
-// If the host program authenticates with cookies, another tab can change the
-// caller. The optional metadata "chat-user" has the percent-encoded name that
-// the client expects. A call of another user then fails with UNAUTHENTICATED.
+// A session ends 90 days after its login, unless it belongs to a guest or a
+// bot. It also ends through Logout, DeleteAccount or a ChangePassword in
+// another session, when an operator ends it, and when the account has 32 newer
+// sessions.
+//
+// If the host program authenticates with cookies, a login in one tab of a
+// browser changes the caller of all other tabs. To notice that, a client sends
+// the percent-encoded name of the user that it expects in the optional metadata
+// "chat-user". A call as another user then fails with UNAUTHENTICATED.
 //
 // Changes: A method that changes data returns after a majority of the voting
 // nodes has the change on disk and the answering node has applied it. Give each
@@ -76,35 +81,42 @@ const (
 // the call has ended the session of the caller, a repetition fails with
 // UNAUTHENTICATED. Calls that only read can always be repeated.
 //
-// Visibility: If the caller cannot see the result of a change, for example
-// because of a ban or a block, the room in the response has only its ID, and
-// the message is not set. The host program can hide rooms and accounts from
-// lists and streams (Options.Authorizer in Go), so a page can be short or empty
-// although more pages follow.
+// Visibility: The caller may be unable to see the result of its own change, for
+// example because of a ban or a block. The room in the response then has only
+// its ID, and the message in the response is not set. The host program can also
+// hide rooms and accounts from lists and streams (Options.Authorizer in Go), so
+// a page can be short or empty although more pages follow.
 //
-// Strings: Only names, reactions and the text of messages are checked for
-// control characters. Escape all strings for display.
+// Strings: The cluster checks only names, reactions and the text of messages
+// for control characters. Clients must escape all strings for display.
 //
 // Rates: By default, an account can send 250 messages at once and then 50 per
-// second, with 256 KiB per second. Other changes that users see count as
-// messages. It can create 100 rooms per day, including direct rooms. The host
-// program can set other rates.
+// second, with at most 256 KiB per second. Other changes that users see count
+// as messages. An account can create 100 rooms per day, including direct rooms.
+// The host program can set other rates.
 //
 // Consistency: By default, a call reads the state of the answering node, which
-// may be old. The metadata "chat-index" makes the node wait until it has
-// applied this log index. To see its own changes on all nodes, a client sends
-// the largest "chat-index" that it has received in response headers. With
-// "chat-consistency: linearizable", a call sees everything that any node has
-// acknowledged before. With "chat-consistency: local", the node ignores
-// "chat-index". If the node has to wait for more than ten seconds, the call
-// fails with NO_LEADER.
+// may lag behind the leader. Metadata asks for a newer state:
 //
-// Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a
-// reason. Over gRPC, it is in the details of the google.rpc.Status in the
-// trailer "grpc-status-details-bin". In JSON, it is in "details", whose field
-// "debug" has the decoded form. Decide by the reason, because several reasons
-// share a code. Each method lists its own reasons. The following ones are
-// possible for all methods:
+//   - "chat-index: N" makes the node wait until it has applied the log entry N.
+//     To see its own changes on all nodes, a client sends the largest
+//     "chat-index" that it has received in a response header.
+//   - "chat-consistency: linearizable" makes the call see everything that any
+//     node has acknowledged before.
+//   - "chat-consistency: local" makes the node ignore "chat-index".
+//
+// If the node has to wait for more than ten seconds, the call fails with
+// NO_LEADER.
+//
+// Errors: The status of a failed call has a google.rpc.ErrorInfo with the
+// domain "chat" and a reason. Over gRPC, the ErrorInfo is in the details of the
+// google.rpc.Status in the trailer "grpc-status-details-bin". In JSON, it is in
+// "details", whose field "debug" has the decoded form.
+//
+// Decide by the reason, because several reasons share a status code. These
+// comments write the code in parentheses after the reason. "Not done" means
+// that the call had no effect. Each method lists its own reasons, and the
+// following reasons are possible for all methods:
 //
 //   - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its
 //     documented range, or a string is not UTF-8.
@@ -112,10 +124,10 @@ const (
 //     Log in again.
 //   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the
 //     caller does not allow the call, or the host program refuses it. The
-//     message has the reason of the host program.
+//     message of the status then has the explanation of the host program.
 //   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the
-//     account of the caller. This ends its sessions, so a caller with a token
-//     gets UNAUTHENTICATED instead.
+//     account of the caller. Disabling an account ends its sessions, so a
+//     caller with a token gets UNAUTHENTICATED instead.
 //   - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another
 //     node.
 //   - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was
@@ -133,13 +145,15 @@ const (
 //   - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry
 //     with the same operation ID.
 //   - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for
-//     another operation.
+//     another operation. Use a new ID for each operation.
 //   - OPERATION_TOO_OLD (FAILED_PRECONDITION): the operation ID is more than 24
-//     hours old. An earlier call with it may have been done.
+//     hours old. An earlier call with this ID may have taken effect, so read
+//     the current state first.
 //   - OPERATION_FROM_FUTURE (FAILED_PRECONDITION): the operation ID is more
-//     than five minutes ahead of the clock of the cluster.
+//     than five minutes ahead of the clock of the cluster. Correct the clock of
+//     the client.
 //   - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version,
-//     which does not support the call.
+//     which does not support the call. Retry after all nodes are upgraded.
 //   - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
 //     full. After an earlier attempt with an unknown outcome, the outcome
 //     remains unknown.
@@ -152,9 +166,9 @@ const (
 //   - HOST_REFUSED (the code of the host program): an interceptor or another
 //     function of the host program has refused the call with a status of its
 //     own. After an earlier attempt with an unknown outcome, the outcome
-//     remains unknown. The refusal of a stream interceptor of gRPC lacks this
-//     reason; a unary call then shows whether the host program refuses the
-//     caller.
+//     remains unknown. The refusal of a gRPC stream interceptor lacks this
+//     reason. To find out whether such a refusal comes from the host program,
+//     make a unary call.
 //
 // An error without such an ErrorInfo comes from gRPC or a proxy, or is a
 // temporary error of the host program. Its code says nothing about what the
@@ -165,91 +179,143 @@ const (
 // options.
 //
 // Connections: Behind a TCP load balancer, all nodes have one address. "Another
-// node" then means a new connection. Open one if a call gets no answer, or if
-// calls have failed for a second.
+// node" then means a new connection. Open a new connection if a call gets no
+// answer, or if calls have failed for a second.
 type AccountServiceClient interface {
 	// Register creates an account. It does not log in.
 	//
-	// The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC
-	// 8265), so Alice and alice are the same name. The canonical form has 1 to 64
-	// bytes: letters, digits and ASCII punctuation. For spaces and emoji, use
-	// display_name. Some names, such as admin, are reserved. The name of an
-	// account cannot begin with "guest-", or mix Latin, Cyrillic and Greek
-	// letters. The password has 8 to 1,024 bytes.
+	// The cluster converts the name to its canonical form (PRECIS
+	// UsernameCaseMapped, RFC 8265), so Alice and alice are the same name. The
+	// canonical form has 1 to 64 bytes: letters, digits and ASCII punctuation.
+	// For spaces and emoji, use display_name.
 	//
-	// Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS
-	// (UNIMPLEMENTED) if the host program authenticates the users itself,
-	// TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and comes
-	// from another machine, RATE_LIMITED if too many accounts were created from
-	// the address of the caller, REGISTRATION_CLOSED (PERMISSION_DENIED). Retry:
-	// safe. It fails with OPERATION_MISMATCH if the account has another password
-	// than the one in the request.
+	// To keep users from imitating others, some names, such as admin, are
+	// INVALID. So is a name that begins with "guest-", or that mixes Latin,
+	// Cyrillic and Greek letters.
+	//
+	// The password has 8 to 1,024 bytes.
+	//
+	// Callers: everyone.
+	//
+	// Reasons:
+	//
+	//   - NAME_TAKEN (ALREADY_EXISTS) also if the host program has reserved the
+	//     name.
+	//   - HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
+	//     users itself.
+	//   - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
+	//     comes from another machine.
+	//   - RATE_LIMITED if too many accounts were created from the address of the
+	//     caller.
+	//   - REGISTRATION_CLOSED (PERMISSION_DENIED) with
+	//     Settings.registration_closed.
+	//
+	// Retry: safe. A retry fails with OPERATION_MISMATCH if its password is not
+	// the password of the account.
 	Register(ctx context.Context, in *RegisterRequest, opts ...grpc.CallOption) (*RegisterResponse, error)
 	// Login checks a password and creates a session. An account has at most 32
-	// sessions; one more ends the oldest.
+	// sessions, and a further login ends the oldest session.
 	//
-	// Callers: everyone. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for an
-	// unknown name or a wrong password, RATE_LIMITED after too many wrong
-	// passwords from the address of the caller, HOST_ACCOUNTS and TLS_REQUIRED as
-	// for Register. Retry: possible, but each success creates a session.
+	// Callers: everyone.
+	//
+	// Reasons:
+	//
+	//   - BAD_CREDENTIALS (UNAUTHENTICATED) for an unknown name or a wrong
+	//     password.
+	//   - RATE_LIMITED after too many wrong passwords from the address of the
+	//     caller.
+	//   - HOST_ACCOUNTS and TLS_REQUIRED as for Register.
+	//
+	// Retry: possible, but each success creates a session.
 	Login(ctx context.Context, in *LoginRequest, opts ...grpc.CallOption) (*LoginResponse, error)
 	// CreateGuest creates an account with a random name and without a password,
 	// and its only session. A guest joins rooms by invitation, or if they have
 	// Rules.guests_allowed, and answers in direct rooms that others have opened.
-	// It cannot create rooms or invite users, and finds users and rooms only by
-	// their exact names. The account is deleted after 30 days without a call; its
-	// messages remain.
+	// A guest cannot create rooms or invite users, and finds users and rooms only
+	// by their exact names. The account is deleted after 30 days without a call;
+	// its messages remain.
 	//
-	// Callers: everyone. Reasons: REGISTRATION_CLOSED (PERMISSION_DENIED) without
-	// Settings.guests_allowed; HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as
-	// for Register. Retry: possible, but each success creates a guest.
+	// Callers: everyone.
+	//
+	// Reasons:
+	//
+	//   - REGISTRATION_CLOSED (PERMISSION_DENIED) without
+	//     Settings.guests_allowed.
+	//   - HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as for Register.
+	//
+	// Retry: possible, but each success creates a guest.
 	CreateGuest(ctx context.Context, in *CreateGuestRequest, opts ...grpc.CallOption) (*CreateGuestResponse, error)
 	// Logout ends the session of the caller, another session of the account, or
-	// all. After it has returned, these sessions can change nothing and see no
-	// later change. A node that is behind or cut off from the others still
-	// accepts their reads and signals, with its old state. It stops after an hour
-	// without a leader.
+	// all its sessions. After Logout has returned, these sessions can change
+	// nothing and see no later change.
 	//
-	// Callers: users. Retry: safe. If the call has ended the session of the
-	// caller, a retry with the same token fails with UNAUTHENTICATED.
+	// A node that lags behind or is cut off from the others does not know of the
+	// logout yet. It still accepts reads and signals of these sessions, and
+	// answers from its old state. After an hour without a leader, such a node
+	// accepts no session.
+	//
+	// Callers: users.
+	//
+	// Retry: safe. If the call has ended the session of the caller, a retry with
+	// the same token fails with UNAUTHENTICATED.
 	Logout(ctx context.Context, in *LogoutRequest, opts ...grpc.CallOption) (*LogoutResponse, error)
 	// ChangePassword replaces the password and ends all other sessions of the
-	// account. It requires the old password. The new one has 8 to 1,024 bytes.
+	// account. It requires the old password. The new password has 8 to 1,024
+	// bytes.
 	//
-	// Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old
-	// password or an account without a password, NOT_ALLOWED for a guest,
-	// RATE_LIMITED and TLS_REQUIRED as for Login, PASSWORD_CHANGED (ABORTED) if a
-	// concurrent call has changed the password. Retry: safe, as for Register.
+	// Callers: users.
+	//
+	// Reasons:
+	//
+	//   - BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an
+	//     account without a password.
+	//   - NOT_ALLOWED for a guest.
+	//   - RATE_LIMITED and TLS_REQUIRED as for Login.
+	//   - HOST_ACCOUNTS as for Register.
+	//   - PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the
+	//     password.
+	//
+	// Retry: safe, as for Register.
 	ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*ChangePasswordResponse, error)
-	// DeleteAccount deletes the account of the caller. It requires the password.
-	// It ends all sessions and leaves all public and private rooms as
-	// RoomService.LeaveRoom does: another member inherits a room of the account,
-	// and a private room without members is deleted. The messages of the account
-	// remain, without the name of the sender. Guests need no password.
+	// DeleteAccount deletes the account of the caller, and ends all its sessions.
+	// It requires the password, except for a guest. The messages of the account
+	// remain, without the name of the sender.
+	//
+	// The account leaves all public and private rooms, as with
+	// RoomService.LeaveRoom: another member inherits each room that the account
+	// owns, and a private room without members is deleted.
 	//
 	// Anybody can register the name again at once. The new account has none of
-	// the rooms or bans of the old one, and nobody blocks it. So address an
-	// existing direct room by its ID, and not by the name of the peer.
+	// the rooms or bans of the old account, and nobody blocks it. A name can thus
+	// pass to a stranger, so address an existing direct room by its ID, and not
+	// by the name of the other user.
 	//
-	// Callers: users. Reasons: as for ChangePassword, except that guests are
-	// allowed. Retry: safe. After a success, a retry with the same token fails
-	// with UNAUTHENTICATED, because the session has ended.
+	// Callers: users.
+	//
+	// Reasons: as for ChangePassword, except that guests are allowed.
+	//
+	// Retry: safe. After a success, a retry with the same token fails with
+	// UNAUTHENTICATED, because the session has ended.
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
 	// ExportAccount returns one page of the data that the cluster stores about
-	// the caller; see ExportRecord. It omits secrets (password hash, session
-	// tokens and push tokens), the messages of other users, and deleted rooms.
-	// The clients of this library write each record as a line of JSON.
+	// the caller; see ExportRecord. The export omits secrets (password hash,
+	// session tokens and push tokens), the messages of other users, and deleted
+	// rooms. The clients of this library write each record as a line of JSON.
 	//
-	// The export has the messages that were sent before its first page. Each
-	// record appears once, in its state at the time of its page. A node runs one
-	// search or export of an account at a time, and further calls wait.
+	// The export has the messages that were sent before its first page was read.
+	// Each record appears once, in the state that it has when its page is read.
+	// For each account, a node runs only one search or export at a time, and
+	// further calls wait.
 	//
 	// Callers: users.
 	ExportAccount(ctx context.Context, in *ExportAccountRequest, opts ...grpc.CallOption) (*ExportAccountResponse, error)
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
-	// name. This needs a public directory, which only the host program can
-	// enable. Without it, users find an account only by its exact name: the list
-	// has the account whose name is the pattern, and is otherwise empty.
+	// name.
+	//
+	// Such a search needs a public directory, which only the host program can
+	// enable. Without a public directory, users find an account only by its exact
+	// name: the list has the account whose name equals the pattern, or is empty.
+	// Guests always find only exact names.
 	//
 	// Callers: users.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
@@ -257,9 +323,9 @@ type AccountServiceClient interface {
 	//
 	// Callers: users.
 	GetOwnAccount(ctx context.Context, in *GetOwnAccountRequest, opts ...grpc.CallOption) (*GetOwnAccountResponse, error)
-	// BatchGetAccounts returns accounts by their exact names, and omits those
-	// that do not exist. Other users receive no event when a profile changes, so
-	// clients should read it again after some minutes.
+	// BatchGetAccounts returns accounts by their exact names, and omits names
+	// that have no account. Other users receive no event when a profile changes,
+	// so clients should read the accounts again after some minutes.
 	//
 	// Callers: users.
 	BatchGetAccounts(ctx context.Context, in *BatchGetAccountsRequest, opts ...grpc.CallOption) (*BatchGetAccountsResponse, error)
@@ -271,21 +337,37 @@ type AccountServiceClient interface {
 	// UpdateAccount changes the fields of the caller's account that are set in
 	// the request.
 	//
-	// Callers: users. Retry: safe.
-	UpdateAccount(ctx context.Context, in *UpdateAccountRequest, opts ...grpc.CallOption) (*UpdateAccountResponse, error)
-	// BlockAccount blocks a user for the caller, or ends the block. A blocked
-	// user cannot write or react in the direct room with the caller, react to the
-	// messages of the caller, invite or mention the caller, or see when the
-	// caller is online. The caller neither receives nor lists the messages of
-	// this user in any room, but they still count as unread, and so do their
-	// mentions of everyone: call MarkRead with Room.last_seq. Earlier reactions
-	// of the user, and reactions to the messages of others, remain visible. A
-	// moderator whom the caller blocks can still change the role of the caller in
-	// a room where the caller has or had one. The blocked user receives no event.
+	// Callers: users.
 	//
-	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID
-	// (INVALID_ARGUMENT) for the caller's own name, LIMIT (RESOURCE_EXHAUSTED) if
-	// the caller blocks 1,000 users. Retry: safe.
+	// Retry: safe.
+	UpdateAccount(ctx context.Context, in *UpdateAccountRequest, opts ...grpc.CallOption) (*UpdateAccountResponse, error)
+	// BlockAccount blocks a user for the caller, or ends the block. The blocked
+	// user receives no event.
+	//
+	// A blocked user cannot send or react in the direct room with the caller,
+	// react to the messages of the caller, invite or mention the caller, or see
+	// when the caller is online. The caller neither receives nor lists the
+	// messages of the blocked user in any room.
+	//
+	// A block has these limits:
+	//
+	//   - The messages of the blocked user still count as unread, and as mentions
+	//     if they mention everyone. To clear the counts, call MarkRead with
+	//     Room.last_seq.
+	//   - Earlier reactions of the blocked user remain visible, and so do
+	//     reactions to the messages of others.
+	//   - A blocked moderator can still change the role of the caller, in a room
+	//     where the caller has or had a role.
+	//
+	// Callers: users.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_USER (NOT_FOUND).
+	//   - INVALID (INVALID_ARGUMENT) for the caller's own name.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller already blocks 1,000 users.
+	//
+	// Retry: safe.
 	BlockAccount(ctx context.Context, in *BlockAccountRequest, opts ...grpc.CallOption) (*BlockAccountResponse, error)
 	// ListBlockedAccounts returns the names of all users whom the caller blocks,
 	// sorted.
@@ -293,16 +375,22 @@ type AccountServiceClient interface {
 	// Callers: users.
 	ListBlockedAccounts(ctx context.Context, in *ListBlockedAccountsRequest, opts ...grpc.CallOption) (*ListBlockedAccountsResponse, error)
 	// ListSessions returns all sessions of the caller's account, oldest first.
-	// Logout can end each one.
+	// Logout can end each of these sessions.
 	//
-	// Callers: users. Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program
-	// authenticates the caller. It then manages the devices and their push tokens
-	// itself.
+	// Callers: users.
+	//
+	// Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates
+	// the caller. The host program then manages the sessions and their push
+	// tokens itself.
 	ListSessions(ctx context.Context, in *ListSessionsRequest, opts ...grpc.CallOption) (*ListSessionsResponse, error)
 	// UpdateSession changes the fields of the caller's session that are set in
 	// the request.
 	//
-	// Callers: users. Reasons: HOST_ACCOUNTS as for ListSessions. Retry: safe.
+	// Callers: users.
+	//
+	// Reasons: HOST_ACCOUNTS as for ListSessions.
+	//
+	// Retry: safe.
 	UpdateSession(ctx context.Context, in *UpdateSessionRequest, opts ...grpc.CallOption) (*UpdateSessionResponse, error)
 }
 
@@ -481,26 +569,31 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 // AccountService manages accounts and sessions.
 //
 // The rest of this comment applies to all services of chat.v1. Clients can send
-// each call to any node.
+// each call to any node. The host program is the program that embeds the nodes.
 //
 // First steps: A new client knows only the addresses in its configuration, so
-// it should have those of several nodes. After Login, GetStatus returns all
-// servers. The client then calls EventService.Subscribe, waits for the first
+// it should have the addresses of several nodes. After Login, GetStatus returns
+// all servers.
+//
+// A client that lists first and subscribes afterwards would miss the changes in
+// between. So the client calls EventService.Subscribe, waits for the first
 // frame, and only then lists its rooms and messages, on the same node or with
-// "chat-consistency: linearizable". In this order, it misses no change. It can
-// get a message twice, in a list and as an event, with the same room_id and
-// seq.
+// "chat-consistency: linearizable". It can then get a message twice, in a list
+// and as an event, and recognizes the duplicate by room_id and seq.
 //
-// Callers: Most methods are for users. A user is a caller with a session, whose
-// token from Login is in the metadata "authorization: Bearer TOKEN", or a
-// caller whom the host program authenticates by its own means. A session ends
-// 90 days after its login, except that of a guest or a bot. It also ends
-// through Logout, DeleteAccount, a ChangePassword in another session, an
-// operator, or when 32 newer sessions exist.
+// Users: Most methods are for users. A user is a caller who sends the token
+// from Login in the metadata "authorization: Bearer TOKEN", or a caller whom
+// the host program authenticates by its own means.
 //
-// If the host program authenticates with cookies, another tab can change the
-// caller. The optional metadata "chat-user" has the percent-encoded name that
-// the client expects. A call of another user then fails with UNAUTHENTICATED.
+// A session ends 90 days after its login, unless it belongs to a guest or a
+// bot. It also ends through Logout, DeleteAccount or a ChangePassword in
+// another session, when an operator ends it, and when the account has 32 newer
+// sessions.
+//
+// If the host program authenticates with cookies, a login in one tab of a
+// browser changes the caller of all other tabs. To notice that, a client sends
+// the percent-encoded name of the user that it expects in the optional metadata
+// "chat-user". A call as another user then fails with UNAUTHENTICATED.
 //
 // Changes: A method that changes data returns after a majority of the voting
 // nodes has the change on disk and the answering node has applied it. Give each
@@ -513,35 +606,42 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 // the call has ended the session of the caller, a repetition fails with
 // UNAUTHENTICATED. Calls that only read can always be repeated.
 //
-// Visibility: If the caller cannot see the result of a change, for example
-// because of a ban or a block, the room in the response has only its ID, and
-// the message is not set. The host program can hide rooms and accounts from
-// lists and streams (Options.Authorizer in Go), so a page can be short or empty
-// although more pages follow.
+// Visibility: The caller may be unable to see the result of its own change, for
+// example because of a ban or a block. The room in the response then has only
+// its ID, and the message in the response is not set. The host program can also
+// hide rooms and accounts from lists and streams (Options.Authorizer in Go), so
+// a page can be short or empty although more pages follow.
 //
-// Strings: Only names, reactions and the text of messages are checked for
-// control characters. Escape all strings for display.
+// Strings: The cluster checks only names, reactions and the text of messages
+// for control characters. Clients must escape all strings for display.
 //
 // Rates: By default, an account can send 250 messages at once and then 50 per
-// second, with 256 KiB per second. Other changes that users see count as
-// messages. It can create 100 rooms per day, including direct rooms. The host
-// program can set other rates.
+// second, with at most 256 KiB per second. Other changes that users see count
+// as messages. An account can create 100 rooms per day, including direct rooms.
+// The host program can set other rates.
 //
 // Consistency: By default, a call reads the state of the answering node, which
-// may be old. The metadata "chat-index" makes the node wait until it has
-// applied this log index. To see its own changes on all nodes, a client sends
-// the largest "chat-index" that it has received in response headers. With
-// "chat-consistency: linearizable", a call sees everything that any node has
-// acknowledged before. With "chat-consistency: local", the node ignores
-// "chat-index". If the node has to wait for more than ten seconds, the call
-// fails with NO_LEADER.
+// may lag behind the leader. Metadata asks for a newer state:
 //
-// Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a
-// reason. Over gRPC, it is in the details of the google.rpc.Status in the
-// trailer "grpc-status-details-bin". In JSON, it is in "details", whose field
-// "debug" has the decoded form. Decide by the reason, because several reasons
-// share a code. Each method lists its own reasons. The following ones are
-// possible for all methods:
+//   - "chat-index: N" makes the node wait until it has applied the log entry N.
+//     To see its own changes on all nodes, a client sends the largest
+//     "chat-index" that it has received in a response header.
+//   - "chat-consistency: linearizable" makes the call see everything that any
+//     node has acknowledged before.
+//   - "chat-consistency: local" makes the node ignore "chat-index".
+//
+// If the node has to wait for more than ten seconds, the call fails with
+// NO_LEADER.
+//
+// Errors: The status of a failed call has a google.rpc.ErrorInfo with the
+// domain "chat" and a reason. Over gRPC, the ErrorInfo is in the details of the
+// google.rpc.Status in the trailer "grpc-status-details-bin". In JSON, it is in
+// "details", whose field "debug" has the decoded form.
+//
+// Decide by the reason, because several reasons share a status code. These
+// comments write the code in parentheses after the reason. "Not done" means
+// that the call had no effect. Each method lists its own reasons, and the
+// following reasons are possible for all methods:
 //
 //   - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its
 //     documented range, or a string is not UTF-8.
@@ -549,10 +649,10 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //     Log in again.
 //   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the
 //     caller does not allow the call, or the host program refuses it. The
-//     message has the reason of the host program.
+//     message of the status then has the explanation of the host program.
 //   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the
-//     account of the caller. This ends its sessions, so a caller with a token
-//     gets UNAUTHENTICATED instead.
+//     account of the caller. Disabling an account ends its sessions, so a
+//     caller with a token gets UNAUTHENTICATED instead.
 //   - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another
 //     node.
 //   - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was
@@ -570,13 +670,15 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //   - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry
 //     with the same operation ID.
 //   - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for
-//     another operation.
+//     another operation. Use a new ID for each operation.
 //   - OPERATION_TOO_OLD (FAILED_PRECONDITION): the operation ID is more than 24
-//     hours old. An earlier call with it may have been done.
+//     hours old. An earlier call with this ID may have taken effect, so read
+//     the current state first.
 //   - OPERATION_FROM_FUTURE (FAILED_PRECONDITION): the operation ID is more
-//     than five minutes ahead of the clock of the cluster.
+//     than five minutes ahead of the clock of the cluster. Correct the clock of
+//     the client.
 //   - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version,
-//     which does not support the call.
+//     which does not support the call. Retry after all nodes are upgraded.
 //   - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
 //     full. After an earlier attempt with an unknown outcome, the outcome
 //     remains unknown.
@@ -589,9 +691,9 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //   - HOST_REFUSED (the code of the host program): an interceptor or another
 //     function of the host program has refused the call with a status of its
 //     own. After an earlier attempt with an unknown outcome, the outcome
-//     remains unknown. The refusal of a stream interceptor of gRPC lacks this
-//     reason; a unary call then shows whether the host program refuses the
-//     caller.
+//     remains unknown. The refusal of a gRPC stream interceptor lacks this
+//     reason. To find out whether such a refusal comes from the host program,
+//     make a unary call.
 //
 // An error without such an ErrorInfo comes from gRPC or a proxy, or is a
 // temporary error of the host program. Its code says nothing about what the
@@ -602,91 +704,143 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 // options.
 //
 // Connections: Behind a TCP load balancer, all nodes have one address. "Another
-// node" then means a new connection. Open one if a call gets no answer, or if
-// calls have failed for a second.
+// node" then means a new connection. Open a new connection if a call gets no
+// answer, or if calls have failed for a second.
 type AccountServiceServer interface {
 	// Register creates an account. It does not log in.
 	//
-	// The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC
-	// 8265), so Alice and alice are the same name. The canonical form has 1 to 64
-	// bytes: letters, digits and ASCII punctuation. For spaces and emoji, use
-	// display_name. Some names, such as admin, are reserved. The name of an
-	// account cannot begin with "guest-", or mix Latin, Cyrillic and Greek
-	// letters. The password has 8 to 1,024 bytes.
+	// The cluster converts the name to its canonical form (PRECIS
+	// UsernameCaseMapped, RFC 8265), so Alice and alice are the same name. The
+	// canonical form has 1 to 64 bytes: letters, digits and ASCII punctuation.
+	// For spaces and emoji, use display_name.
 	//
-	// Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS
-	// (UNIMPLEMENTED) if the host program authenticates the users itself,
-	// TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and comes
-	// from another machine, RATE_LIMITED if too many accounts were created from
-	// the address of the caller, REGISTRATION_CLOSED (PERMISSION_DENIED). Retry:
-	// safe. It fails with OPERATION_MISMATCH if the account has another password
-	// than the one in the request.
+	// To keep users from imitating others, some names, such as admin, are
+	// INVALID. So is a name that begins with "guest-", or that mixes Latin,
+	// Cyrillic and Greek letters.
+	//
+	// The password has 8 to 1,024 bytes.
+	//
+	// Callers: everyone.
+	//
+	// Reasons:
+	//
+	//   - NAME_TAKEN (ALREADY_EXISTS) also if the host program has reserved the
+	//     name.
+	//   - HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
+	//     users itself.
+	//   - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
+	//     comes from another machine.
+	//   - RATE_LIMITED if too many accounts were created from the address of the
+	//     caller.
+	//   - REGISTRATION_CLOSED (PERMISSION_DENIED) with
+	//     Settings.registration_closed.
+	//
+	// Retry: safe. A retry fails with OPERATION_MISMATCH if its password is not
+	// the password of the account.
 	Register(context.Context, *RegisterRequest) (*RegisterResponse, error)
 	// Login checks a password and creates a session. An account has at most 32
-	// sessions; one more ends the oldest.
+	// sessions, and a further login ends the oldest session.
 	//
-	// Callers: everyone. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for an
-	// unknown name or a wrong password, RATE_LIMITED after too many wrong
-	// passwords from the address of the caller, HOST_ACCOUNTS and TLS_REQUIRED as
-	// for Register. Retry: possible, but each success creates a session.
+	// Callers: everyone.
+	//
+	// Reasons:
+	//
+	//   - BAD_CREDENTIALS (UNAUTHENTICATED) for an unknown name or a wrong
+	//     password.
+	//   - RATE_LIMITED after too many wrong passwords from the address of the
+	//     caller.
+	//   - HOST_ACCOUNTS and TLS_REQUIRED as for Register.
+	//
+	// Retry: possible, but each success creates a session.
 	Login(context.Context, *LoginRequest) (*LoginResponse, error)
 	// CreateGuest creates an account with a random name and without a password,
 	// and its only session. A guest joins rooms by invitation, or if they have
 	// Rules.guests_allowed, and answers in direct rooms that others have opened.
-	// It cannot create rooms or invite users, and finds users and rooms only by
-	// their exact names. The account is deleted after 30 days without a call; its
-	// messages remain.
+	// A guest cannot create rooms or invite users, and finds users and rooms only
+	// by their exact names. The account is deleted after 30 days without a call;
+	// its messages remain.
 	//
-	// Callers: everyone. Reasons: REGISTRATION_CLOSED (PERMISSION_DENIED) without
-	// Settings.guests_allowed; HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as
-	// for Register. Retry: possible, but each success creates a guest.
+	// Callers: everyone.
+	//
+	// Reasons:
+	//
+	//   - REGISTRATION_CLOSED (PERMISSION_DENIED) without
+	//     Settings.guests_allowed.
+	//   - HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as for Register.
+	//
+	// Retry: possible, but each success creates a guest.
 	CreateGuest(context.Context, *CreateGuestRequest) (*CreateGuestResponse, error)
 	// Logout ends the session of the caller, another session of the account, or
-	// all. After it has returned, these sessions can change nothing and see no
-	// later change. A node that is behind or cut off from the others still
-	// accepts their reads and signals, with its old state. It stops after an hour
-	// without a leader.
+	// all its sessions. After Logout has returned, these sessions can change
+	// nothing and see no later change.
 	//
-	// Callers: users. Retry: safe. If the call has ended the session of the
-	// caller, a retry with the same token fails with UNAUTHENTICATED.
+	// A node that lags behind or is cut off from the others does not know of the
+	// logout yet. It still accepts reads and signals of these sessions, and
+	// answers from its old state. After an hour without a leader, such a node
+	// accepts no session.
+	//
+	// Callers: users.
+	//
+	// Retry: safe. If the call has ended the session of the caller, a retry with
+	// the same token fails with UNAUTHENTICATED.
 	Logout(context.Context, *LogoutRequest) (*LogoutResponse, error)
 	// ChangePassword replaces the password and ends all other sessions of the
-	// account. It requires the old password. The new one has 8 to 1,024 bytes.
+	// account. It requires the old password. The new password has 8 to 1,024
+	// bytes.
 	//
-	// Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old
-	// password or an account without a password, NOT_ALLOWED for a guest,
-	// RATE_LIMITED and TLS_REQUIRED as for Login, PASSWORD_CHANGED (ABORTED) if a
-	// concurrent call has changed the password. Retry: safe, as for Register.
+	// Callers: users.
+	//
+	// Reasons:
+	//
+	//   - BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an
+	//     account without a password.
+	//   - NOT_ALLOWED for a guest.
+	//   - RATE_LIMITED and TLS_REQUIRED as for Login.
+	//   - HOST_ACCOUNTS as for Register.
+	//   - PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the
+	//     password.
+	//
+	// Retry: safe, as for Register.
 	ChangePassword(context.Context, *ChangePasswordRequest) (*ChangePasswordResponse, error)
-	// DeleteAccount deletes the account of the caller. It requires the password.
-	// It ends all sessions and leaves all public and private rooms as
-	// RoomService.LeaveRoom does: another member inherits a room of the account,
-	// and a private room without members is deleted. The messages of the account
-	// remain, without the name of the sender. Guests need no password.
+	// DeleteAccount deletes the account of the caller, and ends all its sessions.
+	// It requires the password, except for a guest. The messages of the account
+	// remain, without the name of the sender.
+	//
+	// The account leaves all public and private rooms, as with
+	// RoomService.LeaveRoom: another member inherits each room that the account
+	// owns, and a private room without members is deleted.
 	//
 	// Anybody can register the name again at once. The new account has none of
-	// the rooms or bans of the old one, and nobody blocks it. So address an
-	// existing direct room by its ID, and not by the name of the peer.
+	// the rooms or bans of the old account, and nobody blocks it. A name can thus
+	// pass to a stranger, so address an existing direct room by its ID, and not
+	// by the name of the other user.
 	//
-	// Callers: users. Reasons: as for ChangePassword, except that guests are
-	// allowed. Retry: safe. After a success, a retry with the same token fails
-	// with UNAUTHENTICATED, because the session has ended.
+	// Callers: users.
+	//
+	// Reasons: as for ChangePassword, except that guests are allowed.
+	//
+	// Retry: safe. After a success, a retry with the same token fails with
+	// UNAUTHENTICATED, because the session has ended.
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
 	// ExportAccount returns one page of the data that the cluster stores about
-	// the caller; see ExportRecord. It omits secrets (password hash, session
-	// tokens and push tokens), the messages of other users, and deleted rooms.
-	// The clients of this library write each record as a line of JSON.
+	// the caller; see ExportRecord. The export omits secrets (password hash,
+	// session tokens and push tokens), the messages of other users, and deleted
+	// rooms. The clients of this library write each record as a line of JSON.
 	//
-	// The export has the messages that were sent before its first page. Each
-	// record appears once, in its state at the time of its page. A node runs one
-	// search or export of an account at a time, and further calls wait.
+	// The export has the messages that were sent before its first page was read.
+	// Each record appears once, in the state that it has when its page is read.
+	// For each account, a node runs only one search or export at a time, and
+	// further calls wait.
 	//
 	// Callers: users.
 	ExportAccount(context.Context, *ExportAccountRequest) (*ExportAccountResponse, error)
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
-	// name. This needs a public directory, which only the host program can
-	// enable. Without it, users find an account only by its exact name: the list
-	// has the account whose name is the pattern, and is otherwise empty.
+	// name.
+	//
+	// Such a search needs a public directory, which only the host program can
+	// enable. Without a public directory, users find an account only by its exact
+	// name: the list has the account whose name equals the pattern, or is empty.
+	// Guests always find only exact names.
 	//
 	// Callers: users.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
@@ -694,9 +848,9 @@ type AccountServiceServer interface {
 	//
 	// Callers: users.
 	GetOwnAccount(context.Context, *GetOwnAccountRequest) (*GetOwnAccountResponse, error)
-	// BatchGetAccounts returns accounts by their exact names, and omits those
-	// that do not exist. Other users receive no event when a profile changes, so
-	// clients should read it again after some minutes.
+	// BatchGetAccounts returns accounts by their exact names, and omits names
+	// that have no account. Other users receive no event when a profile changes,
+	// so clients should read the accounts again after some minutes.
 	//
 	// Callers: users.
 	BatchGetAccounts(context.Context, *BatchGetAccountsRequest) (*BatchGetAccountsResponse, error)
@@ -708,21 +862,37 @@ type AccountServiceServer interface {
 	// UpdateAccount changes the fields of the caller's account that are set in
 	// the request.
 	//
-	// Callers: users. Retry: safe.
-	UpdateAccount(context.Context, *UpdateAccountRequest) (*UpdateAccountResponse, error)
-	// BlockAccount blocks a user for the caller, or ends the block. A blocked
-	// user cannot write or react in the direct room with the caller, react to the
-	// messages of the caller, invite or mention the caller, or see when the
-	// caller is online. The caller neither receives nor lists the messages of
-	// this user in any room, but they still count as unread, and so do their
-	// mentions of everyone: call MarkRead with Room.last_seq. Earlier reactions
-	// of the user, and reactions to the messages of others, remain visible. A
-	// moderator whom the caller blocks can still change the role of the caller in
-	// a room where the caller has or had one. The blocked user receives no event.
+	// Callers: users.
 	//
-	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID
-	// (INVALID_ARGUMENT) for the caller's own name, LIMIT (RESOURCE_EXHAUSTED) if
-	// the caller blocks 1,000 users. Retry: safe.
+	// Retry: safe.
+	UpdateAccount(context.Context, *UpdateAccountRequest) (*UpdateAccountResponse, error)
+	// BlockAccount blocks a user for the caller, or ends the block. The blocked
+	// user receives no event.
+	//
+	// A blocked user cannot send or react in the direct room with the caller,
+	// react to the messages of the caller, invite or mention the caller, or see
+	// when the caller is online. The caller neither receives nor lists the
+	// messages of the blocked user in any room.
+	//
+	// A block has these limits:
+	//
+	//   - The messages of the blocked user still count as unread, and as mentions
+	//     if they mention everyone. To clear the counts, call MarkRead with
+	//     Room.last_seq.
+	//   - Earlier reactions of the blocked user remain visible, and so do
+	//     reactions to the messages of others.
+	//   - A blocked moderator can still change the role of the caller, in a room
+	//     where the caller has or had a role.
+	//
+	// Callers: users.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_USER (NOT_FOUND).
+	//   - INVALID (INVALID_ARGUMENT) for the caller's own name.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller already blocks 1,000 users.
+	//
+	// Retry: safe.
 	BlockAccount(context.Context, *BlockAccountRequest) (*BlockAccountResponse, error)
 	// ListBlockedAccounts returns the names of all users whom the caller blocks,
 	// sorted.
@@ -730,16 +900,22 @@ type AccountServiceServer interface {
 	// Callers: users.
 	ListBlockedAccounts(context.Context, *ListBlockedAccountsRequest) (*ListBlockedAccountsResponse, error)
 	// ListSessions returns all sessions of the caller's account, oldest first.
-	// Logout can end each one.
+	// Logout can end each of these sessions.
 	//
-	// Callers: users. Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program
-	// authenticates the caller. It then manages the devices and their push tokens
-	// itself.
+	// Callers: users.
+	//
+	// Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates
+	// the caller. The host program then manages the sessions and their push
+	// tokens itself.
 	ListSessions(context.Context, *ListSessionsRequest) (*ListSessionsResponse, error)
 	// UpdateSession changes the fields of the caller's session that are set in
 	// the request.
 	//
-	// Callers: users. Reasons: HOST_ACCOUNTS as for ListSessions. Retry: safe.
+	// Callers: users.
+	//
+	// Reasons: HOST_ACCOUNTS as for ListSessions.
+	//
+	// Retry: safe.
 	UpdateSession(context.Context, *UpdateSessionRequest) (*UpdateSessionResponse, error)
 	mustEmbedUnimplementedAccountServiceServer()
 }

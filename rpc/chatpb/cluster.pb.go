@@ -135,8 +135,8 @@ type GetStatusResponse struct {
 	Ready bool `protobuf:"varint,6,opt,name=ready,proto3" json:"ready,omitempty"`
 	// A human-readable reason if ready is false.
 	Detail string `protobuf:"bytes,7,opt,name=detail,proto3" json:"detail,omitempty"`
-	// The servers of the latest raft configuration that the node knows. Only
-	// users get them.
+	// The servers of the latest raft configuration that the node knows. Empty
+	// unless the caller is a user.
 	Servers []*Server `protobuf:"bytes,8,rep,name=servers,proto3" json:"servers,omitempty"`
 	// Empty before the node belongs to a cluster.
 	ClusterId     string `protobuf:"bytes,9,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -321,17 +321,18 @@ func (x *GetSettingsResponse) GetSettings() *Settings {
 // limit.
 type Settings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The time for which authors can edit their messages. The default is 24
+	// How long after sending a message its author can edit it. The default is 24
 	// hours.
 	EditWindow *durationpb.Duration `protobuf:"bytes,1,opt,name=edit_window,json=editWindow,proto3" json:"edit_window,omitempty"`
-	// The time for which authors below MODERATOR can delete their messages. The
-	// default is 0.
+	// How long after sending a message its author can delete it. Moderators and
+	// owners have no such limit. The default is 0.
 	DeleteWindow *durationpb.Duration `protobuf:"bytes,2,opt,name=delete_window,json=deleteWindow,proto3" json:"delete_window,omitempty"`
-	// The lifetime of messages in rooms without Rules.retention. It is no upper
-	// limit: the owner of a room can choose a longer one. The host program sets
-	// the default.
+	// The age at which messages are removed, in rooms without a Rules.retention
+	// of their own. This is no upper limit: the owner of a room can choose a
+	// longer retention. The default is 0.
 	Retention *durationpb.Duration `protobuf:"bytes,3,opt,name=retention,proto3" json:"retention,omitempty"`
-	// Whether CreateGuest creates accounts. Existing guests do not depend on it.
+	// Whether CreateGuest creates accounts. Existing guests remain if it is
+	// turned off.
 	GuestsAllowed bool `protobuf:"varint,4,opt,name=guests_allowed,json=guestsAllowed,proto3" json:"guests_allowed,omitempty"`
 	// Whether Register is refused, so that only operators create accounts with
 	// passwords.
@@ -411,8 +412,8 @@ type Server struct {
 	Id      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Address string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	Voter   bool                   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
-	// Whether the server is up, according to gossip, which may be outdated by
-	// some seconds.
+	// Whether the server is up. The nodes learn this through gossip, so the value
+	// can be some seconds old.
 	Alive         bool `protobuf:"varint,4,opt,name=alive,proto3" json:"alive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

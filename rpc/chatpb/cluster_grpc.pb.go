@@ -29,9 +29,9 @@ const (
 //
 // ClusterService reports the state of the cluster.
 type ClusterServiceClient interface {
-	// GetStatus returns the state of the answering node and, to users, the
-	// servers of the cluster. Nodes that have no leader, are draining or have
-	// failed answer too. The call never waits for a newer state.
+	// GetStatus returns the state of the answering node. If the caller is a user,
+	// it also returns the servers of the cluster. A node answers even if it has
+	// no leader, is draining or has failed, and never waits for a newer state.
 	//
 	// Callers: everyone. See AccountService for the definition of users.
 	GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error)
@@ -76,9 +76,9 @@ func (c *clusterServiceClient) GetSettings(ctx context.Context, in *GetSettingsR
 //
 // ClusterService reports the state of the cluster.
 type ClusterServiceServer interface {
-	// GetStatus returns the state of the answering node and, to users, the
-	// servers of the cluster. Nodes that have no leader, are draining or have
-	// failed answer too. The call never waits for a newer state.
+	// GetStatus returns the state of the answering node. If the caller is a user,
+	// it also returns the servers of the cluster. A node answers even if it has
+	// no leader, is draining or has failed, and never waits for a newer state.
 	//
 	// Callers: everyone. See AccountService for the definition of users.
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)

@@ -77,8 +77,8 @@ type ConnectResponse struct {
 	// The index of the last log entry that the node has applied, for the metadata
 	// "chat-index" of later calls.
 	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
-	// The number of sends that may be without an outcome. Only set in the first
-	// frame.
+	// The maximum number of sends that may wait for their outcomes. Only set in
+	// the first frame.
 	MaxInFlight   uint32 `protobuf:"varint,3,opt,name=max_in_flight,json=maxInFlight,proto3" json:"max_in_flight,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -306,20 +306,21 @@ type SubscribeRequest struct {
 	// events.
 	Cursor string `protobuf:"bytes,1,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// The users whose presence the stream reports, at most 500. The first frame
-	// has the presence of each of them, as AccountService.BatchGetPresences
-	// returns it. Later frames have the changes, at most twice per second. A user
-	// without an account is found about a minute after its creation.
+	// has the presence of each of these users, as
+	// AccountService.BatchGetPresences returns it. Later frames have the changes,
+	// at most twice per second. If a user has no account yet, the stream notices
+	// the new account about a minute after its creation.
 	//
-	// For up to 15 seconds after the restart of a node, a stream with a cursor
-	// omits the users who appear offline, because they may be reconnecting, too.
-	// Keep the last presence until another one arrives.
+	// After the restart of a node, its users may still be reconnecting. So for up
+	// to 15 seconds, a stream with a cursor omits the users who appear offline.
+	// Keep the last presence of a user until a new presence arrives.
 	PresenceUsers []string `protobuf:"bytes,3,rep,name=presence_users,json=presenceUsers,proto3" json:"presence_users,omitempty"`
 	// The user does not look at this client at the moment, for example because
-	// its window is hidden. A user with any stream without away gets no push
-	// notifications on any device, so an app in the background must set it or end
-	// its stream.
+	// its window is hidden. As long as any stream of a user lacks away, the user
+	// is online and gets no push notifications on any device. So an app in the
+	// background must set away or end its stream.
 	Away bool `protobuf:"varint,4,opt,name=away,proto3" json:"away,omitempty"`
-	// The stream has the signals user_signal and read_marker.
+	// Adds the signals user_signal and read_marker to the stream.
 	RoomSignals   bool `protobuf:"varint,5,opt,name=room_signals,json=roomSignals,proto3" json:"room_signals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -390,9 +391,10 @@ type SubscribeResponse struct {
 	Events []*Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	// The position after the last event of this frame.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Set if the cursor of the request was too old. The events between it and the
-	// cursor of this frame are then missing. ListMessages and ListRooms return
-	// the current state. This version never sets it, because it keeps all events.
+	// Set if the cursor of the request was too old. The events between that
+	// cursor and the cursor of this frame are then missing. ListMessages and
+	// ListRooms return the current state. This version never sets the field,
+	// because it keeps all events.
 	Reset_ *Reset `protobuf:"bytes,3,opt,name=reset,proto3" json:"reset,omitempty"`
 	// The clock of the node. Only set in frames without events.
 	ServerTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=server_time,json=serverTime,proto3" json:"server_time,omitempty"`
@@ -563,10 +565,11 @@ type Signal_UserSignal struct {
 
 type Signal_ReadMarker struct {
 	// Another member has called MarkRead, in a room of up to 100 members or in
-	// one of its threads that the caller follows. It is omitted if one of the
-	// two users hides read markers, or blocks the other one. A new message
-	// moves the marker of its sender without a signal. RoomService.ListMembers
-	// returns the current markers, for example after a resumption.
+	// one of its threads that the caller follows. The signal is omitted if one
+	// of the two users hides read markers or blocks the other user. A new
+	// message moves the marker of its sender without a signal.
+	// RoomService.ListMembers returns the current markers, for example after a
+	// resumption.
 	ReadMarker *ReadMarker `protobuf:"bytes,3,opt,name=read_marker,json=readMarker,proto3,oneof"`
 }
 
@@ -653,7 +656,7 @@ type ReadMarker struct {
 	RoomId string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	User   string `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
 	// The user has read the messages up to this sequence number. Keep the highest
-	// one.
+	// number that has arrived.
 	Seq           uint64 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -715,8 +718,8 @@ type SendSignalRequest struct {
 	Target *Target                `protobuf:"bytes,1,opt,name=target,proto3" json:"target,omitempty"`
 	// "typing", or a name that the clients agree on: 1 to 32 of the characters
 	// a-z, 0-9, ".", "_" and "-". Clients send "typing" every 3 seconds while the
-	// user writes. They show it for 6 seconds, or until a message of the user
-	// arrives.
+	// user writes. Receivers show it for 6 seconds, or until a message of the
+	// user arrives.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// At most 1,024 bytes, which the cluster does not interpret.
 	Data          []byte `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
@@ -1036,9 +1039,9 @@ type Event_MessageChanged struct {
 
 type Event_RoomChanged struct {
 	// The name, the rules or other fields of a room of the caller have changed.
-	// Invited users do not receive it. If the room is deleted, they receive
-	// member_changed with NONE about a minute later; until then, GetRoom and
-	// JoinRoom fail with NO_SUCH_ROOM.
+	// Invited users do not receive this event. If the room is deleted, invited
+	// users receive member_changed with NONE about a minute later; until then,
+	// GetRoom and JoinRoom fail with NO_SUCH_ROOM.
 	RoomChanged *RoomChanged `protobuf:"bytes,10,opt,name=room_changed,json=roomChanged,proto3,oneof"`
 }
 
@@ -1052,7 +1055,8 @@ type Event_MemberChanged struct {
 
 type Event_SettingsChanged struct {
 	// The notification settings of the caller for a room have changed. For a
-	// thread, this includes that the caller has begun or stopped to follow it.
+	// thread, this includes that the caller has begun or stopped following the
+	// thread.
 	SettingsChanged *SettingsChanged `protobuf:"bytes,12,opt,name=settings_changed,json=settingsChanged,proto3,oneof"`
 }
 
@@ -1113,10 +1117,11 @@ type MessageChanged struct {
 	// own_reactions, unless user_reactions names the caller or the message is
 	// deleted.
 	Message *Message `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
-	// The current reactions of one user. A new event has the reactions of the
-	// user who has just added or removed one. A missed event, which arrives after
-	// a resumption, has the reactions of the caller, if the message has ever had
-	// a reaction and is not deleted.
+	// The current reactions of one user. Normally, this is the user who has just
+	// added or removed a reaction. An event that the client has missed and
+	// receives after a resumption can stand for the reactions of many users. It
+	// has the reactions of the caller instead, if the message has ever had a
+	// reaction and is not deleted.
 	UserReactions *UserReactions `protobuf:"bytes,2,opt,name=user_reactions,json=userReactions,proto3" json:"user_reactions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1168,9 +1173,9 @@ func (x *MessageChanged) GetUserReactions() *UserReactions {
 
 type RoomChanged struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Without the fields that belong to the caller: peer, read_seq, unread,
-	// unread_mentions, role, inviter, last_message and notification_settings.
-	// Keep their stored values.
+	// The current state of the room, without the fields that belong to the
+	// caller: peer, read_seq, unread, unread_mentions, role, inviter,
+	// last_message and notification_settings. Keep their stored values.
 	Room          *Room `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -32,9 +32,10 @@ const (
 // for messages to send. It also sends signals. AccountService documents the
 // rules for all methods.
 //
-// If a stream ends with DRAINING or NODE_REMOVED, the trailer metadata
-// "chat-servers" has the addresses of the servers of the cluster, as far as the
-// node knows them. Continue on one of them.
+// If a stream ends with DRAINING or NODE_REMOVED, the client may be unable to
+// ask this node for the others. So the trailer metadata "chat-servers" has the
+// addresses of the servers of the cluster, as far as the node knows them.
+// Continue on one of these servers.
 type EventServiceClient interface {
 	// Subscribe streams the events that concern the caller, in the order of the
 	// log. An event contains the changed object, such as a message or a member,
@@ -44,58 +45,67 @@ type EventServiceClient interface {
 	//   - Replace the stored object, but keep the fields that events lack; see
 	//     MessageChanged and RoomChanged.
 	//   - After each member_changed for the caller, discard the room and its
-	//     threads. Read them again if the role is INVITED or higher, also if it
-	//     is the same as before: the caller may have left and joined again. Do
-	//     the same for a thread after its settings_changed. These two events are
-	//     also the only notice of a new room or a newly followed thread.
-	//   - Call GetRoom if an event names an unknown room. A missed object is sent
-	//     at the position of its last change, so messages can precede the
-	//     membership.
-	//   - Objects have no versions. Hold back events while you read a list, and
-	//     apply them afterwards. Do not store the objects in the responses of
-	//     changes, which can be older than an event.
+	//     threads. Read them again if the role is INVITED or higher, even if the
+	//     role is the same as before: the caller may have left and joined again.
+	//     After a settings_changed for a thread, discard and read that thread in
+	//     the same way. These two events are also the only notice of a new room
+	//     or a newly followed thread.
+	//   - Call GetRoom if an event names an unknown room. After a resumption,
+	//     each object is sent at the position of its last change, so the messages
+	//     of a room can arrive before the event of the caller's membership.
+	//   - Objects have no versions, so a client cannot tell which of two copies
+	//     is newer. Hold back events while you read a list, and apply them
+	//     afterwards. Do not store the objects in the responses to changes,
+	//     because they can be older than an event.
 	//
 	// If the stream ends, the client can resume on any node with the last cursor
-	// that it has received. Cursors do not expire. The client then gets each new
-	// message once, and each other object that has changed since that position
-	// once, regardless of the number of changes. For a room that the caller has
-	// left, only the caller's own role is sent. For a room that the caller has
-	// left and joined again, only the events since then are sent. The same
-	// applies to a thread that the caller has stopped following.
+	// that it has received. Cursors do not expire. After resuming, the client
+	// gets each new message once, and each other object that has changed since
+	// that position once, regardless of the number of changes. For a room that
+	// the caller has left, the stream has only the caller's new role. For a room
+	// that the caller has left and joined again, it has only the events since the
+	// new join. The same applies to a thread that the caller has stopped
+	// following.
 	//
-	// The deletion of another account appears only as the end of its memberships,
-	// and not at all in a direct room. No event reports that Message.sender,
-	// Message.mentions and Room.peer have lost the name. In missed events, the
-	// name is empty; list the members again then.
+	// If another account is deleted, the stream reports only that the account has
+	// left its rooms, and reports nothing for a direct room. No event reports
+	// that the name has disappeared from Message.sender, Message.mentions and
+	// Room.peer. If the client receives such a member_changed only after a
+	// resumption, the name of the member is empty, so list the members again.
 	//
 	// The first frame arrives as soon as the node has reached the cursor of the
 	// request. It has a cursor, even if there are no events. A node that has sent
 	// nothing for 5 seconds sends a heartbeat, which is a frame without events. A
 	// client that receives no frame for 7 seconds should resume on another node.
-	// A client that reads slowly loses no changes, but they can be merged as
-	// after a resumption.
+	// A client that reads slowly loses no changes, but the node may merge the
+	// changes of an object, as after a resumption.
 	//
 	// The stream also has the signals that the request asks for, see Signal.
 	// While it is open, the caller is online or away, see Presence. To change a
 	// field of the request, end the stream and resume it with the last cursor. If
 	// that takes less than 2 seconds, the caller does not appear offline.
 	//
-	// Callers: users. Reasons:
+	// Callers: users.
+	//
+	// Reasons:
 	//
 	//   - BAD_CURSOR (INVALID_ARGUMENT): the cursor is malformed.
 	//   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another
 	//     cluster.
-	//   - LIMIT (RESOURCE_EXHAUSTED): the session already has 32 streams of this
-	//     method on this node, or the account has 64. The node may still count a
-	//     stream whose connection is broken, so retry when you resume.
-	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time.
-	//     Or for some seconds it has had no leader, lagged behind or failed to
-	//     call the leader; a new stream on such a node lasts 2 seconds, or longer
-	//     if it has thousands. Resume on another node.
+	//   - LIMIT (RESOURCE_EXHAUSTED): on this node, the session already has 32
+	//     streams of this method, or the account has 64. The node may still count
+	//     a stream whose connection is broken, so a client that resumes should
+	//     retry.
+	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time,
+	//     or it is stalled: for some seconds it has had no leader, lagged behind
+	//     or failed to call the leader. Resume on another node. All nodes may be
+	//     stalled, so a stalled node still serves a new stream for 2 seconds, or
+	//     longer if it has thousands of streams.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
-	//     stream. If the host program authenticates the caller, a logout ends the
-	//     streams of all devices with the code UNAVAILABLE instead. Resume then,
-	//     and the host program decides.
+	//     stream. If the host program authenticates the caller, only the host
+	//     program knows which client has logged out. So a logout ends all streams
+	//     of the user with the code UNAVAILABLE instead. Resume then, and the
+	//     host program accepts or refuses the new stream.
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the caller reads too slowly while the
 	//     node is busy. Resume.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT
@@ -104,23 +114,25 @@ type EventServiceClient interface {
 	Subscribe(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SubscribeResponse], error)
 	// Connect is a stream for clients that send many messages. The client sends
 	// messages without waiting for their outcomes. The node returns the outcomes
-	// in any order, and several of them in one frame. Each send has the same
-	// effect as MessageService.Send.
+	// in any order, and can put several outcomes into one frame. Each send has
+	// the same effect as MessageService.Send.
 	//
 	// The first frame of the node arrives at once and has max_in_flight, the
-	// number of sends that may be without an outcome. Further sends fail with
-	// OVERLOADED (RESOURCE_EXHAUSTED). The rates of AccountService apply in
-	// addition, and are lower by default. If the stream ends, sends without an
-	// outcome may have been done: repeat them with the same operation IDs on any
-	// node. The order of concurrent sends is not guaranteed.
+	// maximum number of sends that may wait for their outcomes. Further sends
+	// fail with OVERLOADED (RESOURCE_EXHAUSTED). The rates that AccountService
+	// describes apply in addition, and are lower by default.
+	//
+	// If the stream ends, the sends without an outcome may have taken effect.
+	// Repeat these sends with the same operation IDs on any node. Sends that wait
+	// at the same time may be stored in any order.
 	//
 	// Callers: users. The outcomes have the reasons of MessageService.Send. The
 	// stream itself has these reasons:
 	//
-	//   - LIMIT (RESOURCE_EXHAUSTED): the session already has 8 streams of this
-	//     method on this node, or the account has 64.
-	//   - INVALID (INVALID_ARGUMENT): a frame has more than 1,024 sends. None of
-	//     them was accepted.
+	//   - LIMIT (RESOURCE_EXHAUSTED): on this node, the session already has 8
+	//     streams of this method, or the account has 64.
+	//   - INVALID (INVALID_ARGUMENT): a frame has more than 1,024 sends. No send
+	//     of that frame was accepted.
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the client has continued to send, but
 	//     has not read any outcomes for a minute.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
@@ -134,14 +146,17 @@ type EventServiceClient interface {
 	Connect(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConnectRequest, ConnectResponse], error)
 	// SendSignal sends a short-lived notice, such as "typing", to the other
 	// members of a room who have a Subscribe stream with room_signals at this
-	// moment. For a thread, these are all members who can read it, also if they
-	// do not follow it. A block stops signals in both directions. Nobody receives
-	// the signal if the direct room or the thread does not exist yet.
+	// moment. The signal for a thread goes to all members who can read the
+	// thread, even if they do not follow it. A block stops signals in both
+	// directions. Nobody receives the signal if the direct room or the thread
+	// does not exist yet.
 	//
 	// The signal is not stored, and success does not mean that anybody has
 	// received it. A retry may deliver it twice. The call needs no leader.
 	//
-	// Callers: members who may send messages to the room. Reasons:
+	// Callers: members who may send messages to the room.
+	//
+	// Reasons:
 	//
 	//   - NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE, NOT_MEMBER, NOT_ALLOWED:
 	//     as for MessageService.Send.
@@ -210,9 +225,10 @@ func (c *eventServiceClient) SendSignal(ctx context.Context, in *SendSignalReque
 // for messages to send. It also sends signals. AccountService documents the
 // rules for all methods.
 //
-// If a stream ends with DRAINING or NODE_REMOVED, the trailer metadata
-// "chat-servers" has the addresses of the servers of the cluster, as far as the
-// node knows them. Continue on one of them.
+// If a stream ends with DRAINING or NODE_REMOVED, the client may be unable to
+// ask this node for the others. So the trailer metadata "chat-servers" has the
+// addresses of the servers of the cluster, as far as the node knows them.
+// Continue on one of these servers.
 type EventServiceServer interface {
 	// Subscribe streams the events that concern the caller, in the order of the
 	// log. An event contains the changed object, such as a message or a member,
@@ -222,58 +238,67 @@ type EventServiceServer interface {
 	//   - Replace the stored object, but keep the fields that events lack; see
 	//     MessageChanged and RoomChanged.
 	//   - After each member_changed for the caller, discard the room and its
-	//     threads. Read them again if the role is INVITED or higher, also if it
-	//     is the same as before: the caller may have left and joined again. Do
-	//     the same for a thread after its settings_changed. These two events are
-	//     also the only notice of a new room or a newly followed thread.
-	//   - Call GetRoom if an event names an unknown room. A missed object is sent
-	//     at the position of its last change, so messages can precede the
-	//     membership.
-	//   - Objects have no versions. Hold back events while you read a list, and
-	//     apply them afterwards. Do not store the objects in the responses of
-	//     changes, which can be older than an event.
+	//     threads. Read them again if the role is INVITED or higher, even if the
+	//     role is the same as before: the caller may have left and joined again.
+	//     After a settings_changed for a thread, discard and read that thread in
+	//     the same way. These two events are also the only notice of a new room
+	//     or a newly followed thread.
+	//   - Call GetRoom if an event names an unknown room. After a resumption,
+	//     each object is sent at the position of its last change, so the messages
+	//     of a room can arrive before the event of the caller's membership.
+	//   - Objects have no versions, so a client cannot tell which of two copies
+	//     is newer. Hold back events while you read a list, and apply them
+	//     afterwards. Do not store the objects in the responses to changes,
+	//     because they can be older than an event.
 	//
 	// If the stream ends, the client can resume on any node with the last cursor
-	// that it has received. Cursors do not expire. The client then gets each new
-	// message once, and each other object that has changed since that position
-	// once, regardless of the number of changes. For a room that the caller has
-	// left, only the caller's own role is sent. For a room that the caller has
-	// left and joined again, only the events since then are sent. The same
-	// applies to a thread that the caller has stopped following.
+	// that it has received. Cursors do not expire. After resuming, the client
+	// gets each new message once, and each other object that has changed since
+	// that position once, regardless of the number of changes. For a room that
+	// the caller has left, the stream has only the caller's new role. For a room
+	// that the caller has left and joined again, it has only the events since the
+	// new join. The same applies to a thread that the caller has stopped
+	// following.
 	//
-	// The deletion of another account appears only as the end of its memberships,
-	// and not at all in a direct room. No event reports that Message.sender,
-	// Message.mentions and Room.peer have lost the name. In missed events, the
-	// name is empty; list the members again then.
+	// If another account is deleted, the stream reports only that the account has
+	// left its rooms, and reports nothing for a direct room. No event reports
+	// that the name has disappeared from Message.sender, Message.mentions and
+	// Room.peer. If the client receives such a member_changed only after a
+	// resumption, the name of the member is empty, so list the members again.
 	//
 	// The first frame arrives as soon as the node has reached the cursor of the
 	// request. It has a cursor, even if there are no events. A node that has sent
 	// nothing for 5 seconds sends a heartbeat, which is a frame without events. A
 	// client that receives no frame for 7 seconds should resume on another node.
-	// A client that reads slowly loses no changes, but they can be merged as
-	// after a resumption.
+	// A client that reads slowly loses no changes, but the node may merge the
+	// changes of an object, as after a resumption.
 	//
 	// The stream also has the signals that the request asks for, see Signal.
 	// While it is open, the caller is online or away, see Presence. To change a
 	// field of the request, end the stream and resume it with the last cursor. If
 	// that takes less than 2 seconds, the caller does not appear offline.
 	//
-	// Callers: users. Reasons:
+	// Callers: users.
+	//
+	// Reasons:
 	//
 	//   - BAD_CURSOR (INVALID_ARGUMENT): the cursor is malformed.
 	//   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another
 	//     cluster.
-	//   - LIMIT (RESOURCE_EXHAUSTED): the session already has 32 streams of this
-	//     method on this node, or the account has 64. The node may still count a
-	//     stream whose connection is broken, so retry when you resume.
-	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time.
-	//     Or for some seconds it has had no leader, lagged behind or failed to
-	//     call the leader; a new stream on such a node lasts 2 seconds, or longer
-	//     if it has thousands. Resume on another node.
+	//   - LIMIT (RESOURCE_EXHAUSTED): on this node, the session already has 32
+	//     streams of this method, or the account has 64. The node may still count
+	//     a stream whose connection is broken, so a client that resumes should
+	//     retry.
+	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time,
+	//     or it is stalled: for some seconds it has had no leader, lagged behind
+	//     or failed to call the leader. Resume on another node. All nodes may be
+	//     stalled, so a stalled node still serves a new stream for 2 seconds, or
+	//     longer if it has thousands of streams.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
-	//     stream. If the host program authenticates the caller, a logout ends the
-	//     streams of all devices with the code UNAVAILABLE instead. Resume then,
-	//     and the host program decides.
+	//     stream. If the host program authenticates the caller, only the host
+	//     program knows which client has logged out. So a logout ends all streams
+	//     of the user with the code UNAVAILABLE instead. Resume then, and the
+	//     host program accepts or refuses the new stream.
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the caller reads too slowly while the
 	//     node is busy. Resume.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT
@@ -282,23 +307,25 @@ type EventServiceServer interface {
 	Subscribe(*SubscribeRequest, grpc.ServerStreamingServer[SubscribeResponse]) error
 	// Connect is a stream for clients that send many messages. The client sends
 	// messages without waiting for their outcomes. The node returns the outcomes
-	// in any order, and several of them in one frame. Each send has the same
-	// effect as MessageService.Send.
+	// in any order, and can put several outcomes into one frame. Each send has
+	// the same effect as MessageService.Send.
 	//
 	// The first frame of the node arrives at once and has max_in_flight, the
-	// number of sends that may be without an outcome. Further sends fail with
-	// OVERLOADED (RESOURCE_EXHAUSTED). The rates of AccountService apply in
-	// addition, and are lower by default. If the stream ends, sends without an
-	// outcome may have been done: repeat them with the same operation IDs on any
-	// node. The order of concurrent sends is not guaranteed.
+	// maximum number of sends that may wait for their outcomes. Further sends
+	// fail with OVERLOADED (RESOURCE_EXHAUSTED). The rates that AccountService
+	// describes apply in addition, and are lower by default.
+	//
+	// If the stream ends, the sends without an outcome may have taken effect.
+	// Repeat these sends with the same operation IDs on any node. Sends that wait
+	// at the same time may be stored in any order.
 	//
 	// Callers: users. The outcomes have the reasons of MessageService.Send. The
 	// stream itself has these reasons:
 	//
-	//   - LIMIT (RESOURCE_EXHAUSTED): the session already has 8 streams of this
-	//     method on this node, or the account has 64.
-	//   - INVALID (INVALID_ARGUMENT): a frame has more than 1,024 sends. None of
-	//     them was accepted.
+	//   - LIMIT (RESOURCE_EXHAUSTED): on this node, the session already has 8
+	//     streams of this method, or the account has 64.
+	//   - INVALID (INVALID_ARGUMENT): a frame has more than 1,024 sends. No send
+	//     of that frame was accepted.
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the client has continued to send, but
 	//     has not read any outcomes for a minute.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
@@ -312,14 +339,17 @@ type EventServiceServer interface {
 	Connect(grpc.BidiStreamingServer[ConnectRequest, ConnectResponse]) error
 	// SendSignal sends a short-lived notice, such as "typing", to the other
 	// members of a room who have a Subscribe stream with room_signals at this
-	// moment. For a thread, these are all members who can read it, also if they
-	// do not follow it. A block stops signals in both directions. Nobody receives
-	// the signal if the direct room or the thread does not exist yet.
+	// moment. The signal for a thread goes to all members who can read the
+	// thread, even if they do not follow it. A block stops signals in both
+	// directions. Nobody receives the signal if the direct room or the thread
+	// does not exist yet.
 	//
 	// The signal is not stored, and success does not mean that anybody has
 	// received it. A retry may deliver it twice. The call needs no leader.
 	//
-	// Callers: members who may send messages to the room. Reasons:
+	// Callers: members who may send messages to the room.
+	//
+	// Reasons:
 	//
 	//   - NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE, NOT_MEMBER, NOT_ALLOWED:
 	//     as for MessageService.Send.

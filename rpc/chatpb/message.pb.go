@@ -31,7 +31,8 @@ const (
 	MessageFilter_MESSAGE_FILTER_PINNED      MessageFilter = 1
 	// Messages with attachments.
 	MessageFilter_MESSAGE_FILTER_FILES MessageFilter = 2
-	// Messages that mention the caller, without those that mention everyone.
+	// Messages that mention the caller by name. A mention of everyone does not
+	// count.
 	MessageFilter_MESSAGE_FILTER_MENTIONS MessageFilter = 3
 )
 
@@ -149,7 +150,8 @@ type Message struct {
 	// Set for a deleted message, which has only room, number, sender, times and
 	// its thread.
 	DeleteTime *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=delete_time,json=deleteTime,proto3" json:"delete_time,omitempty"`
-	// The sequence number of the quoted message in the same room.
+	// The sequence number of the message in the same room that this message
+	// replies to, or 0.
 	ReplyTo uint64 `protobuf:"varint,9,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
 	// The names of the mentioned users.
 	Mentions         []string `protobuf:"bytes,10,rep,name=mentions,proto3" json:"mentions,omitempty"`
@@ -167,7 +169,7 @@ type Message struct {
 	// The room ID of the thread of this message. Empty if nobody has replied in a
 	// thread.
 	ThreadId string `protobuf:"bytes,18,opt,name=thread_id,json=threadId,proto3" json:"thread_id,omitempty"`
-	// The number of messages in the thread, without deleted ones.
+	// The number of messages in the thread that are not deleted.
 	ThreadReplies uint64 `protobuf:"varint,19,opt,name=thread_replies,json=threadReplies,proto3" json:"thread_replies,omitempty"`
 	// The time of the last message in the thread.
 	ThreadReplyTime *timestamppb.Timestamp `protobuf:"bytes,20,opt,name=thread_reply_time,json=threadReplyTime,proto3" json:"thread_reply_time,omitempty"`
@@ -398,7 +400,8 @@ func (x *MessageId) GetSeq() uint64 {
 	return 0
 }
 
-// Attachment refers to a file, which the cluster does not store.
+// Attachment refers to a file. The cluster stores only this reference, so the
+// client must upload the file elsewhere.
 type Attachment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 2,048 bytes.
@@ -687,9 +690,9 @@ type Target_User struct {
 
 type Target_ThreadRoot struct {
 	// The thread of this message, which the first reply creates; see
-	// ROOM_KIND_THREAD. The reason is NO_SUCH_MESSAGE if the message has
-	// expired, or is deleted and has no thread. It is INVALID for a message in
-	// a thread.
+	// ROOM_KIND_THREAD. A send fails with NO_SUCH_MESSAGE if the message has
+	// expired, or is deleted and has no thread. A message in a thread cannot
+	// have a thread of its own, so a send then fails with INVALID.
 	ThreadRoot *MessageId `protobuf:"bytes,3,opt,name=thread_root,json=threadRoot,proto3,oneof"`
 }
 
@@ -710,12 +713,14 @@ type SendRequest struct {
 	// to.
 	ReplyTo uint64 `protobuf:"varint,4,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
 	// The names of the users whom the message mentions, at most 50. The cluster
-	// does not extract them from the text. Users who do not exist, cannot read
-	// the room or block the caller are omitted. A malformed name is INVALID.
+	// does not extract them from the text. It drops the names of users who do not
+	// exist, cannot read the room or block the caller. A malformed name is
+	// INVALID.
 	Mentions []string `protobuf:"bytes,5,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	// Mention all members. Rules.mention_everyone says who may do this.
 	MentionsEveryone bool `protobuf:"varint,6,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
-	// The message does not count as unread, such as "a new build is available".
+	// Keeps the message from counting as unread, for notices such as "a new build
+	// is available".
 	Silent bool `protobuf:"varint,7,opt,name=silent,proto3" json:"silent,omitempty"`
 	// At most 10.
 	Attachments []*Attachment `protobuf:"bytes,8,rep,name=attachments,proto3" json:"attachments,omitempty"`
@@ -868,8 +873,8 @@ type Receipt struct {
 	RoomId     string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	Seq        uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	// Whether an earlier call with the same operation ID sent the message. This
-	// is the receipt of that call.
+	// Whether an earlier call with the same operation ID sent the message. If so,
+	// the other fields describe the message of that call.
 	Duplicate     bool `protobuf:"varint,4,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -936,7 +941,8 @@ func (x *Receipt) GetDuplicate() bool {
 type ListMessagesRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Target *Target                `protobuf:"bytes,1,opt,name=target,proto3" json:"target,omitempty"`
-	// See ListAccountsRequest. A page also has at most 1 MiB of text.
+	// See ListAccountsRequest for page_size and page_token. A page also ends
+	// after 1 MiB of text.
 	PageSize  int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	Order     Order  `protobuf:"varint,4,opt,name=order,proto3,enum=chat.v1.Order" json:"order,omitempty"`
@@ -1035,7 +1041,8 @@ type ListMessagesResponse struct {
 	// follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// The messages to which messages of this page reply, if they are not on the
-	// page themselves. At most 1 MiB of text, so that some may be missing.
+	// page themselves. This list has at most 1 MiB of text, so some quoted
+	// messages may be missing.
 	QuotedMessages []*Message `protobuf:"bytes,3,rep,name=quoted_messages,json=quotedMessages,proto3" json:"quoted_messages,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1191,12 +1198,12 @@ func (x *BatchGetMessagesResponse) GetMessages() []*Message {
 
 type SearchMessagesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A room with its threads, or one thread. Not set for all rooms of the
-	// caller.
+	// Restricts the search to a room with its threads, or to one thread. If it is
+	// not set, the search covers all rooms of the caller.
 	Target *Target `protobuf:"bytes,1,opt,name=target,proto3" json:"target,omitempty"`
 	// Up to 16 terms, separated by spaces, and at most 256 bytes. Each term must
-	// occur in the text or in the name of an attachment. Empty for all messages.
-	// Punctuation alone is INVALID.
+	// occur in the text or in the name of an attachment. If there is no term, all
+	// messages match. Punctuation alone is INVALID.
 	//
 	// The search compares whole words and ignores case, but not accents: `cafe`
 	// finds "Cafe!", but neither "cafes" nor "café". A word consists of letters
@@ -1208,9 +1215,9 @@ type SearchMessagesRequest struct {
 	// The name of the sender. Empty for all senders. A name without an account
 	// has no results.
 	Sender string `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`
-	// Only messages with this create_time or a later one.
+	// Only messages whose create_time is this time or later.
 	StartTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
-	// Only messages with an earlier create_time.
+	// Only messages whose create_time is before this time.
 	EndTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	// See ListAccountsRequest. A page also ends after 1 MiB of text.
 	PageSize int32 `protobuf:"varint,6,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
@@ -1302,11 +1309,11 @@ func (x *SearchMessagesRequest) GetPageToken() string {
 
 type SearchMessagesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A reply in a thread has the room_id of the thread. RoomService.GetRoom
-	// returns its root message.
+	// A reply in a thread has the room_id of the thread. RoomService.GetRoom for
+	// that ID names the root message in Room.thread_root.
 	Messages []*Message `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
-	// Only the last page has none. A page may be short or empty although more
-	// pages follow.
+	// The page_token of the next page. Empty only on the last page. A page may be
+	// short or empty although more pages follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1367,8 +1374,9 @@ type UpdateMessageRequest struct {
 	MentionsEveryone bool                   `protobuf:"varint,6,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
 	Attachments      []*Attachment          `protobuf:"bytes,7,rep,name=attachments,proto3" json:"attachments,omitempty"`
 	Data             string                 `protobuf:"bytes,8,opt,name=data,proto3" json:"data,omitempty"`
-	// The revision that the caller has seen. If it is set, an edit of another
-	// revision fails.
+	// The revision that the caller has seen. It keeps the call from overwriting a
+	// concurrent edit: if it is set and the message has another revision, the
+	// call fails with REVISION_CHANGED.
 	Revision      *uint32 `protobuf:"varint,9,opt,name=revision,proto3,oneof" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1613,10 +1621,10 @@ type ReactRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	Seq         uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
-	// An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster
-	// normalizes it (NFC, without variation selectors, spaces and control
-	// characters), so that each emoji has one key. A key that is then empty is
-	// INVALID.
+	// An emoji, or another text such as ":shipit:". 1 to 32 bytes. One emoji can
+	// have several encodings, so the cluster normalizes the key: it converts the
+	// key to NFC, and removes variation selectors, spaces and control characters.
+	// A key that is then empty is INVALID.
 	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
 	Remove        bool   `protobuf:"varint,5,opt,name=remove,proto3" json:"remove,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2165,9 +2173,11 @@ func (*ReportMessageResponse) Descriptor() ([]byte, []int) {
 	return file_chat_v1_message_proto_rawDescGZIP(), []int{28}
 }
 
-// Report is a complaint about a message. The cluster keeps it for 30 days. Its
-// copies of messages remain when the messages are edited, deleted or expire.
-// The erasure of an account removes the text of this account.
+// Report is a complaint about a message. The cluster keeps it for 30 days.
+//
+// An author could otherwise remove the evidence, so a report has copies of the
+// messages. The copies remain when the messages are edited, deleted or expire.
+// Only the erasure of an account removes what that account has written.
 type Report struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -2177,9 +2187,9 @@ type Report struct {
 	// The message as it was at the time of the report, without mentions and
 	// reactions.
 	Message *Message `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
-	// Up to five messages before it and five after it, oldest first, as far as
-	// the rules of the room let the reporter read them. Their content is only the
-	// first 1,024 bytes of the text.
+	// Up to five messages before the reported message and five after it, oldest
+	// first, as far as the rules of the room let the reporter read them. Of their
+	// content, only the first 1,024 bytes of the text are copied.
 	Context       []*Message `protobuf:"bytes,5,rep,name=context,proto3" json:"context,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -46,99 +46,153 @@ type MessageServiceClient interface {
 	// to the direct room with that user, and creates the room if necessary. It
 	// returns after a majority of the voting nodes has the message on disk.
 	//
-	// Callers: members of the room whose role the rules allow to send, or all
-	// users if the target is a user. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-	// NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
-	// NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
-	// deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN
-	// (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room has a slow
-	// mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller
-	// or accepts no new contacts. Retry: safe.
-	Send(ctx context.Context, in *SendRequest, opts ...grpc.CallOption) (*SendResponse, error)
-	// ListMessages lists the messages of a room, except those that the caller has
-	// hidden and those of blocked users. It returns no messages for a user with
-	// whom the caller has no direct room, and for a message without a thread.
+	// Callers: members of the room with the role in Rules.send. If the target is
+	// a user, all users; but a guest cannot create a direct room.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND)
-	// for Target.thread_root.
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED).
+	//   - NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
+	//     deleted.
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) for reply_to or Target.thread_root.
+	//   - SLOW_DOWN (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room
+	//     has a slow mode.
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller or
+	//     accepts no new contacts.
+	//
+	// Retry: safe.
+	Send(ctx context.Context, in *SendRequest, opts ...grpc.CallOption) (*SendResponse, error)
+	// ListMessages lists the messages of a room. It omits the messages that the
+	// caller has hidden, and the messages of users whom the caller blocks. If the
+	// target is a direct room or a thread that does not exist yet, the list is
+	// empty.
+	//
+	// Callers: members of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
+	//     (NOT_FOUND).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
 	ListMessages(ctx context.Context, in *ListMessagesRequest, opts ...grpc.CallOption) (*ListMessagesResponse, error)
 	// BatchGetMessages returns messages of a room in their current state. It
-	// omits those that do not exist, are hidden or cannot be read by the caller.
+	// omits messages that do not exist, that the caller has hidden, or that the
+	// caller cannot read.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED).
+	// Callers: members of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	BatchGetMessages(ctx context.Context, in *BatchGetMessagesRequest, opts ...grpc.CallOption) (*BatchGetMessagesResponse, error)
 	// SearchMessages finds the messages that meet all conditions of the request,
 	// in one room or in all rooms of the caller, with their threads. It reads the
-	// current messages, so it reflects edits at once. It omits the same messages
-	// as ListMessages, and deleted ones.
+	// current messages, so it reflects edits at once. It omits deleted messages,
+	// and the messages that ListMessages omits.
 	//
 	// The newest message is first. The replies in a thread are sorted at the
-	// place of their root message, or last if the root has expired. They can
-	// appear twice if it expires between two pages. If the caller has ever had
-	// more than 2,000 rooms, each 2,000 of them are sorted separately.
+	// place of their root message, or last if the root has expired. So these
+	// replies can appear twice if the root expires between two pages. If the
+	// caller has ever had more than 2,000 rooms, the search goes through them in
+	// groups of 2,000, and sorts the results of each group separately.
 	//
 	// A call does a limited amount of work, so many pages in a row can be empty.
-	// A node runs one search or export of an account at a time, and further calls
-	// wait.
+	// For each account, a node runs only one search or export at a time, and
+	// further calls wait.
 	//
-	// Callers: users; with a target, members of the room. Reasons: as for
-	// ListMessages.
+	// Callers: users; with a target, members of the room.
+	//
+	// Reasons: as for ListMessages.
 	SearchMessages(ctx context.Context, in *SearchMessagesRequest, opts ...grpc.CallOption) (*SearchMessagesResponse, error)
 	// UpdateMessage replaces the content of a message of the caller: text,
 	// mentions, attachments and data.
 	//
-	// Callers: the sender, while the rules allow the caller to send. Reasons:
-	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-	// message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a
-	// new message), REVISION_CHANGED (ABORTED) if the request has another
-	// revision than the message, NOT_ACCEPTED (PERMISSION_DENIED) in a direct
-	// room whose other user blocks the caller. Retry: safe.
-	UpdateMessage(ctx context.Context, in *UpdateMessageRequest, opts ...grpc.CallOption) (*UpdateMessageResponse, error)
-	// DeleteMessages deletes messages for all members. Only their number, sender
-	// and times remain. It has no effect on messages that are deleted already. If
-	// it fails for one message, it deletes none.
+	// Callers: the sender, while the rules allow the caller to send.
 	//
-	// Callers: the sender of the messages, and moderators of the room. Reasons:
-	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND), TOO_LATE
-	// (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
-	// operator). Retry: safe.
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window. Send a new
+	//     message instead.
+	//   - REVISION_CHANGED (ABORTED) if the revision in the request differs from
+	//     the revision of the message.
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
+	//     blocks the caller.
+	//
+	// Retry: safe.
+	UpdateMessage(ctx context.Context, in *UpdateMessageRequest, opts ...grpc.CallOption) (*UpdateMessageResponse, error)
+	// DeleteMessages deletes messages for all members. Only the number, sender,
+	// times and thread of each message remain. The call has no effect on messages
+	// that are already deleted. If one message cannot be deleted, the call
+	// deletes none.
+	//
+	// Callers: the sender of the messages, and moderators of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+	//   - TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window. Ask a
+	//     moderator or an operator.
+	//
+	// Retry: safe.
 	DeleteMessages(ctx context.Context, in *DeleteMessagesRequest, opts ...grpc.CallOption) (*DeleteMessagesResponse, error)
-	// React adds a reaction of the caller to a message, or removes it. Adding it
-	// again has no effect.
+	// React adds a reaction of the caller to a message, or removes the reaction.
+	// Adding the same reaction again has no effect.
 	//
 	// Callers: members of the room, unless Rules.react names another role.
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a
-	// deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32 different
-	// reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a
-	// new reaction if the sender blocks the caller. Retry: safe.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the message already has 32 different
+	//     reactions or 8 reactions of the caller.
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
+	//     blocks the caller, and for a new reaction if the sender of the message
+	//     blocks the caller.
+	//
+	// Retry: safe.
 	React(ctx context.Context, in *ReactRequest, opts ...grpc.CallOption) (*ReactResponse, error)
 	// ListReactions lists the users who reacted to a message, oldest account
 	// first.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+	// Callers: members of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NO_SUCH_MESSAGE (NOT_FOUND).
 	ListReactions(ctx context.Context, in *ListReactionsRequest, opts ...grpc.CallOption) (*ListReactionsResponse, error)
 	// PinMessage pins a message for all members, or removes the pin. ListMessages
 	// lists the pinned messages.
 	//
-	// Callers: moderators, or the role that Rules.pin names; both users of a
-	// direct room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-	// (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the
-	// room has 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
-	PinMessage(ctx context.Context, in *PinMessageRequest, opts ...grpc.CallOption) (*PinMessageResponse, error)
-	// SaveMessage saves a message for the caller, on all devices, or removes it
-	// from the saved ones. There is no event, so other devices must list the
-	// saved messages again.
+	// Callers: members with the role in Rules.pin, by default moderators. In a
+	// direct room, both users.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-	// message, LIMIT (RESOURCE_EXHAUSTED) if the caller has 1,000 saved messages.
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the room already has 100 pinned messages.
+	//   - NOT_ACCEPTED as for Send.
+	//
+	// Retry: safe.
+	PinMessage(ctx context.Context, in *PinMessageRequest, opts ...grpc.CallOption) (*PinMessageResponse, error)
+	// SaveMessage adds a message to the caller's private list of saved messages,
+	// or removes it from that list. No event reports the change, so the other
+	// sessions of the caller must list the saved messages again.
+	//
+	// Callers: members of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller already has 1,000 saved
+	//     messages.
+	//
 	// Retry: safe.
 	SaveMessage(ctx context.Context, in *SaveMessageRequest, opts ...grpc.CallOption) (*SaveMessageResponse, error)
 	// ListSavedMessages lists the messages that the caller has saved and can
@@ -147,27 +201,40 @@ type MessageServiceClient interface {
 	// Callers: users.
 	ListSavedMessages(ctx context.Context, in *ListSavedMessagesRequest, opts ...grpc.CallOption) (*ListSavedMessagesResponse, error)
 	// ReportMessage sends a complaint about a message to the operators and the
-	// host program, with a copy of the message and of those around it; see
+	// host program, with a copy of the message and of the messages around it; see
 	// Report. The sender is not informed. The caller can also report a message
 	// after hiding it, or after blocking its sender.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-	// message, LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+	// Callers: members of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+	//
 	// Retry: safe.
 	ReportMessage(ctx context.Context, in *ReportMessageRequest, opts ...grpc.CallOption) (*ReportMessageResponse, error)
-	// HideMessages hides messages from the caller, on all devices. Other members
+	// HideMessages hides messages from the caller, in all sessions. Other members
 	// still see them.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
+	// Callers: members of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NO_SUCH_MESSAGE (NOT_FOUND).
+	//
+	// Retry: safe.
 	HideMessages(ctx context.Context, in *HideMessagesRequest, opts ...grpc.CallOption) (*HideMessagesResponse, error)
 	// MarkRead moves the read marker of the caller forward. It never moves the
 	// marker back. It also clears NotificationSettings.marked_unread. In a
 	// thread, only followers have a marker.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
+	// Callers: members of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NO_SUCH_MESSAGE (NOT_FOUND).
+	//
+	// Retry: safe.
 	MarkRead(ctx context.Context, in *MarkReadRequest, opts ...grpc.CallOption) (*MarkReadResponse, error)
 }
 
@@ -330,99 +397,153 @@ type MessageServiceServer interface {
 	// to the direct room with that user, and creates the room if necessary. It
 	// returns after a majority of the voting nodes has the message on disk.
 	//
-	// Callers: members of the room whose role the rules allow to send, or all
-	// users if the target is a user. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-	// NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
-	// NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
-	// deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN
-	// (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room has a slow
-	// mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller
-	// or accepts no new contacts. Retry: safe.
-	Send(context.Context, *SendRequest) (*SendResponse, error)
-	// ListMessages lists the messages of a room, except those that the caller has
-	// hidden and those of blocked users. It returns no messages for a user with
-	// whom the caller has no direct room, and for a message without a thread.
+	// Callers: members of the room with the role in Rules.send. If the target is
+	// a user, all users; but a guest cannot create a direct room.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND)
-	// for Target.thread_root.
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED).
+	//   - NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
+	//     deleted.
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) for reply_to or Target.thread_root.
+	//   - SLOW_DOWN (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room
+	//     has a slow mode.
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller or
+	//     accepts no new contacts.
+	//
+	// Retry: safe.
+	Send(context.Context, *SendRequest) (*SendResponse, error)
+	// ListMessages lists the messages of a room. It omits the messages that the
+	// caller has hidden, and the messages of users whom the caller blocks. If the
+	// target is a direct room or a thread that does not exist yet, the list is
+	// empty.
+	//
+	// Callers: members of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
+	//     (NOT_FOUND).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
 	ListMessages(context.Context, *ListMessagesRequest) (*ListMessagesResponse, error)
 	// BatchGetMessages returns messages of a room in their current state. It
-	// omits those that do not exist, are hidden or cannot be read by the caller.
+	// omits messages that do not exist, that the caller has hidden, or that the
+	// caller cannot read.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED).
+	// Callers: members of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	BatchGetMessages(context.Context, *BatchGetMessagesRequest) (*BatchGetMessagesResponse, error)
 	// SearchMessages finds the messages that meet all conditions of the request,
 	// in one room or in all rooms of the caller, with their threads. It reads the
-	// current messages, so it reflects edits at once. It omits the same messages
-	// as ListMessages, and deleted ones.
+	// current messages, so it reflects edits at once. It omits deleted messages,
+	// and the messages that ListMessages omits.
 	//
 	// The newest message is first. The replies in a thread are sorted at the
-	// place of their root message, or last if the root has expired. They can
-	// appear twice if it expires between two pages. If the caller has ever had
-	// more than 2,000 rooms, each 2,000 of them are sorted separately.
+	// place of their root message, or last if the root has expired. So these
+	// replies can appear twice if the root expires between two pages. If the
+	// caller has ever had more than 2,000 rooms, the search goes through them in
+	// groups of 2,000, and sorts the results of each group separately.
 	//
 	// A call does a limited amount of work, so many pages in a row can be empty.
-	// A node runs one search or export of an account at a time, and further calls
-	// wait.
+	// For each account, a node runs only one search or export at a time, and
+	// further calls wait.
 	//
-	// Callers: users; with a target, members of the room. Reasons: as for
-	// ListMessages.
+	// Callers: users; with a target, members of the room.
+	//
+	// Reasons: as for ListMessages.
 	SearchMessages(context.Context, *SearchMessagesRequest) (*SearchMessagesResponse, error)
 	// UpdateMessage replaces the content of a message of the caller: text,
 	// mentions, attachments and data.
 	//
-	// Callers: the sender, while the rules allow the caller to send. Reasons:
-	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-	// message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a
-	// new message), REVISION_CHANGED (ABORTED) if the request has another
-	// revision than the message, NOT_ACCEPTED (PERMISSION_DENIED) in a direct
-	// room whose other user blocks the caller. Retry: safe.
-	UpdateMessage(context.Context, *UpdateMessageRequest) (*UpdateMessageResponse, error)
-	// DeleteMessages deletes messages for all members. Only their number, sender
-	// and times remain. It has no effect on messages that are deleted already. If
-	// it fails for one message, it deletes none.
+	// Callers: the sender, while the rules allow the caller to send.
 	//
-	// Callers: the sender of the messages, and moderators of the room. Reasons:
-	// NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND), TOO_LATE
-	// (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
-	// operator). Retry: safe.
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window. Send a new
+	//     message instead.
+	//   - REVISION_CHANGED (ABORTED) if the revision in the request differs from
+	//     the revision of the message.
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
+	//     blocks the caller.
+	//
+	// Retry: safe.
+	UpdateMessage(context.Context, *UpdateMessageRequest) (*UpdateMessageResponse, error)
+	// DeleteMessages deletes messages for all members. Only the number, sender,
+	// times and thread of each message remain. The call has no effect on messages
+	// that are already deleted. If one message cannot be deleted, the call
+	// deletes none.
+	//
+	// Callers: the sender of the messages, and moderators of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+	//   - TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window. Ask a
+	//     moderator or an operator.
+	//
+	// Retry: safe.
 	DeleteMessages(context.Context, *DeleteMessagesRequest) (*DeleteMessagesResponse, error)
-	// React adds a reaction of the caller to a message, or removes it. Adding it
-	// again has no effect.
+	// React adds a reaction of the caller to a message, or removes the reaction.
+	// Adding the same reaction again has no effect.
 	//
 	// Callers: members of the room, unless Rules.react names another role.
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a
-	// deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32 different
-	// reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a
-	// new reaction if the sender blocks the caller. Retry: safe.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the message already has 32 different
+	//     reactions or 8 reactions of the caller.
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
+	//     blocks the caller, and for a new reaction if the sender of the message
+	//     blocks the caller.
+	//
+	// Retry: safe.
 	React(context.Context, *ReactRequest) (*ReactResponse, error)
 	// ListReactions lists the users who reacted to a message, oldest account
 	// first.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+	// Callers: members of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NO_SUCH_MESSAGE (NOT_FOUND).
 	ListReactions(context.Context, *ListReactionsRequest) (*ListReactionsResponse, error)
 	// PinMessage pins a message for all members, or removes the pin. ListMessages
 	// lists the pinned messages.
 	//
-	// Callers: moderators, or the role that Rules.pin names; both users of a
-	// direct room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-	// (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the
-	// room has 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
-	PinMessage(context.Context, *PinMessageRequest) (*PinMessageResponse, error)
-	// SaveMessage saves a message for the caller, on all devices, or removes it
-	// from the saved ones. There is no event, so other devices must list the
-	// saved messages again.
+	// Callers: members with the role in Rules.pin, by default moderators. In a
+	// direct room, both users.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-	// message, LIMIT (RESOURCE_EXHAUSTED) if the caller has 1,000 saved messages.
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the room already has 100 pinned messages.
+	//   - NOT_ACCEPTED as for Send.
+	//
+	// Retry: safe.
+	PinMessage(context.Context, *PinMessageRequest) (*PinMessageResponse, error)
+	// SaveMessage adds a message to the caller's private list of saved messages,
+	// or removes it from that list. No event reports the change, so the other
+	// sessions of the caller must list the saved messages again.
+	//
+	// Callers: members of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller already has 1,000 saved
+	//     messages.
+	//
 	// Retry: safe.
 	SaveMessage(context.Context, *SaveMessageRequest) (*SaveMessageResponse, error)
 	// ListSavedMessages lists the messages that the caller has saved and can
@@ -431,27 +552,40 @@ type MessageServiceServer interface {
 	// Callers: users.
 	ListSavedMessages(context.Context, *ListSavedMessagesRequest) (*ListSavedMessagesResponse, error)
 	// ReportMessage sends a complaint about a message to the operators and the
-	// host program, with a copy of the message and of those around it; see
+	// host program, with a copy of the message and of the messages around it; see
 	// Report. The sender is not informed. The caller can also report a message
 	// after hiding it, or after blocking its sender.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-	// message, LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+	// Callers: members of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+	//
 	// Retry: safe.
 	ReportMessage(context.Context, *ReportMessageRequest) (*ReportMessageResponse, error)
-	// HideMessages hides messages from the caller, on all devices. Other members
+	// HideMessages hides messages from the caller, in all sessions. Other members
 	// still see them.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
+	// Callers: members of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NO_SUCH_MESSAGE (NOT_FOUND).
+	//
+	// Retry: safe.
 	HideMessages(context.Context, *HideMessagesRequest) (*HideMessagesResponse, error)
 	// MarkRead moves the read marker of the caller forward. It never moves the
 	// marker back. It also clears NotificationSettings.marked_unread. In a
 	// thread, only followers have a marker.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
+	// Callers: members of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NO_SUCH_MESSAGE (NOT_FOUND).
+	//
+	// Retry: safe.
 	MarkRead(context.Context, *MarkReadRequest) (*MarkReadResponse, error)
 	mustEmbedUnimplementedMessageServiceServer()
 }

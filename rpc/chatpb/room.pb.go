@@ -27,15 +27,16 @@ const (
 type NotificationLevel int32
 
 const (
-	// ALL in threads and in rooms of up to 100 members, and MENTIONS in larger
-	// rooms.
+	// The default. It acts like ALL in threads and in rooms of up to 100 members,
+	// and like MENTIONS in larger rooms.
 	NotificationLevel_NOTIFICATION_LEVEL_UNSPECIFIED NotificationLevel = 0
-	// All messages except silent ones. In rooms of more than 1,000 members, it
-	// means MENTIONS.
+	// All messages that are not silent. In rooms of more than 1,000 members, it
+	// acts like MENTIONS.
 	NotificationLevel_NOTIFICATION_LEVEL_ALL NotificationLevel = 1
 	// Messages that mention the user or everyone.
 	NotificationLevel_NOTIFICATION_LEVEL_MENTIONS NotificationLevel = 2
-	// No message. In a thread, the user does not follow it.
+	// No message. For a thread, it means that the user does not follow the
+	// thread.
 	NotificationLevel_NOTIFICATION_LEVEL_NONE NotificationLevel = 3
 )
 
@@ -94,21 +95,26 @@ const (
 	// The users who accept an invitation. For all others, the room does not
 	// exist.
 	RoomKind_ROOM_KIND_PRIVATE RoomKind = 3
-	// The replies to one message of another room, the parent. A thread has its
-	// own sequence numbers, read markers and counts. The members, roles and rules
-	// of the parent apply, and methods for them fail with NO_SUCH_ROOM for the
-	// thread itself.
+	// A room for the replies to one message, the root, in another room, the
+	// parent. A thread has its own sequence numbers, read markers and unread
+	// counts, and shares the members, roles and rules of the parent. Methods that
+	// concern members, roles or rules fail with NO_SUCH_ROOM for the ID of a
+	// thread.
 	//
 	// All members can read a thread, but only its followers receive its events
 	// and have unread messages. The author of the root message, the authors of
 	// replies and mentioned members follow automatically, and a mention makes a
 	// former follower follow again. The caller follows a thread unless its
-	// notification level is NONE. A user stops following a thread after beginning
-	// to follow 1,000 others. Threads that a user follows only because of other
-	// users count separately, until the user replies, calls MarkRead or changes
-	// their settings. The threads of a room end for a user together with the
-	// membership, without events of their own, and continue if the user joins
-	// again.
+	// notification level is NONE.
+	//
+	// A user stops following a thread after beginning to follow 1,000 newer
+	// threads. Other users must not be able to displace the threads that a user
+	// has chosen. So threads that a user follows only because of other users have
+	// a separate limit of 1,000, until the user replies, calls MarkRead or
+	// changes the settings of the thread.
+	//
+	// A user who leaves the parent loses its threads, without an event for each
+	// thread. The user follows these threads again after joining again.
 	RoomKind_ROOM_KIND_THREAD RoomKind = 4
 )
 
@@ -175,12 +181,12 @@ const (
 	MemberRole_MEMBER_ROLE_MEMBER MemberRole = 5
 	// Can change the room, and the roles of users below MODERATOR.
 	MemberRole_MEMBER_ROLE_MODERATOR MemberRole = 6
-	// Can change the rules and all roles. A room has one owner, except direct
-	// rooms and those whose owner has left no members but guests. JoinRoom
-	// describes how these rooms get an owner.
+	// Can change the rules and all roles. A room has one owner. The exceptions
+	// are direct rooms, and rooms in which only guests or nobody remained when
+	// the owner left. JoinRoom describes how the latter get a new owner.
 	MemberRole_MEMBER_ROLE_OWNER MemberRole = 7
-	// Only for Rules: nobody can do this, except that the owner can always update
-	// the room.
+	// Only for Rules, where it forbids an action for everybody. The owner can
+	// still always update the room.
 	MemberRole_MEMBER_ROLE_NOBODY MemberRole = 8
 )
 
@@ -259,13 +265,15 @@ type Room struct {
 	// read. Joining the room or sending a message moves the marker to the last
 	// message.
 	ReadSeq uint64 `protobuf:"varint,8,opt,name=read_seq,json=readSeq,proto3" json:"read_seq,omitempty"`
-	// The number of unread messages, without messages that are silent, deleted or
-	// hidden by the caller. At most 1,000 silent or deleted messages, and 1,000
-	// hidden ones, are subtracted.
+	// The number of messages after read_seq. Messages that are silent, deleted or
+	// hidden by the caller do not count. The node subtracts at most 1,000 silent
+	// or deleted messages and 1,000 hidden messages, so beyond that the number is
+	// too high.
 	//
-	// No event has the counts. A client counts the messages above read_seq in the
-	// same way, or calls GetRoom if it lacks some of them, such as those of
-	// blocked users. A message of the caller moves read_seq without marker_moved.
+	// No event has the counts, so a client counts the messages after read_seq in
+	// the same way. If the client lacks some of these messages, such as the
+	// messages of blocked users, it calls GetRoom. A message of the caller moves
+	// read_seq without the event marker_moved.
 	Unread uint64 `protobuf:"varint,9,opt,name=unread,proto3" json:"unread,omitempty"`
 	// What the room is about.
 	Topic     string `protobuf:"bytes,10,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -273,9 +281,9 @@ type Room struct {
 	// Custom data, which the cluster stores and does not interpret.
 	Data  string `protobuf:"bytes,12,opt,name=data,proto3" json:"data,omitempty"`
 	Rules *Rules `protobuf:"bytes,14,opt,name=rules,proto3" json:"rules,omitempty"`
-	// The sequence number of the oldest message, if older ones have expired. It
-	// is last_seq + 1 if no message is left. The event room_changed reports each
-	// expiry. Clients should discard older messages.
+	// The sequence number of the oldest message that has not expired. It is 0 if
+	// no message has expired, and last_seq + 1 if no message is left. The event
+	// room_changed reports each expiry. Clients should discard older messages.
 	FirstSeq uint64 `protobuf:"varint,15,opt,name=first_seq,json=firstSeq,proto3" json:"first_seq,omitempty"`
 	// Only set in an event, for a room that was deleted or a thread whose last
 	// message has expired.
@@ -284,16 +292,15 @@ type Room struct {
 	Role MemberRole `protobuf:"varint,18,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
 	// The number of unread messages that mention the caller or everyone.
 	UnreadMentions uint64 `protobuf:"varint,19,opt,name=unread_mentions,json=unreadMentions,proto3" json:"unread_mentions,omitempty"`
-	// The name for display, such as "Support Team". Empty if name is also the
-	// name for display.
+	// The name for display, such as "Support Team". If it is empty, show name.
 	DisplayName string `protobuf:"bytes,21,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	// The newest message that the caller can read. It may be deleted. Not set if
-	// there is none, if the last 100 messages or 128 KiB are hidden or from
-	// blocked users, and in events.
+	// The newest message that the caller can read. It may be a deleted message.
+	// Not set in events, if the room has no message, and if the last 100 messages
+	// or 128 KiB are all hidden or from blocked users.
 	LastMessage *Message `protobuf:"bytes,22,opt,name=last_message,json=lastMessage,proto3" json:"last_message,omitempty"`
-	// The user who sent the open invitation. Only set if role is INVITED. If this
-	// user has left a private room, the room has only its ID, kind, name and
-	// creation time, and lists no members.
+	// The user who sent the open invitation. Only set if role is INVITED. If the
+	// inviter has left a private room, the invitation gives no access: the room
+	// then has only its ID, kind, name and creation time, and lists no members.
 	Inviter string `protobuf:"bytes,23,opt,name=inviter,proto3" json:"inviter,omitempty"`
 	// The message to which a thread belongs.
 	ThreadRoot *MessageId `protobuf:"bytes,16,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
@@ -489,8 +496,8 @@ func (x *Room) GetNotificationSettings() *NotificationSettings {
 }
 
 // NotificationSettings determine which messages of a room notify one user. They
-// change no count. A thread has settings of its own: those of its room do not
-// apply to it.
+// do not change the unread counts. A thread has settings of its own, and does
+// not inherit the settings of its room.
 type NotificationSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Level NotificationLevel      `protobuf:"varint,1,opt,name=level,proto3,enum=chat.v1.NotificationLevel" json:"level,omitempty"`
@@ -584,16 +591,21 @@ type Rules struct {
 	// The minimum time between two messages of a member below MODERATOR, in the
 	// room and its threads together. At most 6 hours.
 	SlowMode *durationpb.Duration `protobuf:"bytes,7,opt,name=slow_mode,json=slowMode,proto3" json:"slow_mode,omitempty"`
-	// Members cannot read the messages from before they last joined, or the
-	// threads of these messages. A change applies to the existing members, too,
-	// in both directions; clients then list the messages again. So a member who
+	// Members cannot read the messages that were sent before they last joined, or
+	// the threads of these messages.
+	//
+	// Turning the rule on or off also affects the existing members, so clients
+	// should then list the messages again. It also means that a member who
 	// inherits the room can reveal its history.
 	HideHistory bool `protobuf:"varint,8,opt,name=hide_history,json=hideHistory,proto3" json:"hide_history,omitempty"`
-	// The lifetime of messages, at least one minute. 0 to keep them forever, and
-	// unset for Settings.retention. It can be longer than Settings.retention,
-	// unless the host program refuses that. Messages are removed at most a minute
-	// later, or a sixtieth of the lifetime if that is longer. Millions of
-	// messages or threads that expire at once delay this by some minutes.
+	// The age at which messages are removed, at least one minute. 0 keeps
+	// messages forever. If the field is not set, Settings.retention applies. The
+	// value can be longer than Settings.retention, unless the host program
+	// refuses that.
+	//
+	// The removal can be late by a minute, or by a sixtieth of the retention if
+	// that is longer. If millions of messages or threads expire at once, it takes
+	// some minutes more.
 	Retention *durationpb.Duration `protobuf:"bytes,9,opt,name=retention,proto3" json:"retention,omitempty"`
 	// Send messages to the threads of the room. The default is the same role as
 	// for send.
@@ -1045,8 +1057,9 @@ func (x *GetRoomResponse) GetRoom() *Room {
 	return nil
 }
 
-// UpdateRoomRequest has the limits of CreateRoomRequest. An empty string
-// deletes a field, except name.
+// UpdateRoomRequest has new values for a room, with the limits of
+// CreateRoomRequest. A field that is not set does not change. An empty string
+// deletes the value, but the name cannot be empty.
 type UpdateRoomRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -1955,7 +1968,8 @@ func (x *ListMembersResponse) GetNextPageToken() string {
 
 type ListThreadsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// It may be empty with only_followed, for the threads of all rooms.
+	// The room whose threads are listed. With only_followed, it may be empty to
+	// list the threads of all rooms.
 	RoomId        string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	PageSize      int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -2185,9 +2199,10 @@ type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty if the account is deleted.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The read marker of the member, see Room. It is 0 if it is hidden, see
-	// Privacy, or if the member blocks the caller or is deleted. A hidden marker
-	// is also 0 in the entry of the caller; use Room.read_seq.
+	// The read marker of the member; see Room.read_seq. It is 0 if Privacy hides
+	// the marker, if the member blocks the caller, or if the account is deleted.
+	// A caller who hides read markers also gets 0 in the caller's own entry, and
+	// finds that marker in Room.read_seq.
 	ReadSeq       uint64     `protobuf:"varint,2,opt,name=read_seq,json=readSeq,proto3" json:"read_seq,omitempty"`
 	Role          MemberRole `protobuf:"varint,3,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
 	unknownFields protoimpl.UnknownFields

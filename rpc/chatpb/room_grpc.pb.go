@@ -46,77 +46,110 @@ const (
 type RoomServiceClient interface {
 	// OpenDirectRoom returns the direct room of the caller and another user, and
 	// creates it if necessary. Each pair of users has one direct room, which they
-	// cannot leave. Both have the role MEMBER, so neither can mention everyone. A
-	// user can also open a direct room with the own name.
+	// cannot leave. Both have the role MEMBER, so neither can mention everyone.
+	// Users can also open a direct room with themselves.
 	//
-	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED
-	// (PERMISSION_DENIED) if the room does not exist yet, and the user blocks the
-	// caller or accepts no new contacts. Retry: safe.
+	// Callers: users; a guest can only open a direct room that exists.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_USER (NOT_FOUND).
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) if the room does not exist yet, and
+	//     the user blocks the caller or accepts no new contacts.
+	//
+	// Retry: safe.
 	OpenDirectRoom(ctx context.Context, in *OpenDirectRoomRequest, opts ...grpc.CallOption) (*OpenDirectRoomResponse, error)
 	// CreateRoom creates a public or private room, and makes the caller its
-	// owner. The rules for the name are those of AccountService.Register.
+	// owner. The name has the same canonical form, length and reserved words as
+	// the name of an account; see AccountService.Register.
 	//
-	// Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room,
-	// LIMIT (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000
-	// rooms, without direct rooms, RATE_LIMITED by default after 100 rooms per
-	// day. Retry: safe.
+	// Callers: users, except guests.
+	//
+	// Reasons:
+	//
+	//   - NAME_TAKEN (ALREADY_EXISTS) for a public room.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
+	//     public and private rooms.
+	//   - RATE_LIMITED by default after 100 rooms per day.
+	//
+	// Retry: safe.
 	CreateRoom(ctx context.Context, in *CreateRoomRequest, opts ...grpc.CallOption) (*CreateRoomResponse, error)
 	// GetRoom returns a room of the caller, one of its threads, or a room to
 	// which the caller is invited.
 	//
-	// Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM
-	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-	GetRoom(ctx context.Context, in *GetRoomRequest, opts ...grpc.CallOption) (*GetRoomResponse, error)
-	// UpdateRoom changes the fields that are set in the request.
+	// Callers: members of the room, and invited users.
 	//
-	// Callers: moderators, or the role that Rules.update names. Only the owner
-	// can change the rules. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
-	// (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	GetRoom(ctx context.Context, in *GetRoomRequest, opts ...grpc.CallOption) (*GetRoomResponse, error)
+	// UpdateRoom changes the fields of a room that are set in the request.
+	//
+	// Callers: the owner, and members with the role in Rules.update, by default
+	// moderators. Only the owner can change the rules.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
+	// NAME_TAKEN (ALREADY_EXISTS).
+	//
+	// Retry: safe.
 	UpdateRoom(ctx context.Context, in *UpdateRoomRequest, opts ...grpc.CallOption) (*UpdateRoomResponse, error)
 	// DeleteRoom deletes a room for all members. No user can read it afterwards,
 	// and its name becomes available again.
 	//
-	// Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
-	// (FAILED_PRECONDITION). Retry: safe.
+	// Callers: the owner.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION).
+	//
+	// Retry: safe.
 	DeleteRoom(ctx context.Context, in *DeleteRoomRequest, opts ...grpc.CallOption) (*DeleteRoomResponse, error)
 	// JoinRoom makes the caller a member of a public room, or accepts the
 	// invitation to a room. It has no effect if the caller is already a member.
-	// If the room has no owner, the caller becomes it, unless it is a guest or
-	// the room has messages and Rules.hide_history. Only an operator can give
-	// such a room an owner.
 	//
-	// Without a public directory (see AccountService.ListAccounts), a room ID is
-	// accepted only if the caller was invited to the room or has been a member.
-	// Other public rooms can be joined by name.
+	// If the room has no owner, the caller becomes the owner, with two
+	// exceptions. A guest never becomes the owner. And nobody does if the room
+	// has messages and Rules.hide_history, because the owner could reveal these
+	// messages. Only an operator can give such a room an owner.
 	//
-	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED
-	// (PERMISSION_DENIED) for a banned user, and if the caller needs an
-	// invitation and has none from a current member, LIMIT as for CreateRoom.
+	// Room IDs are easy to guess. So without a public directory (see
+	// AccountService.ListAccounts), the call accepts a room ID only if the caller
+	// was invited to the room or has been a member. Join other public rooms by
+	// name.
+	//
+	// Callers: users.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND).
+	//   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and if the caller
+	//     needs an invitation and has none from a current member.
+	//   - LIMIT as for CreateRoom.
+	//
 	// Retry: safe.
 	JoinRoom(ctx context.Context, in *JoinRoomRequest, opts ...grpc.CallOption) (*JoinRoomResponse, error)
 	// LeaveRoom ends the membership of the caller in a room, or declines an
 	// invitation. Afterwards, the caller receives no events of the room.
 	//
 	// If the owner leaves, the moderator with the oldest account becomes the
-	// owner or, without moderators, the member with the oldest account. Readers,
-	// disabled accounts, and bots that are not moderators come last. A guest
-	// never inherits a room. A private room without members is deleted.
+	// owner. If the room has no moderator, the member with the oldest account
+	// does. Readers, disabled accounts, and bots that are not moderators are
+	// chosen only if nobody else is left. A guest never inherits a room. A
+	// private room is deleted when its last member leaves.
 	//
-	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION) because users cannot
-	// leave direct rooms. Retry: safe.
+	// Callers: users.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	//   - DIRECT_ROOM (FAILED_PRECONDITION) because users cannot leave direct
+	//     rooms.
+	//
+	// Retry: safe.
 	LeaveRoom(ctx context.Context, in *LeaveRoomRequest, opts ...grpc.CallOption) (*LeaveRoomResponse, error)
 	// SetRole sets the role of a user in a room:
 	//
 	//   - INVITED invites a user who is not a member. The user accepts with
 	//     JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
-	//     The role MEMBER may invite, unless Rules.invite names another role. An
-	//     invitation gives access only while the inviter is a member; after that,
-	//     another member can repeat it. A user has at most 100 open invitations.
-	//     At this limit, the inviter with the most open invitations loses the
-	//     oldest.
+	//     Members with the role in Rules.invite may invite, but guests may not.
 	//   - NONE removes a member, withdraws an invitation or ends a ban. An
 	//     inviter below MODERATOR cannot withdraw an invitation.
 	//   - BANNED removes a user, who then cannot join or be invited.
@@ -127,19 +160,32 @@ type RoomServiceClient interface {
 	//
 	// Moderators can set the roles up to MEMBER for users whose role is below
 	// MODERATOR. The owner can set all roles. Members can lower their own role,
-	// even to BANNED. The owner can only leave with NONE, and must otherwise name
-	// another owner first.
+	// even to BANNED. The owner is the exception: the owner can leave with NONE,
+	// but must name another owner before taking any other role.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
-	// (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also if the new role
-	// is for members and the user is not a member, NOT_ACCEPTED as for
-	// OpenDirectRoom, for an invitation and for the ban of a user who never had a
-	// role in the room. Retry: safe.
+	// An invitation gives access only while the inviter is a member. If the
+	// inviter leaves, another member can repeat the invitation. A user has at
+	// most 100 open invitations. At this limit, a new invitation replaces the
+	// oldest invitation from the inviter who has the most, so that nobody can
+	// displace the invitations of others.
+	//
+	// Callers: members of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
+	//     (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+	//   - NOT_ALLOWED (PERMISSION_DENIED) also if the new role is READER or
+	//     higher and the user is not a member.
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) if the user blocks the caller or
+	//     accepts no new contacts. This applies to an invitation, and to the ban
+	//     of a user who never had a role in the room.
+	//
+	// Retry: safe.
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
 	// ListRooms lists the rooms of the caller with their unread counts and last
-	// messages, oldest room first. Rooms to which the caller is invited are in
-	// the list, too, and threads are not.
+	// messages, oldest room first. The list includes the rooms to which the
+	// caller is invited, but no threads.
 	//
 	// Callers: users.
 	ListRooms(ctx context.Context, in *ListRoomsRequest, opts ...grpc.CallOption) (*ListRoomsResponse, error)
@@ -153,21 +199,28 @@ type RoomServiceClient interface {
 	//
 	// Callers: members of the room, who can also list the invited and the banned
 	// users. Invited users can list only the owner and the moderators, and must
-	// set role to OWNER or MODERATOR. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-	// NOT_MEMBER (PERMISSION_DENIED).
-	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
-	// ListThreads lists the threads of a room, or those that the caller follows,
-	// oldest first.
+	// set role to OWNER or MODERATOR.
 	//
-	// Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM
-	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
+	// ListThreads lists the threads of a room, in the order of their root
+	// messages. With only_followed, it lists the threads that the caller follows,
+	// oldest thread first.
+	//
+	// Callers: members of the room.
+	//
+	// Reasons without only_followed: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED).
 	ListThreads(ctx context.Context, in *ListThreadsRequest, opts ...grpc.CallOption) (*ListThreadsResponse, error)
 	// UpdateNotificationSettings replaces the settings of the caller for a room,
-	// on all devices. For a thread, the caller stops following it with the level
-	// NONE, and follows it with any other level.
+	// in all sessions. For a thread, the level NONE makes the caller stop
+	// following the thread, and any other level makes the caller follow it.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED). Retry: safe.
+	// Callers: members of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	//
+	// Retry: safe.
 	UpdateNotificationSettings(ctx context.Context, in *UpdateNotificationSettingsRequest, opts ...grpc.CallOption) (*UpdateNotificationSettingsResponse, error)
 }
 
@@ -321,77 +374,110 @@ func (c *roomServiceClient) UpdateNotificationSettings(ctx context.Context, in *
 type RoomServiceServer interface {
 	// OpenDirectRoom returns the direct room of the caller and another user, and
 	// creates it if necessary. Each pair of users has one direct room, which they
-	// cannot leave. Both have the role MEMBER, so neither can mention everyone. A
-	// user can also open a direct room with the own name.
+	// cannot leave. Both have the role MEMBER, so neither can mention everyone.
+	// Users can also open a direct room with themselves.
 	//
-	// Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED
-	// (PERMISSION_DENIED) if the room does not exist yet, and the user blocks the
-	// caller or accepts no new contacts. Retry: safe.
+	// Callers: users; a guest can only open a direct room that exists.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_USER (NOT_FOUND).
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) if the room does not exist yet, and
+	//     the user blocks the caller or accepts no new contacts.
+	//
+	// Retry: safe.
 	OpenDirectRoom(context.Context, *OpenDirectRoomRequest) (*OpenDirectRoomResponse, error)
 	// CreateRoom creates a public or private room, and makes the caller its
-	// owner. The rules for the name are those of AccountService.Register.
+	// owner. The name has the same canonical form, length and reserved words as
+	// the name of an account; see AccountService.Register.
 	//
-	// Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room,
-	// LIMIT (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000
-	// rooms, without direct rooms, RATE_LIMITED by default after 100 rooms per
-	// day. Retry: safe.
+	// Callers: users, except guests.
+	//
+	// Reasons:
+	//
+	//   - NAME_TAKEN (ALREADY_EXISTS) for a public room.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
+	//     public and private rooms.
+	//   - RATE_LIMITED by default after 100 rooms per day.
+	//
+	// Retry: safe.
 	CreateRoom(context.Context, *CreateRoomRequest) (*CreateRoomResponse, error)
 	// GetRoom returns a room of the caller, one of its threads, or a room to
 	// which the caller is invited.
 	//
-	// Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM
-	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-	GetRoom(context.Context, *GetRoomRequest) (*GetRoomResponse, error)
-	// UpdateRoom changes the fields that are set in the request.
+	// Callers: members of the room, and invited users.
 	//
-	// Callers: moderators, or the role that Rules.update names. Only the owner
-	// can change the rules. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
-	// (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	GetRoom(context.Context, *GetRoomRequest) (*GetRoomResponse, error)
+	// UpdateRoom changes the fields of a room that are set in the request.
+	//
+	// Callers: the owner, and members with the role in Rules.update, by default
+	// moderators. Only the owner can change the rules.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
+	// NAME_TAKEN (ALREADY_EXISTS).
+	//
+	// Retry: safe.
 	UpdateRoom(context.Context, *UpdateRoomRequest) (*UpdateRoomResponse, error)
 	// DeleteRoom deletes a room for all members. No user can read it afterwards,
 	// and its name becomes available again.
 	//
-	// Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
-	// (FAILED_PRECONDITION). Retry: safe.
+	// Callers: the owner.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION).
+	//
+	// Retry: safe.
 	DeleteRoom(context.Context, *DeleteRoomRequest) (*DeleteRoomResponse, error)
 	// JoinRoom makes the caller a member of a public room, or accepts the
 	// invitation to a room. It has no effect if the caller is already a member.
-	// If the room has no owner, the caller becomes it, unless it is a guest or
-	// the room has messages and Rules.hide_history. Only an operator can give
-	// such a room an owner.
 	//
-	// Without a public directory (see AccountService.ListAccounts), a room ID is
-	// accepted only if the caller was invited to the room or has been a member.
-	// Other public rooms can be joined by name.
+	// If the room has no owner, the caller becomes the owner, with two
+	// exceptions. A guest never becomes the owner. And nobody does if the room
+	// has messages and Rules.hide_history, because the owner could reveal these
+	// messages. Only an operator can give such a room an owner.
 	//
-	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED
-	// (PERMISSION_DENIED) for a banned user, and if the caller needs an
-	// invitation and has none from a current member, LIMIT as for CreateRoom.
+	// Room IDs are easy to guess. So without a public directory (see
+	// AccountService.ListAccounts), the call accepts a room ID only if the caller
+	// was invited to the room or has been a member. Join other public rooms by
+	// name.
+	//
+	// Callers: users.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND).
+	//   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and if the caller
+	//     needs an invitation and has none from a current member.
+	//   - LIMIT as for CreateRoom.
+	//
 	// Retry: safe.
 	JoinRoom(context.Context, *JoinRoomRequest) (*JoinRoomResponse, error)
 	// LeaveRoom ends the membership of the caller in a room, or declines an
 	// invitation. Afterwards, the caller receives no events of the room.
 	//
 	// If the owner leaves, the moderator with the oldest account becomes the
-	// owner or, without moderators, the member with the oldest account. Readers,
-	// disabled accounts, and bots that are not moderators come last. A guest
-	// never inherits a room. A private room without members is deleted.
+	// owner. If the room has no moderator, the member with the oldest account
+	// does. Readers, disabled accounts, and bots that are not moderators are
+	// chosen only if nobody else is left. A guest never inherits a room. A
+	// private room is deleted when its last member leaves.
 	//
-	// Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION) because users cannot
-	// leave direct rooms. Retry: safe.
+	// Callers: users.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	//   - DIRECT_ROOM (FAILED_PRECONDITION) because users cannot leave direct
+	//     rooms.
+	//
+	// Retry: safe.
 	LeaveRoom(context.Context, *LeaveRoomRequest) (*LeaveRoomResponse, error)
 	// SetRole sets the role of a user in a room:
 	//
 	//   - INVITED invites a user who is not a member. The user accepts with
 	//     JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
-	//     The role MEMBER may invite, unless Rules.invite names another role. An
-	//     invitation gives access only while the inviter is a member; after that,
-	//     another member can repeat it. A user has at most 100 open invitations.
-	//     At this limit, the inviter with the most open invitations loses the
-	//     oldest.
+	//     Members with the role in Rules.invite may invite, but guests may not.
 	//   - NONE removes a member, withdraws an invitation or ends a ban. An
 	//     inviter below MODERATOR cannot withdraw an invitation.
 	//   - BANNED removes a user, who then cannot join or be invited.
@@ -402,19 +488,32 @@ type RoomServiceServer interface {
 	//
 	// Moderators can set the roles up to MEMBER for users whose role is below
 	// MODERATOR. The owner can set all roles. Members can lower their own role,
-	// even to BANNED. The owner can only leave with NONE, and must otherwise name
-	// another owner first.
+	// even to BANNED. The owner is the exception: the owner can leave with NONE,
+	// but must name another owner before taking any other role.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
-	// (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also if the new role
-	// is for members and the user is not a member, NOT_ACCEPTED as for
-	// OpenDirectRoom, for an invitation and for the ban of a user who never had a
-	// role in the room. Retry: safe.
+	// An invitation gives access only while the inviter is a member. If the
+	// inviter leaves, another member can repeat the invitation. A user has at
+	// most 100 open invitations. At this limit, a new invitation replaces the
+	// oldest invitation from the inviter who has the most, so that nobody can
+	// displace the invitations of others.
+	//
+	// Callers: members of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
+	//     (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+	//   - NOT_ALLOWED (PERMISSION_DENIED) also if the new role is READER or
+	//     higher and the user is not a member.
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) if the user blocks the caller or
+	//     accepts no new contacts. This applies to an invitation, and to the ban
+	//     of a user who never had a role in the room.
+	//
+	// Retry: safe.
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)
 	// ListRooms lists the rooms of the caller with their unread counts and last
-	// messages, oldest room first. Rooms to which the caller is invited are in
-	// the list, too, and threads are not.
+	// messages, oldest room first. The list includes the rooms to which the
+	// caller is invited, but no threads.
 	//
 	// Callers: users.
 	ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error)
@@ -428,21 +527,28 @@ type RoomServiceServer interface {
 	//
 	// Callers: members of the room, who can also list the invited and the banned
 	// users. Invited users can list only the owner and the moderators, and must
-	// set role to OWNER or MODERATOR. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-	// NOT_MEMBER (PERMISSION_DENIED).
-	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
-	// ListThreads lists the threads of a room, or those that the caller follows,
-	// oldest first.
+	// set role to OWNER or MODERATOR.
 	//
-	// Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM
-	// (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
+	// ListThreads lists the threads of a room, in the order of their root
+	// messages. With only_followed, it lists the threads that the caller follows,
+	// oldest thread first.
+	//
+	// Callers: members of the room.
+	//
+	// Reasons without only_followed: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+	// (PERMISSION_DENIED).
 	ListThreads(context.Context, *ListThreadsRequest) (*ListThreadsResponse, error)
 	// UpdateNotificationSettings replaces the settings of the caller for a room,
-	// on all devices. For a thread, the caller stops following it with the level
-	// NONE, and follows it with any other level.
+	// in all sessions. For a thread, the level NONE makes the caller stop
+	// following the thread, and any other level makes the caller follow it.
 	//
-	// Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-	// (PERMISSION_DENIED). Retry: safe.
+	// Callers: members of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+	//
+	// Retry: safe.
 	UpdateNotificationSettings(context.Context, *UpdateNotificationSettingsRequest) (*UpdateNotificationSettingsResponse, error)
 	mustEmbedUnimplementedRoomServiceServer()
 }

@@ -28,26 +28,31 @@ tags:
       AccountService manages accounts and sessions.
 
       The rest of this comment applies to all services of chat.v1. Clients can send
-      each call to any node.
+      each call to any node. The host program is the program that embeds the nodes.
 
       First steps: A new client knows only the addresses in its configuration, so
-      it should have those of several nodes. After Login, GetStatus returns all
-      servers. The client then calls EventService.Subscribe, waits for the first
+      it should have the addresses of several nodes. After Login, GetStatus returns
+      all servers.
+
+      A client that lists first and subscribes afterwards would miss the changes in
+      between. So the client calls EventService.Subscribe, waits for the first
       frame, and only then lists its rooms and messages, on the same node or with
-      "chat-consistency: linearizable". In this order, it misses no change. It can
-      get a message twice, in a list and as an event, with the same room_id and
-      seq.
+      "chat-consistency: linearizable". It can then get a message twice, in a list
+      and as an event, and recognizes the duplicate by room_id and seq.
 
-      Callers: Most methods are for users. A user is a caller with a session, whose
-      token from Login is in the metadata "authorization: Bearer TOKEN", or a
-      caller whom the host program authenticates by its own means. A session ends
-      90 days after its login, except that of a guest or a bot. It also ends
-      through Logout, DeleteAccount, a ChangePassword in another session, an
-      operator, or when 32 newer sessions exist.
+      Users: Most methods are for users. A user is a caller who sends the token
+      from Login in the metadata "authorization: Bearer TOKEN", or a caller whom
+      the host program authenticates by its own means.
 
-      If the host program authenticates with cookies, another tab can change the
-      caller. The optional metadata "chat-user" has the percent-encoded name that
-      the client expects. A call of another user then fails with UNAUTHENTICATED.
+      A session ends 90 days after its login, unless it belongs to a guest or a
+      bot. It also ends through Logout, DeleteAccount or a ChangePassword in
+      another session, when an operator ends it, and when the account has 32 newer
+      sessions.
+
+      If the host program authenticates with cookies, a login in one tab of a
+      browser changes the caller of all other tabs. To notice that, a client sends
+      the percent-encoded name of the user that it expects in the optional metadata
+      "chat-user". A call as another user then fails with UNAUTHENTICATED.
 
       Changes: A method that changes data returns after a majority of the voting
       nodes has the change on disk and the answering node has applied it. Give each
@@ -60,35 +65,42 @@ tags:
       the call has ended the session of the caller, a repetition fails with
       UNAUTHENTICATED. Calls that only read can always be repeated.
 
-      Visibility: If the caller cannot see the result of a change, for example
-      because of a ban or a block, the room in the response has only its ID, and
-      the message is not set. The host program can hide rooms and accounts from
-      lists and streams (Options.Authorizer in Go), so a page can be short or empty
-      although more pages follow.
+      Visibility: The caller may be unable to see the result of its own change, for
+      example because of a ban or a block. The room in the response then has only
+      its ID, and the message in the response is not set. The host program can also
+      hide rooms and accounts from lists and streams (Options.Authorizer in Go), so
+      a page can be short or empty although more pages follow.
 
-      Strings: Only names, reactions and the text of messages are checked for
-      control characters. Escape all strings for display.
+      Strings: The cluster checks only names, reactions and the text of messages
+      for control characters. Clients must escape all strings for display.
 
       Rates: By default, an account can send 250 messages at once and then 50 per
-      second, with 256 KiB per second. Other changes that users see count as
-      messages. It can create 100 rooms per day, including direct rooms. The host
-      program can set other rates.
+      second, with at most 256 KiB per second. Other changes that users see count
+      as messages. An account can create 100 rooms per day, including direct rooms.
+      The host program can set other rates.
 
       Consistency: By default, a call reads the state of the answering node, which
-      may be old. The metadata "chat-index" makes the node wait until it has
-      applied this log index. To see its own changes on all nodes, a client sends
-      the largest "chat-index" that it has received in response headers. With
-      "chat-consistency: linearizable", a call sees everything that any node has
-      acknowledged before. With "chat-consistency: local", the node ignores
-      "chat-index". If the node has to wait for more than ten seconds, the call
-      fails with NO_LEADER.
+      may lag behind the leader. Metadata asks for a newer state:
 
-      Errors: The status has a google.rpc.ErrorInfo with the domain "chat" and a
-      reason. Over gRPC, it is in the details of the google.rpc.Status in the
-      trailer "grpc-status-details-bin". In JSON, it is in "details", whose field
-      "debug" has the decoded form. Decide by the reason, because several reasons
-      share a code. Each method lists its own reasons. The following ones are
-      possible for all methods:
+        - "chat-index: N" makes the node wait until it has applied the log entry N.
+          To see its own changes on all nodes, a client sends the largest
+          "chat-index" that it has received in a response header.
+        - "chat-consistency: linearizable" makes the call see everything that any
+          node has acknowledged before.
+        - "chat-consistency: local" makes the node ignore "chat-index".
+
+      If the node has to wait for more than ten seconds, the call fails with
+      NO_LEADER.
+
+      Errors: The status of a failed call has a google.rpc.ErrorInfo with the
+      domain "chat" and a reason. Over gRPC, the ErrorInfo is in the details of the
+      google.rpc.Status in the trailer "grpc-status-details-bin". In JSON, it is in
+      "details", whose field "debug" has the decoded form.
+
+      Decide by the reason, because several reasons share a status code. These
+      comments write the code in parentheses after the reason. "Not done" means
+      that the call had no effect. Each method lists its own reasons, and the
+      following reasons are possible for all methods:
 
         - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its
           documented range, or a string is not UTF-8.
@@ -96,10 +108,10 @@ tags:
           Log in again.
         - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the
           caller does not allow the call, or the host program refuses it. The
-          message has the reason of the host program.
+          message of the status then has the explanation of the host program.
         - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the
-          account of the caller. This ends its sessions, so a caller with a token
-          gets UNAUTHENTICATED instead.
+          account of the caller. Disabling an account ends its sessions, so a
+          caller with a token gets UNAUTHENTICATED instead.
         - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another
           node.
         - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was
@@ -117,13 +129,15 @@ tags:
         - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry
           with the same operation ID.
         - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for
-          another operation.
+          another operation. Use a new ID for each operation.
         - OPERATION_TOO_OLD (FAILED_PRECONDITION): the operation ID is more than 24
-          hours old. An earlier call with it may have been done.
+          hours old. An earlier call with this ID may have taken effect, so read
+          the current state first.
         - OPERATION_FROM_FUTURE (FAILED_PRECONDITION): the operation ID is more
-          than five minutes ahead of the clock of the cluster.
+          than five minutes ahead of the clock of the cluster. Correct the clock of
+          the client.
         - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version,
-          which does not support the call.
+          which does not support the call. Retry after all nodes are upgraded.
         - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
           full. After an earlier attempt with an unknown outcome, the outcome
           remains unknown.
@@ -136,9 +150,9 @@ tags:
         - HOST_REFUSED (the code of the host program): an interceptor or another
           function of the host program has refused the call with a status of its
           own. After an earlier attempt with an unknown outcome, the outcome
-          remains unknown. The refusal of a stream interceptor of gRPC lacks this
-          reason; a unary call then shows whether the host program refuses the
-          caller.
+          remains unknown. The refusal of a gRPC stream interceptor lacks this
+          reason. To find out whether such a refusal comes from the host program,
+          make a unary call.
 
       An error without such an ErrorInfo comes from gRPC or a proxy, or is a
       temporary error of the host program. Its code says nothing about what the
@@ -149,8 +163,8 @@ tags:
       options.
 
       Connections: Behind a TCP load balancer, all nodes have one address. "Another
-      node" then means a new connection. Open one if a call gets no answer, or if
-      calls have failed for a second.
+      node" then means a new connection. Open a new connection if a call gets no
+      answer, or if calls have failed for a second.
   - name: MessageService
     description: |-
       MessageService sends and reads messages. AccountService documents the rules
@@ -170,9 +184,10 @@ tags:
       for messages to send. It also sends signals. AccountService documents the
       rules for all methods.
 
-      If a stream ends with DRAINING or NODE_REMOVED, the trailer metadata
-      "chat-servers" has the addresses of the servers of the cluster, as far as the
-      node knows them. Continue on one of them.
+      If a stream ends with DRAINING or NODE_REMOVED, the client may be unable to
+      ask this node for the others. So the trailer metadata "chat-servers" has the
+      addresses of the servers of the cluster, as far as the node knows them.
+      Continue on one of these servers.
 consumes:
   - application/json
 produces:
@@ -182,20 +197,34 @@ paths:
     post:
       summary: Register creates an account. It does not log in.
       description: |-
-        The name is converted to its canonical form (PRECIS UsernameCaseMapped, RFC
-        8265), so Alice and alice are the same name. The canonical form has 1 to 64
-        bytes: letters, digits and ASCII punctuation. For spaces and emoji, use
-        display_name. Some names, such as admin, are reserved. The name of an
-        account cannot begin with "guest-", or mix Latin, Cyrillic and Greek
-        letters. The password has 8 to 1,024 bytes.
+        The cluster converts the name to its canonical form (PRECIS
+        UsernameCaseMapped, RFC 8265), so Alice and alice are the same name. The
+        canonical form has 1 to 64 bytes: letters, digits and ASCII punctuation.
+        For spaces and emoji, use display_name.
 
-        Callers: everyone. Reasons: NAME_TAKEN (ALREADY_EXISTS), HOST_ACCOUNTS
-        (UNIMPLEMENTED) if the host program authenticates the users itself,
-        TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and comes
-        from another machine, RATE_LIMITED if too many accounts were created from
-        the address of the caller, REGISTRATION_CLOSED (PERMISSION_DENIED). Retry:
-        safe. It fails with OPERATION_MISMATCH if the account has another password
-        than the one in the request.
+        To keep users from imitating others, some names, such as admin, are
+        INVALID. So is a name that begins with "guest-", or that mixes Latin,
+        Cyrillic and Greek letters.
+
+        The password has 8 to 1,024 bytes.
+
+        Callers: everyone.
+
+        Reasons:
+
+          - NAME_TAKEN (ALREADY_EXISTS) also if the host program has reserved the
+            name.
+          - HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
+            users itself.
+          - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
+            comes from another machine.
+          - RATE_LIMITED if too many accounts were created from the address of the
+            caller.
+          - REGISTRATION_CLOSED (PERMISSION_DENIED) with
+            Settings.registration_closed.
+
+        Retry: safe. A retry fails with OPERATION_MISMATCH if its password is not
+        the password of the account.
       operationId: AccountService_Register
       responses:
         "200":
@@ -219,12 +248,19 @@ paths:
     post:
       summary: |-
         Login checks a password and creates a session. An account has at most 32
-        sessions; one more ends the oldest.
+        sessions, and a further login ends the oldest session.
       description: |-
-        Callers: everyone. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for an
-        unknown name or a wrong password, RATE_LIMITED after too many wrong
-        passwords from the address of the caller, HOST_ACCOUNTS and TLS_REQUIRED as
-        for Register. Retry: possible, but each success creates a session.
+        Callers: everyone.
+
+        Reasons:
+
+          - BAD_CREDENTIALS (UNAUTHENTICATED) for an unknown name or a wrong
+            password.
+          - RATE_LIMITED after too many wrong passwords from the address of the
+            caller.
+          - HOST_ACCOUNTS and TLS_REQUIRED as for Register.
+
+        Retry: possible, but each success creates a session.
       operationId: AccountService_Login
       responses:
         "200":
@@ -250,13 +286,19 @@ paths:
         CreateGuest creates an account with a random name and without a password,
         and its only session. A guest joins rooms by invitation, or if they have
         Rules.guests_allowed, and answers in direct rooms that others have opened.
-        It cannot create rooms or invite users, and finds users and rooms only by
-        their exact names. The account is deleted after 30 days without a call; its
-        messages remain.
+        A guest cannot create rooms or invite users, and finds users and rooms only
+        by their exact names. The account is deleted after 30 days without a call;
+        its messages remain.
       description: |-
-        Callers: everyone. Reasons: REGISTRATION_CLOSED (PERMISSION_DENIED) without
-        Settings.guests_allowed; HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as
-        for Register. Retry: possible, but each success creates a guest.
+        Callers: everyone.
+
+        Reasons:
+
+          - REGISTRATION_CLOSED (PERMISSION_DENIED) without
+            Settings.guests_allowed.
+          - HOST_ACCOUNTS, TLS_REQUIRED and RATE_LIMITED as for Register.
+
+        Retry: possible, but each success creates a guest.
       operationId: AccountService_CreateGuest
       responses:
         "200":
@@ -279,13 +321,18 @@ paths:
     post:
       summary: |-
         Logout ends the session of the caller, another session of the account, or
-        all. After it has returned, these sessions can change nothing and see no
-        later change. A node that is behind or cut off from the others still
-        accepts their reads and signals, with its old state. It stops after an hour
-        without a leader.
+        all its sessions. After Logout has returned, these sessions can change
+        nothing and see no later change.
       description: |-
-        Callers: users. Retry: safe. If the call has ended the session of the
-        caller, a retry with the same token fails with UNAUTHENTICATED.
+        A node that lags behind or is cut off from the others does not know of the
+        logout yet. It still accepts reads and signals of these sessions, and
+        answers from its old state. After an hour without a leader, such a node
+        accepts no session.
+
+        Callers: users.
+
+        Retry: safe. If the call has ended the session of the caller, a retry with
+        the same token fails with UNAUTHENTICATED.
       operationId: AccountService_Logout
       responses:
         "200":
@@ -308,12 +355,22 @@ paths:
     post:
       summary: |-
         ChangePassword replaces the password and ends all other sessions of the
-        account. It requires the old password. The new one has 8 to 1,024 bytes.
+        account. It requires the old password. The new password has 8 to 1,024
+        bytes.
       description: |-
-        Callers: users. Reasons: BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old
-        password or an account without a password, NOT_ALLOWED for a guest,
-        RATE_LIMITED and TLS_REQUIRED as for Login, PASSWORD_CHANGED (ABORTED) if a
-        concurrent call has changed the password. Retry: safe, as for Register.
+        Callers: users.
+
+        Reasons:
+
+          - BAD_CREDENTIALS (UNAUTHENTICATED) for a wrong old password or an
+            account without a password.
+          - NOT_ALLOWED for a guest.
+          - RATE_LIMITED and TLS_REQUIRED as for Login.
+          - HOST_ACCOUNTS as for Register.
+          - PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the
+            password.
+
+        Retry: safe, as for Register.
       operationId: AccountService_ChangePassword
       responses:
         "200":
@@ -335,19 +392,25 @@ paths:
   /chat.v1.AccountService/DeleteAccount:
     post:
       summary: |-
-        DeleteAccount deletes the account of the caller. It requires the password.
-        It ends all sessions and leaves all public and private rooms as
-        RoomService.LeaveRoom does: another member inherits a room of the account,
-        and a private room without members is deleted. The messages of the account
-        remain, without the name of the sender. Guests need no password.
+        DeleteAccount deletes the account of the caller, and ends all its sessions.
+        It requires the password, except for a guest. The messages of the account
+        remain, without the name of the sender.
       description: |-
-        Anybody can register the name again at once. The new account has none of
-        the rooms or bans of the old one, and nobody blocks it. So address an
-        existing direct room by its ID, and not by the name of the peer.
+        The account leaves all public and private rooms, as with
+        RoomService.LeaveRoom: another member inherits each room that the account
+        owns, and a private room without members is deleted.
 
-        Callers: users. Reasons: as for ChangePassword, except that guests are
-        allowed. Retry: safe. After a success, a retry with the same token fails
-        with UNAUTHENTICATED, because the session has ended.
+        Anybody can register the name again at once. The new account has none of
+        the rooms or bans of the old account, and nobody blocks it. A name can thus
+        pass to a stranger, so address an existing direct room by its ID, and not
+        by the name of the other user.
+
+        Callers: users.
+
+        Reasons: as for ChangePassword, except that guests are allowed.
+
+        Retry: safe. After a success, a retry with the same token fails with
+        UNAUTHENTICATED, because the session has ended.
       operationId: AccountService_DeleteAccount
       responses:
         "200":
@@ -370,13 +433,14 @@ paths:
     post:
       summary: |-
         ExportAccount returns one page of the data that the cluster stores about
-        the caller; see ExportRecord. It omits secrets (password hash, session
-        tokens and push tokens), the messages of other users, and deleted rooms.
-        The clients of this library write each record as a line of JSON.
+        the caller; see ExportRecord. The export omits secrets (password hash,
+        session tokens and push tokens), the messages of other users, and deleted
+        rooms. The clients of this library write each record as a line of JSON.
       description: |-
-        The export has the messages that were sent before its first page. Each
-        record appears once, in its state at the time of its page. A node runs one
-        search or export of an account at a time, and further calls wait.
+        The export has the messages that were sent before its first page was read.
+        Each record appears once, in the state that it has when its page is read.
+        For each account, a node runs only one search or export at a time, and
+        further calls wait.
 
         Callers: users.
       operationId: AccountService_ExportAccount
@@ -401,10 +465,14 @@ paths:
     post:
       summary: |-
         ListAccounts lists the accounts whose names match a pattern, sorted by
-        name. This needs a public directory, which only the host program can
-        enable. Without it, users find an account only by its exact name: the list
-        has the account whose name is the pattern, and is otherwise empty.
-      description: 'Callers: users.'
+        name.
+      description: |-
+        Such a search needs a public directory, which only the host program can
+        enable. Without a public directory, users find an account only by its exact
+        name: the list has the account whose name equals the pattern, or is empty.
+        Guests always find only exact names.
+
+        Callers: users.
       operationId: AccountService_ListAccounts
       responses:
         "200":
@@ -448,9 +516,9 @@ paths:
   /chat.v1.AccountService/BatchGetAccounts:
     post:
       summary: |-
-        BatchGetAccounts returns accounts by their exact names, and omits those
-        that do not exist. Other users receive no event when a profile changes, so
-        clients should read it again after some minutes.
+        BatchGetAccounts returns accounts by their exact names, and omits names
+        that have no account. Other users receive no event when a profile changes,
+        so clients should read the accounts again after some minutes.
       description: 'Callers: users.'
       operationId: AccountService_BatchGetAccounts
       responses:
@@ -499,7 +567,10 @@ paths:
       summary: |-
         UpdateAccount changes the fields of the caller's account that are set in
         the request.
-      description: 'Callers: users. Retry: safe.'
+      description: |-
+        Callers: users.
+
+        Retry: safe.
       operationId: AccountService_UpdateAccount
       responses:
         "200":
@@ -513,8 +584,8 @@ paths:
       parameters:
         - name: body
           description: |-
-            UpdateAccountRequest has the fields of Account and Privacy. An empty string
-            deletes a field.
+            UpdateAccountRequest has new values for the fields of Account and Privacy. A
+            field that is not set does not change, and an empty string deletes the value.
           in: body
           required: true
           schema:
@@ -524,19 +595,33 @@ paths:
   /chat.v1.AccountService/BlockAccount:
     post:
       summary: |-
-        BlockAccount blocks a user for the caller, or ends the block. A blocked
-        user cannot write or react in the direct room with the caller, react to the
-        messages of the caller, invite or mention the caller, or see when the
-        caller is online. The caller neither receives nor lists the messages of
-        this user in any room, but they still count as unread, and so do their
-        mentions of everyone: call MarkRead with Room.last_seq. Earlier reactions
-        of the user, and reactions to the messages of others, remain visible. A
-        moderator whom the caller blocks can still change the role of the caller in
-        a room where the caller has or had one. The blocked user receives no event.
+        BlockAccount blocks a user for the caller, or ends the block. The blocked
+        user receives no event.
       description: |-
-        Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), INVALID
-        (INVALID_ARGUMENT) for the caller's own name, LIMIT (RESOURCE_EXHAUSTED) if
-        the caller blocks 1,000 users. Retry: safe.
+        A blocked user cannot send or react in the direct room with the caller,
+        react to the messages of the caller, invite or mention the caller, or see
+        when the caller is online. The caller neither receives nor lists the
+        messages of the blocked user in any room.
+
+        A block has these limits:
+
+          - The messages of the blocked user still count as unread, and as mentions
+            if they mention everyone. To clear the counts, call MarkRead with
+            Room.last_seq.
+          - Earlier reactions of the blocked user remain visible, and so do
+            reactions to the messages of others.
+          - A blocked moderator can still change the role of the caller, in a room
+            where the caller has or had a role.
+
+        Callers: users.
+
+        Reasons:
+
+          - NO_SUCH_USER (NOT_FOUND).
+          - INVALID (INVALID_ARGUMENT) for the caller's own name.
+          - LIMIT (RESOURCE_EXHAUSTED) if the caller already blocks 1,000 users.
+
+        Retry: safe.
       operationId: AccountService_BlockAccount
       responses:
         "200":
@@ -583,11 +668,13 @@ paths:
     post:
       summary: |-
         ListSessions returns all sessions of the caller's account, oldest first.
-        Logout can end each one.
+        Logout can end each of these sessions.
       description: |-
-        Callers: users. Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program
-        authenticates the caller. It then manages the devices and their push tokens
-        itself.
+        Callers: users.
+
+        Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates
+        the caller. The host program then manages the sessions and their push
+        tokens itself.
       operationId: AccountService_ListSessions
       responses:
         "200":
@@ -611,8 +698,12 @@ paths:
       summary: |-
         UpdateSession changes the fields of the caller's session that are set in
         the request.
-      description: 'Callers: users. Reasons: HOST_ACCOUNTS as for ListSessions. Retry:
-        safe.'
+      description: |-
+        Callers: users.
+
+        Reasons: HOST_ACCOUNTS as for ListSessions.
+
+        Retry: safe.
       operationId: AccountService_UpdateSession
       responses:
         "200":
@@ -625,8 +716,9 @@ paths:
             type: object
       parameters:
         - name: body
-          description: UpdateSessionRequest changes a session. An empty string deletes
-            a field.
+          description: |-
+            UpdateSessionRequest has new values for the session of the caller. A field
+            that is not set does not change, and an empty string deletes the value.
           in: body
           required: true
           schema:
@@ -640,14 +732,22 @@ paths:
         to the direct room with that user, and creates the room if necessary. It
         returns after a majority of the voting nodes has the message on disk.
       description: |-
-        Callers: members of the room whose role the rules allow to send, or all
-        users if the target is a user. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-        NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
-        NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
-        deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN
-        (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room has a slow
-        mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller
-        or accepts no new contacts. Retry: safe.
+        Callers: members of the room with the role in Rules.send. If the target is
+        a user, all users; but a guest cannot create a direct room.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+            (PERMISSION_DENIED).
+          - NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
+            deleted.
+          - NO_SUCH_MESSAGE (NOT_FOUND) for reply_to or Target.thread_root.
+          - SLOW_DOWN (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room
+            has a slow mode.
+          - NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller or
+            accepts no new contacts.
+
+        Retry: safe.
       operationId: MessageService_Send
       responses:
         "200":
@@ -669,13 +769,18 @@ paths:
   /chat.v1.MessageService/ListMessages:
     post:
       summary: |-
-        ListMessages lists the messages of a room, except those that the caller has
-        hidden and those of blocked users. It returns no messages for a user with
-        whom the caller has no direct room, and for a message without a thread.
+        ListMessages lists the messages of a room. It omits the messages that the
+        caller has hidden, and the messages of users whom the caller blocks. If the
+        target is a direct room or a thread that does not exist yet, the list is
+        empty.
       description: |-
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND)
-        for Target.thread_root.
+        Callers: members of the room.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
+            (NOT_FOUND).
+          - NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
       operationId: MessageService_ListMessages
       responses:
         "200":
@@ -698,10 +803,12 @@ paths:
     post:
       summary: |-
         BatchGetMessages returns messages of a room in their current state. It
-        omits those that do not exist, are hidden or cannot be read by the caller.
+        omits messages that do not exist, that the caller has hidden, or that the
+        caller cannot read.
       description: |-
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED).
+        Callers: members of the room.
+
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
       operationId: MessageService_BatchGetMessages
       responses:
         "200":
@@ -725,20 +832,22 @@ paths:
       summary: |-
         SearchMessages finds the messages that meet all conditions of the request,
         in one room or in all rooms of the caller, with their threads. It reads the
-        current messages, so it reflects edits at once. It omits the same messages
-        as ListMessages, and deleted ones.
+        current messages, so it reflects edits at once. It omits deleted messages,
+        and the messages that ListMessages omits.
       description: |-
         The newest message is first. The replies in a thread are sorted at the
-        place of their root message, or last if the root has expired. They can
-        appear twice if it expires between two pages. If the caller has ever had
-        more than 2,000 rooms, each 2,000 of them are sorted separately.
+        place of their root message, or last if the root has expired. So these
+        replies can appear twice if the root expires between two pages. If the
+        caller has ever had more than 2,000 rooms, the search goes through them in
+        groups of 2,000, and sorts the results of each group separately.
 
         A call does a limited amount of work, so many pages in a row can be empty.
-        A node runs one search or export of an account at a time, and further calls
-        wait.
+        For each account, a node runs only one search or export at a time, and
+        further calls wait.
 
-        Callers: users; with a target, members of the room. Reasons: as for
-        ListMessages.
+        Callers: users; with a target, members of the room.
+
+        Reasons: as for ListMessages.
       operationId: MessageService_SearchMessages
       responses:
         "200":
@@ -763,13 +872,21 @@ paths:
         UpdateMessage replaces the content of a message of the caller: text,
         mentions, attachments and data.
       description: |-
-        Callers: the sender, while the rules allow the caller to send. Reasons:
-        NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-        (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-        message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a
-        new message), REVISION_CHANGED (ABORTED) if the request has another
-        revision than the message, NOT_ACCEPTED (PERMISSION_DENIED) in a direct
-        room whose other user blocks the caller. Retry: safe.
+        Callers: the sender, while the rules allow the caller to send.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+            (PERMISSION_DENIED).
+          - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+          - TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window. Send a new
+            message instead.
+          - REVISION_CHANGED (ABORTED) if the revision in the request differs from
+            the revision of the message.
+          - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
+            blocks the caller.
+
+        Retry: safe.
       operationId: MessageService_UpdateMessage
       responses:
         "200":
@@ -792,15 +909,21 @@ paths:
   /chat.v1.MessageService/DeleteMessages:
     post:
       summary: |-
-        DeleteMessages deletes messages for all members. Only their number, sender
-        and times remain. It has no effect on messages that are deleted already. If
-        it fails for one message, it deletes none.
+        DeleteMessages deletes messages for all members. Only the number, sender,
+        times and thread of each message remain. The call has no effect on messages
+        that are already deleted. If one message cannot be deleted, the call
+        deletes none.
       description: |-
-        Callers: the sender of the messages, and moderators of the room. Reasons:
-        NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-        (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND), TOO_LATE
-        (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
-        operator). Retry: safe.
+        Callers: the sender of the messages, and moderators of the room.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+            (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+          - TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window. Ask a
+            moderator or an operator.
+
+        Retry: safe.
       operationId: MessageService_DeleteMessages
       responses:
         "200":
@@ -822,15 +945,23 @@ paths:
   /chat.v1.MessageService/React:
     post:
       summary: |-
-        React adds a reaction of the caller to a message, or removes it. Adding it
-        again has no effect.
+        React adds a reaction of the caller to a message, or removes the reaction.
+        Adding the same reaction again has no effect.
       description: |-
         Callers: members of the room, unless Rules.react names another role.
-        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-        NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a
-        deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32 different
-        reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a
-        new reaction if the sender blocks the caller. Retry: safe.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+            (PERMISSION_DENIED).
+          - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+          - LIMIT (RESOURCE_EXHAUSTED) if the message already has 32 different
+            reactions or 8 reactions of the caller.
+          - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
+            blocks the caller, and for a new reaction if the sender of the message
+            blocks the caller.
+
+        Retry: safe.
       operationId: MessageService_React
       responses:
         "200":
@@ -855,8 +986,10 @@ paths:
         ListReactions lists the users who reacted to a message, oldest account
         first.
       description: |-
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+        Callers: members of the room.
+
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+        NO_SUCH_MESSAGE (NOT_FOUND).
       operationId: MessageService_ListReactions
       responses:
         "200":
@@ -881,11 +1014,18 @@ paths:
         PinMessage pins a message for all members, or removes the pin. ListMessages
         lists the pinned messages.
       description: |-
-        Callers: moderators, or the role that Rules.pin names; both users of a
-        direct room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-        (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the
-        room has 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
+        Callers: members with the role in Rules.pin, by default moderators. In a
+        direct room, both users.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+            (PERMISSION_DENIED).
+          - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+          - LIMIT (RESOURCE_EXHAUSTED) if the room already has 100 pinned messages.
+          - NOT_ACCEPTED as for Send.
+
+        Retry: safe.
       operationId: MessageService_PinMessage
       responses:
         "200":
@@ -907,13 +1047,19 @@ paths:
   /chat.v1.MessageService/SaveMessage:
     post:
       summary: |-
-        SaveMessage saves a message for the caller, on all devices, or removes it
-        from the saved ones. There is no event, so other devices must list the
-        saved messages again.
+        SaveMessage adds a message to the caller's private list of saved messages,
+        or removes it from that list. No event reports the change, so the other
+        sessions of the caller must list the saved messages again.
       description: |-
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-        message, LIMIT (RESOURCE_EXHAUSTED) if the caller has 1,000 saved messages.
+        Callers: members of the room.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+          - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+          - LIMIT (RESOURCE_EXHAUSTED) if the caller already has 1,000 saved
+            messages.
+
         Retry: safe.
       operationId: MessageService_SaveMessage
       responses:
@@ -961,13 +1107,18 @@ paths:
     post:
       summary: |-
         ReportMessage sends a complaint about a message to the operators and the
-        host program, with a copy of the message and of those around it; see
+        host program, with a copy of the message and of the messages around it; see
         Report. The sender is not informed. The caller can also report a message
         after hiding it, or after blocking its sender.
       description: |-
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-        message, LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+        Callers: members of the room.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+          - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+          - LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+
         Retry: safe.
       operationId: MessageService_ReportMessage
       responses:
@@ -990,11 +1141,15 @@ paths:
   /chat.v1.MessageService/HideMessages:
     post:
       summary: |-
-        HideMessages hides messages from the caller, on all devices. Other members
+        HideMessages hides messages from the caller, in all sessions. Other members
         still see them.
       description: |-
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
+        Callers: members of the room.
+
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+        NO_SUCH_MESSAGE (NOT_FOUND).
+
+        Retry: safe.
       operationId: MessageService_HideMessages
       responses:
         "200":
@@ -1020,8 +1175,12 @@ paths:
         marker back. It also clears NotificationSettings.marked_unread. In a
         thread, only followers have a marker.
       description: |-
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
+        Callers: members of the room.
+
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+        NO_SUCH_MESSAGE (NOT_FOUND).
+
+        Retry: safe.
       operationId: MessageService_MarkRead
       responses:
         "200":
@@ -1045,12 +1204,18 @@ paths:
       summary: |-
         OpenDirectRoom returns the direct room of the caller and another user, and
         creates it if necessary. Each pair of users has one direct room, which they
-        cannot leave. Both have the role MEMBER, so neither can mention everyone. A
-        user can also open a direct room with the own name.
+        cannot leave. Both have the role MEMBER, so neither can mention everyone.
+        Users can also open a direct room with themselves.
       description: |-
-        Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED
-        (PERMISSION_DENIED) if the room does not exist yet, and the user blocks the
-        caller or accepts no new contacts. Retry: safe.
+        Callers: users; a guest can only open a direct room that exists.
+
+        Reasons:
+
+          - NO_SUCH_USER (NOT_FOUND).
+          - NOT_ACCEPTED (PERMISSION_DENIED) if the room does not exist yet, and
+            the user blocks the caller or accepts no new contacts.
+
+        Retry: safe.
       operationId: RoomService_OpenDirectRoom
       responses:
         "200":
@@ -1073,12 +1238,19 @@ paths:
     post:
       summary: |-
         CreateRoom creates a public or private room, and makes the caller its
-        owner. The rules for the name are those of AccountService.Register.
+        owner. The name has the same canonical form, length and reserved words as
+        the name of an account; see AccountService.Register.
       description: |-
-        Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room,
-        LIMIT (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000
-        rooms, without direct rooms, RATE_LIMITED by default after 100 rooms per
-        day. Retry: safe.
+        Callers: users, except guests.
+
+        Reasons:
+
+          - NAME_TAKEN (ALREADY_EXISTS) for a public room.
+          - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
+            public and private rooms.
+          - RATE_LIMITED by default after 100 rooms per day.
+
+        Retry: safe.
       operationId: RoomService_CreateRoom
       responses:
         "200":
@@ -1103,8 +1275,9 @@ paths:
         GetRoom returns a room of the caller, one of its threads, or a room to
         which the caller is invited.
       description: |-
-        Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM
-        (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+        Callers: members of the room, and invited users.
+
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
       operationId: RoomService_GetRoom
       responses:
         "200":
@@ -1125,12 +1298,16 @@ paths:
         - RoomService
   /chat.v1.RoomService/UpdateRoom:
     post:
-      summary: UpdateRoom changes the fields that are set in the request.
+      summary: UpdateRoom changes the fields of a room that are set in the request.
       description: |-
-        Callers: moderators, or the role that Rules.update names. Only the owner
-        can change the rules. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
-        (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
+        Callers: the owner, and members with the role in Rules.update, by default
+        moderators. Only the owner can change the rules.
+
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+        NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
+        NAME_TAKEN (ALREADY_EXISTS).
+
+        Retry: safe.
       operationId: RoomService_UpdateRoom
       responses:
         "200":
@@ -1144,8 +1321,9 @@ paths:
       parameters:
         - name: body
           description: |-
-            UpdateRoomRequest has the limits of CreateRoomRequest. An empty string
-            deletes a field, except name.
+            UpdateRoomRequest has new values for a room, with the limits of
+            CreateRoomRequest. A field that is not set does not change. An empty string
+            deletes the value, but the name cannot be empty.
           in: body
           required: true
           schema:
@@ -1158,9 +1336,12 @@ paths:
         DeleteRoom deletes a room for all members. No user can read it afterwards,
         and its name becomes available again.
       description: |-
-        Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
-        (FAILED_PRECONDITION). Retry: safe.
+        Callers: the owner.
+
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+        NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION).
+
+        Retry: safe.
       operationId: RoomService_DeleteRoom
       responses:
         "200":
@@ -1184,17 +1365,26 @@ paths:
       summary: |-
         JoinRoom makes the caller a member of a public room, or accepts the
         invitation to a room. It has no effect if the caller is already a member.
-        If the room has no owner, the caller becomes it, unless it is a guest or
-        the room has messages and Rules.hide_history. Only an operator can give
-        such a room an owner.
       description: |-
-        Without a public directory (see AccountService.ListAccounts), a room ID is
-        accepted only if the caller was invited to the room or has been a member.
-        Other public rooms can be joined by name.
+        If the room has no owner, the caller becomes the owner, with two
+        exceptions. A guest never becomes the owner. And nobody does if the room
+        has messages and Rules.hide_history, because the owner could reveal these
+        messages. Only an operator can give such a room an owner.
 
-        Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED
-        (PERMISSION_DENIED) for a banned user, and if the caller needs an
-        invitation and has none from a current member, LIMIT as for CreateRoom.
+        Room IDs are easy to guess. So without a public directory (see
+        AccountService.ListAccounts), the call accepts a room ID only if the caller
+        was invited to the room or has been a member. Join other public rooms by
+        name.
+
+        Callers: users.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND).
+          - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and if the caller
+            needs an invitation and has none from a current member.
+          - LIMIT as for CreateRoom.
+
         Retry: safe.
       operationId: RoomService_JoinRoom
       responses:
@@ -1221,13 +1411,20 @@ paths:
         invitation. Afterwards, the caller receives no events of the room.
       description: |-
         If the owner leaves, the moderator with the oldest account becomes the
-        owner or, without moderators, the member with the oldest account. Readers,
-        disabled accounts, and bots that are not moderators come last. A guest
-        never inherits a room. A private room without members is deleted.
+        owner. If the room has no moderator, the member with the oldest account
+        does. Readers, disabled accounts, and bots that are not moderators are
+        chosen only if nobody else is left. A guest never inherits a room. A
+        private room is deleted when its last member leaves.
 
-        Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION) because users cannot
-        leave direct rooms. Retry: safe.
+        Callers: users.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+          - DIRECT_ROOM (FAILED_PRECONDITION) because users cannot leave direct
+            rooms.
+
+        Retry: safe.
       operationId: RoomService_LeaveRoom
       responses:
         "200":
@@ -1252,11 +1449,7 @@ paths:
       description: |-
         - INVITED invites a user who is not a member. The user accepts with
             JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
-            The role MEMBER may invite, unless Rules.invite names another role. An
-            invitation gives access only while the inviter is a member; after that,
-            another member can repeat it. A user has at most 100 open invitations.
-            At this limit, the inviter with the most open invitations loses the
-            oldest.
+            Members with the role in Rules.invite may invite, but guests may not.
           - NONE removes a member, withdraws an invitation or ends a ban. An
             inviter below MODERATOR cannot withdraw an invitation.
           - BANNED removes a user, who then cannot join or be invited.
@@ -1267,15 +1460,28 @@ paths:
 
         Moderators can set the roles up to MEMBER for users whose role is below
         MODERATOR. The owner can set all roles. Members can lower their own role,
-        even to BANNED. The owner can only leave with NONE, and must otherwise name
-        another owner first.
+        even to BANNED. The owner is the exception: the owner can leave with NONE,
+        but must name another owner before taking any other role.
 
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
-        (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also if the new role
-        is for members and the user is not a member, NOT_ACCEPTED as for
-        OpenDirectRoom, for an invitation and for the ban of a user who never had a
-        role in the room. Retry: safe.
+        An invitation gives access only while the inviter is a member. If the
+        inviter leaves, another member can repeat the invitation. A user has at
+        most 100 open invitations. At this limit, a new invitation replaces the
+        oldest invitation from the inviter who has the most, so that nobody can
+        displace the invitations of others.
+
+        Callers: members of the room.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
+            (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+          - NOT_ALLOWED (PERMISSION_DENIED) also if the new role is READER or
+            higher and the user is not a member.
+          - NOT_ACCEPTED (PERMISSION_DENIED) if the user blocks the caller or
+            accepts no new contacts. This applies to an invitation, and to the ban
+            of a user who never had a role in the room.
+
+        Retry: safe.
       operationId: RoomService_SetRole
       responses:
         "200":
@@ -1298,8 +1504,8 @@ paths:
     post:
       summary: |-
         ListRooms lists the rooms of the caller with their unread counts and last
-        messages, oldest room first. Rooms to which the caller is invited are in
-        the list, too, and threads are not.
+        messages, oldest room first. The list includes the rooms to which the
+        caller is invited, but no threads.
       description: 'Callers: users.'
       operationId: RoomService_ListRooms
       responses:
@@ -1350,8 +1556,9 @@ paths:
       description: |-
         Callers: members of the room, who can also list the invited and the banned
         users. Invited users can list only the owner and the moderators, and must
-        set role to OWNER or MODERATOR. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-        NOT_MEMBER (PERMISSION_DENIED).
+        set role to OWNER or MODERATOR.
+
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
       operationId: RoomService_ListMembers
       responses:
         "200":
@@ -1373,11 +1580,14 @@ paths:
   /chat.v1.RoomService/ListThreads:
     post:
       summary: |-
-        ListThreads lists the threads of a room, or those that the caller follows,
-        oldest first.
+        ListThreads lists the threads of a room, in the order of their root
+        messages. With only_followed, it lists the threads that the caller follows,
+        oldest thread first.
       description: |-
-        Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM
-        (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+        Callers: members of the room.
+
+        Reasons without only_followed: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+        (PERMISSION_DENIED).
       operationId: RoomService_ListThreads
       responses:
         "200":
@@ -1400,11 +1610,14 @@ paths:
     post:
       summary: |-
         UpdateNotificationSettings replaces the settings of the caller for a room,
-        on all devices. For a thread, the caller stops following it with the level
-        NONE, and follows it with any other level.
+        in all sessions. For a thread, the level NONE makes the caller stop
+        following the thread, and any other level makes the caller follow it.
       description: |-
-        Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-        (PERMISSION_DENIED). Retry: safe.
+        Callers: members of the room.
+
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+
+        Retry: safe.
       operationId: RoomService_UpdateNotificationSettings
       responses:
         "200":
@@ -1426,9 +1639,9 @@ paths:
   /chat.v1.ClusterService/GetStatus:
     post:
       summary: |-
-        GetStatus returns the state of the answering node and, to users, the
-        servers of the cluster. Nodes that have no leader, are draining or have
-        failed answer too. The call never waits for a newer state.
+        GetStatus returns the state of the answering node. If the caller is a user,
+        it also returns the servers of the cluster. A node answers even if it has
+        no leader, is draining or has failed, and never waits for a newer state.
       description: 'Callers: everyone. See AccountService for the definition of users.'
       operationId: ClusterService_GetStatus
       responses:
@@ -1478,14 +1691,17 @@ paths:
       summary: |-
         SendSignal sends a short-lived notice, such as "typing", to the other
         members of a room who have a Subscribe stream with room_signals at this
-        moment. For a thread, these are all members who can read it, also if they
-        do not follow it. A block stops signals in both directions. Nobody receives
-        the signal if the direct room or the thread does not exist yet.
+        moment. The signal for a thread goes to all members who can read the
+        thread, even if they do not follow it. A block stops signals in both
+        directions. Nobody receives the signal if the direct room or the thread
+        does not exist yet.
       description: |-
         The signal is not stored, and success does not mean that anybody has
         received it. A retry may deliver it twice. The call needs no leader.
 
-        Callers: members who may send messages to the room. Reasons:
+        Callers: members who may send messages to the room.
+
+        Reasons:
 
           - NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE, NOT_MEMBER, NOT_ALLOWED:
             as for MessageService.Send.
@@ -1526,13 +1742,13 @@ definitions:
         type: string
         format: date-time
         description: |-
-          The time of the last login. Not set before the first one, and if the caller
-          may not see when the user is online.
+          The time of the last login. Not set before the first login, and if the
+          caller may not see the presence of the user.
       displayName:
         type: string
         description: |-
           The name for display, such as "Alice Smith". Several users can have the
-          same one.
+          same display name.
       avatarUri:
         type: string
       data:
@@ -1558,8 +1774,8 @@ definitions:
       - ACCOUNT_KIND_BOT
     default: ACCOUNT_KIND_UNSPECIFIED
     description: |2-
-       - ACCOUNT_KIND_UNSPECIFIED: Treat it as PERSON. It is set for users of the host program who have no
-      account yet.
+       - ACCOUNT_KIND_UNSPECIFIED: The kind of a user of the host program who has no account yet. Treat it as
+      PERSON.
        - ACCOUNT_KIND_GUEST: A person who has not registered, see CreateGuest.
        - ACCOUNT_KIND_BOT: A program. Only operators create such accounts.
   Attachment:
@@ -1584,7 +1800,9 @@ definitions:
       data:
         type: string
         description: Custom data, such as a thumbnail. At most 1,024 bytes.
-    description: Attachment refers to a file, which the cluster does not store.
+    description: |-
+      Attachment refers to a file. The cluster stores only this reference, so the
+      client must upload the file elsewhere.
   BatchGetAccountsRequest:
     type: object
     properties:
@@ -1634,8 +1852,8 @@ definitions:
         items:
           $ref: '#/definitions/Presence'
         description: |-
-          One for each user, sorted by name. Names that no account can have are
-          omitted.
+          One presence for each user, sorted by name. Names that no account can have
+          are omitted.
   BlockAccountRequest:
     type: object
     properties:
@@ -1716,7 +1934,7 @@ definitions:
         description: |-
           Also delete all messages and reactions of the account, in all rooms. This
           takes some minutes. After a deletion without erase, only an operator can
-          erase the account, and needs the ID of one of its messages.
+          erase the account, and needs the ID of one of its messages for that.
   DeleteAccountResponse:
     type: object
   DeleteMessagesRequest:
@@ -1758,12 +1976,12 @@ definitions:
         type: array
         items:
           $ref: '#/definitions/ExportRecord'
-        description: A page ends after 1 MiB at the latest.
+        description: At most about 1 MiB of records.
       nextPageToken:
         type: string
         description: |-
-          Only the last page has none. A page may be short or empty although more
-          pages follow.
+          The page_token of the next page. Empty only on the last page. A page may be
+          short or empty although more pages follow.
   ExportRecord:
     type: object
     properties:
@@ -1772,19 +1990,22 @@ definitions:
         description: The first record.
       session:
         $ref: '#/definitions/Session'
-        description: Users whom the host program authenticates have none.
+        description: |-
+          A session of the user. Users whom the host program authenticates have no
+          sessions.
       room:
         $ref: '#/definitions/Room'
         description: |-
           A room in which the user has or had a role, or a thread in which the user
-          has taken part. Its messages and reactions follow it. It has only id,
-          kind, peer, thread_root, role, read_seq and notification_settings, and
-          its names if the user can still see the room.
+          has taken part. The records of the user's messages and reactions in this
+          room follow. The room has only id, kind, peer, thread_root, role,
+          read_seq and notification_settings, and also its names if the user can
+          still see the room.
       message:
         $ref: '#/definitions/Message'
         description: |-
-          A message of the user, also if the user can no longer read its room. It
-          has no reactions, pin or thread.
+          A message of the user, even if the user can no longer read its room. The
+          message has no reactions, pin or thread.
       reactions:
         $ref: '#/definitions/ExportedReactions'
       savedMessage:
@@ -1793,7 +2014,7 @@ definitions:
         $ref: '#/definitions/MessageId'
       blockedUser:
         type: string
-        description: The name of a user whom this one blocks.
+        description: The name of a user whom the caller blocks.
       report:
         $ref: '#/definitions/ExportedReport'
     description: ExportRecord is one item of the data of a user. Later versions can
@@ -1877,8 +2098,8 @@ definitions:
         items:
           $ref: '#/definitions/Server'
         description: |-
-          The servers of the latest raft configuration that the node knows. Only
-          users get them.
+          The servers of the latest raft configuration that the node knows. Empty
+          unless the caller is a user.
       clusterId:
         type: string
         description: Empty before the node belongs to a cluster.
@@ -1948,7 +2169,7 @@ definitions:
       nextPageToken:
         type: string
         description: |-
-          The page_token of the next page. Only the last page has none. A page
+          The page_token of the next page. Empty only on the last page. A page
           without results can have a next page, because a call examines at most 500
           records.
   ListBlockedAccountsRequest:
@@ -1995,7 +2216,9 @@ definitions:
       pageSize:
         type: integer
         format: int32
-        description: See ListAccountsRequest. A page also has at most 1 MiB of text.
+        description: |-
+          See ListAccountsRequest for page_size and page_token. A page also ends
+          after 1 MiB of text.
       pageToken:
         type: string
       order:
@@ -2029,7 +2252,8 @@ definitions:
           $ref: '#/definitions/Message'
         description: |-
           The messages to which messages of this page reply, if they are not on the
-          page themselves. At most 1 MiB of text, so that some may be missing.
+          page themselves. This list has at most 1 MiB of text, so some quoted
+          messages may be missing.
   ListReactionsRequest:
     type: object
     properties:
@@ -2108,7 +2332,9 @@ definitions:
     properties:
       roomId:
         type: string
-        description: It may be empty with only_followed, for the threads of all rooms.
+        description: |-
+          The room whose threads are listed. With only_followed, it may be empty to
+          list the threads of all rooms.
       pageSize:
         type: integer
         format: int32
@@ -2158,12 +2384,14 @@ definitions:
         type: string
       all:
         type: boolean
-        description: End all sessions of the account, not only this one.
+        description: End all sessions of the account, not only the session of the
+          caller.
       sessionId:
         type: string
         description: |-
-          End this session of the account instead of the caller's. There is no effect
-          if it has ended already. It cannot be combined with all.
+          End the session with this Session.id instead of the session of the caller.
+          The call has no effect if that session has already ended. This field cannot
+          be combined with all.
   LogoutResponse:
     type: object
   MarkReadRequest:
@@ -2191,9 +2419,10 @@ definitions:
         type: string
         format: uint64
         description: |-
-          The read marker of the member, see Room. It is 0 if it is hidden, see
-          Privacy, or if the member blocks the caller or is deleted. A hidden marker
-          is also 0 in the entry of the caller; use Room.read_seq.
+          The read marker of the member; see Room.read_seq. It is 0 if Privacy hides
+          the marker, if the member blocks the caller, or if the account is deleted.
+          A caller who hides read markers also gets 0 in the caller's own entry, and
+          finds that marker in Room.read_seq.
       role:
         $ref: '#/definitions/MemberRole'
     description: Member is a user in a room.
@@ -2220,11 +2449,11 @@ definitions:
        - MEMBER_ROLE_READER: Can read.
        - MEMBER_ROLE_MEMBER: Can send messages and invite users.
        - MEMBER_ROLE_MODERATOR: Can change the room, and the roles of users below MODERATOR.
-       - MEMBER_ROLE_OWNER: Can change the rules and all roles. A room has one owner, except direct
-      rooms and those whose owner has left no members but guests. JoinRoom
-      describes how these rooms get an owner.
-       - MEMBER_ROLE_NOBODY: Only for Rules: nobody can do this, except that the owner can always update
-      the room.
+       - MEMBER_ROLE_OWNER: Can change the rules and all roles. A room has one owner. The exceptions
+      are direct rooms, and rooms in which only guests or nobody remained when
+      the owner left. JoinRoom describes how the latter get a new owner.
+       - MEMBER_ROLE_NOBODY: Only for Rules, where it forbids an action for everybody. The owner can
+      still always update the room.
   Message:
     type: object
     properties:
@@ -2264,7 +2493,9 @@ definitions:
       replyTo:
         type: string
         format: uint64
-        description: The sequence number of the quoted message in the same room.
+        description: |-
+          The sequence number of the message in the same room that this message
+          replies to, or 0.
       mentions:
         type: array
         items:
@@ -2303,7 +2534,7 @@ definitions:
       threadReplies:
         type: string
         format: uint64
-        description: The number of messages in the thread, without deleted ones.
+        description: The number of messages in the thread that are not deleted.
       threadReplyTime:
         type: string
         format: date-time
@@ -2322,7 +2553,8 @@ definitions:
 
        - MESSAGE_FILTER_UNSPECIFIED: All messages.
        - MESSAGE_FILTER_FILES: Messages with attachments.
-       - MESSAGE_FILTER_MENTIONS: Messages that mention the caller, without those that mention everyone.
+       - MESSAGE_FILTER_MENTIONS: Messages that mention the caller by name. A mention of everyone does not
+      count.
   MessageId:
     type: object
     properties:
@@ -2343,12 +2575,13 @@ definitions:
     description: |-
       NotificationLevel selects the messages that notify a user.
 
-       - NOTIFICATION_LEVEL_UNSPECIFIED: ALL in threads and in rooms of up to 100 members, and MENTIONS in larger
-      rooms.
-       - NOTIFICATION_LEVEL_ALL: All messages except silent ones. In rooms of more than 1,000 members, it
-      means MENTIONS.
+       - NOTIFICATION_LEVEL_UNSPECIFIED: The default. It acts like ALL in threads and in rooms of up to 100 members,
+      and like MENTIONS in larger rooms.
+       - NOTIFICATION_LEVEL_ALL: All messages that are not silent. In rooms of more than 1,000 members, it
+      acts like MENTIONS.
        - NOTIFICATION_LEVEL_MENTIONS: Messages that mention the user or everyone.
-       - NOTIFICATION_LEVEL_NONE: No message. In a thread, the user does not follow it.
+       - NOTIFICATION_LEVEL_NONE: No message. For a thread, it means that the user does not follow the
+      thread.
   NotificationSettings:
     type: object
     properties:
@@ -2368,8 +2601,8 @@ definitions:
         description: Clients show the room before others.
     description: |-
       NotificationSettings determine which messages of a room notify one user. They
-      change no count. A thread has settings of its own: those of its room do not
-      apply to it.
+      do not change the unread counts. A thread has settings of its own, and does
+      not inherit the settings of its room.
   OpenDirectRoomRequest:
     type: object
     properties:
@@ -2420,16 +2653,20 @@ definitions:
         type: string
         format: date-time
         description: |-
-          When the user was last online. If the node has started since then, it is
-          the time of the last login. Only set for OFFLINE and AWAY, and not before
-          the first login.
+          When the user was last online. Nodes do not store this time, so a node that
+          has started since then reports the time of the last login instead. Only set
+          for OFFLINE and AWAY, and not before the first login.
     description: |-
       Presence says whether a user has an EventService.Subscribe stream on any
-      node. A new stream counts within a second. A stream that its client has ended
-      counts for 2 more seconds. If its node stops, fails or becomes unreachable,
-      it counts for 10 to 25 more seconds, so that the client can resume on another
-      node. The stream of a device that loses its network counts until the
-      connection times out.
+      node. A new stream counts within a second.
+
+      A client that reconnects should not appear offline, so a stream still counts
+      for a while after its end:
+
+        - for 2 seconds if the client has ended the stream,
+        - for 10 to 25 seconds if the node stops, fails or becomes unreachable, so
+          that the client can resume on another node,
+        - until the connection times out if the device has lost its network.
   PresenceState:
     type: string
     enum:
@@ -2440,8 +2677,8 @@ definitions:
     default: PRESENCE_STATE_UNSPECIFIED
     description: |2-
        - PRESENCE_STATE_UNSPECIFIED: The user does not exist, or the caller may not see the presence: one of the
-      two has set Privacy.hide_presence, the user blocks the caller, or the host
-      program refuses it.
+      two users has set Privacy.hide_presence, the user blocks the caller, or the
+      host program refuses it.
        - PRESENCE_STATE_OFFLINE: The user has no stream.
        - PRESENCE_STATE_AWAY: All streams of the user have SubscribeRequest.away.
        - PRESENCE_STATE_ONLINE: The user has a stream without SubscribeRequest.away.
@@ -2451,18 +2688,18 @@ definitions:
       hidePresence:
         type: boolean
         description: |-
-          Other users do not see when this user is online, and this user does not see
-          it of others.
+          Other users do not see when this user is online. In return, this user does
+          not see the presence of others.
       hideReadMarkers:
         type: boolean
         description: |-
-          Other users do not see how far this user has read, and this user does not
-          see it of others.
+          Other users do not see how far this user has read. In return, this user
+          does not see the read markers of others.
       refuseNewContacts:
         type: boolean
         description: |-
-          Only users who already have a direct room with this user can write to this
-          user or send invitations.
+          Only users who already have a direct room with this user can send direct
+          messages or invitations to this user.
     description: Privacy contains the privacy settings of an account.
   ReactRequest:
     type: object
@@ -2477,10 +2714,10 @@ definitions:
       key:
         type: string
         description: |-
-          An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster
-          normalizes it (NFC, without variation selectors, spaces and control
-          characters), so that each emoji has one key. A key that is then empty is
-          INVALID.
+          An emoji, or another text such as ":shipit:". 1 to 32 bytes. One emoji can
+          have several encodings, so the cluster normalizes the key: it converts the
+          key to NFC, and removes variation selectors, spaces and control characters.
+          A key that is then empty is INVALID.
       remove:
         type: boolean
   ReactResponse:
@@ -2511,8 +2748,8 @@ definitions:
       duplicate:
         type: boolean
         description: |-
-          Whether an earlier call with the same operation ID sent the message. This
-          is the receipt of that call.
+          Whether an earlier call with the same operation ID sent the message. If so,
+          the other fields describe the message of that call.
     description: Receipt describes a message that was sent.
   RegisterRequest:
     type: object
@@ -2520,13 +2757,18 @@ definitions:
       operationId:
         type: string
         description: |-
-          A ULID (26 characters), which the client creates once and uses for all
-          retries. A UUID is INVALID. Case is ignored, and each account has its own
-          IDs. Its timestamp may be up to 24 hours behind the clock of the cluster
-          and up to five minutes ahead of it, see LoginResponse.server_time. A call
-          that was refused can be corrected and sent with the same ID, unless the
-          host program has refused it. If the ID is empty, the cluster does not
-          detect retries. This applies to operation_id in all requests.
+          Lets the cluster recognize a retry, so that the operation takes effect only
+          once. This comment applies to operation_id in all requests.
+
+          The ID is a ULID (26 characters), which the client creates once and uses
+          for all retries. A UUID is INVALID. Case is ignored, and each account has
+          its own IDs. The timestamp in the ULID may be up to 24 hours behind the
+          clock of the cluster and up to five minutes ahead of it; see
+          LoginResponse.server_time.
+
+          A call that was refused can be corrected and sent again with the same ID,
+          unless the host program has refused it. If the ID is empty, the cluster
+          does not detect retries.
       name:
         type: string
       password:
@@ -2611,13 +2853,15 @@ definitions:
         type: string
         format: uint64
         description: |-
-          The number of unread messages, without messages that are silent, deleted or
-          hidden by the caller. At most 1,000 silent or deleted messages, and 1,000
-          hidden ones, are subtracted.
+          The number of messages after read_seq. Messages that are silent, deleted or
+          hidden by the caller do not count. The node subtracts at most 1,000 silent
+          or deleted messages and 1,000 hidden messages, so beyond that the number is
+          too high.
 
-          No event has the counts. A client counts the messages above read_seq in the
-          same way, or calls GetRoom if it lacks some of them, such as those of
-          blocked users. A message of the caller moves read_seq without marker_moved.
+          No event has the counts, so a client counts the messages after read_seq in
+          the same way. If the client lacks some of these messages, such as the
+          messages of blocked users, it calls GetRoom. A message of the caller moves
+          read_seq without the event marker_moved.
       topic:
         type: string
         description: What the room is about.
@@ -2632,9 +2876,9 @@ definitions:
         type: string
         format: uint64
         description: |-
-          The sequence number of the oldest message, if older ones have expired. It
-          is last_seq + 1 if no message is left. The event room_changed reports each
-          expiry. Clients should discard older messages.
+          The sequence number of the oldest message that has not expired. It is 0 if
+          no message has expired, and last_seq + 1 if no message is left. The event
+          room_changed reports each expiry. Clients should discard older messages.
       deleteTime:
         type: string
         format: date-time
@@ -2650,21 +2894,20 @@ definitions:
         description: The number of unread messages that mention the caller or everyone.
       displayName:
         type: string
-        description: |-
-          The name for display, such as "Support Team". Empty if name is also the
-          name for display.
+        description: The name for display, such as "Support Team". If it is empty,
+          show name.
       lastMessage:
         $ref: '#/definitions/Message'
         description: |-
-          The newest message that the caller can read. It may be deleted. Not set if
-          there is none, if the last 100 messages or 128 KiB are hidden or from
-          blocked users, and in events.
+          The newest message that the caller can read. It may be a deleted message.
+          Not set in events, if the room has no message, and if the last 100 messages
+          or 128 KiB are all hidden or from blocked users.
       inviter:
         type: string
         description: |-
-          The user who sent the open invitation. Only set if role is INVITED. If this
-          user has left a private room, the room has only its ID, kind, name and
-          creation time, and lists no members.
+          The user who sent the open invitation. Only set if role is INVITED. If the
+          inviter has left a private room, the invitation gives no access: the room
+          then has only its ID, kind, name and creation time, and lists no members.
       threadRoot:
         $ref: '#/definitions/MessageId'
         description: The message to which a thread belongs.
@@ -2690,21 +2933,26 @@ definitions:
        - ROOM_KIND_PUBLIC: All users who join the room.
        - ROOM_KIND_PRIVATE: The users who accept an invitation. For all others, the room does not
       exist.
-       - ROOM_KIND_THREAD: The replies to one message of another room, the parent. A thread has its
-      own sequence numbers, read markers and counts. The members, roles and rules
-      of the parent apply, and methods for them fail with NO_SUCH_ROOM for the
-      thread itself.
+       - ROOM_KIND_THREAD: A room for the replies to one message, the root, in another room, the
+      parent. A thread has its own sequence numbers, read markers and unread
+      counts, and shares the members, roles and rules of the parent. Methods that
+      concern members, roles or rules fail with NO_SUCH_ROOM for the ID of a
+      thread.
 
       All members can read a thread, but only its followers receive its events
       and have unread messages. The author of the root message, the authors of
       replies and mentioned members follow automatically, and a mention makes a
       former follower follow again. The caller follows a thread unless its
-      notification level is NONE. A user stops following a thread after beginning
-      to follow 1,000 others. Threads that a user follows only because of other
-      users count separately, until the user replies, calls MarkRead or changes
-      their settings. The threads of a room end for a user together with the
-      membership, without events of their own, and continue if the user joins
-      again.
+      notification level is NONE.
+
+      A user stops following a thread after beginning to follow 1,000 newer
+      threads. Other users must not be able to displace the threads that a user
+      has chosen. So threads that a user follows only because of other users have
+      a separate limit of 1,000, until the user replies, calls MarkRead or
+      changes the settings of the thread.
+
+      A user who leaves the parent loses its threads, without an event for each
+      thread. The user follows these threads again after joining again.
   Rules:
     type: object
     properties:
@@ -2736,18 +2984,23 @@ definitions:
       hideHistory:
         type: boolean
         description: |-
-          Members cannot read the messages from before they last joined, or the
-          threads of these messages. A change applies to the existing members, too,
-          in both directions; clients then list the messages again. So a member who
+          Members cannot read the messages that were sent before they last joined, or
+          the threads of these messages.
+
+          Turning the rule on or off also affects the existing members, so clients
+          should then list the messages again. It also means that a member who
           inherits the room can reveal its history.
       retention:
         type: string
         description: |-
-          The lifetime of messages, at least one minute. 0 to keep them forever, and
-          unset for Settings.retention. It can be longer than Settings.retention,
-          unless the host program refuses that. Messages are removed at most a minute
-          later, or a sixtieth of the lifetime if that is longer. Millions of
-          messages or threads that expire at once delay this by some minutes.
+          The age at which messages are removed, at least one minute. 0 keeps
+          messages forever. If the field is not set, Settings.retention applies. The
+          value can be longer than Settings.retention, unless the host program
+          refuses that.
+
+          The removal can be late by a minute, or by a sixtieth of the retention if
+          that is longer. If millions of messages or threads expire at once, it takes
+          some minutes more.
       threadReply:
         $ref: '#/definitions/MemberRole'
         description: |-
@@ -2780,14 +3033,14 @@ definitions:
       target:
         $ref: '#/definitions/Target'
         description: |-
-          A room with its threads, or one thread. Not set for all rooms of the
-          caller.
+          Restricts the search to a room with its threads, or to one thread. If it is
+          not set, the search covers all rooms of the caller.
       words:
         type: string
         description: |-
           Up to 16 terms, separated by spaces, and at most 256 bytes. Each term must
-          occur in the text or in the name of an attachment. Empty for all messages.
-          Punctuation alone is INVALID.
+          occur in the text or in the name of an attachment. If there is no term, all
+          messages match. Punctuation alone is INVALID.
 
           The search compares whole words and ignores case, but not accents: `cafe`
           finds "Cafe!", but neither "cafes" nor "café". A word consists of letters
@@ -2803,11 +3056,11 @@ definitions:
       startTime:
         type: string
         format: date-time
-        description: Only messages with this create_time or a later one.
+        description: Only messages whose create_time is this time or later.
       endTime:
         type: string
         format: date-time
-        description: Only messages with an earlier create_time.
+        description: Only messages whose create_time is before this time.
       pageSize:
         type: integer
         format: int32
@@ -2825,13 +3078,13 @@ definitions:
         items:
           $ref: '#/definitions/Message'
         description: |-
-          A reply in a thread has the room_id of the thread. RoomService.GetRoom
-          returns its root message.
+          A reply in a thread has the room_id of the thread. RoomService.GetRoom for
+          that ID names the root message in Room.thread_root.
       nextPageToken:
         type: string
         description: |-
-          Only the last page has none. A page may be short or empty although more
-          pages follow.
+          The page_token of the next page. Empty only on the last page. A page may be
+          short or empty although more pages follow.
   SearchRoomsRequest:
     type: object
     properties:
@@ -2881,15 +3134,17 @@ definitions:
           type: string
         description: |-
           The names of the users whom the message mentions, at most 50. The cluster
-          does not extract them from the text. Users who do not exist, cannot read
-          the room or block the caller are omitted. A malformed name is INVALID.
+          does not extract them from the text. It drops the names of users who do not
+          exist, cannot read the room or block the caller. A malformed name is
+          INVALID.
       mentionsEveryone:
         type: boolean
         description: Mention all members. Rules.mention_everyone says who may do this.
       silent:
         type: boolean
-        description: The message does not count as unread, such as "a new build is
-          available".
+        description: |-
+          Keeps the message from counting as unread, for notices such as "a new build
+          is available".
       attachments:
         type: array
         items:
@@ -2913,8 +3168,8 @@ definitions:
         description: |-
           "typing", or a name that the clients agree on: 1 to 32 of the characters
           a-z, 0-9, ".", "_" and "-". Clients send "typing" every 3 seconds while the
-          user writes. They show it for 6 seconds, or until a message of the user
-          arrives.
+          user writes. Receivers show it for 6 seconds, or until a message of the
+          user arrives.
       data:
         type: string
         format: byte
@@ -2933,15 +3188,17 @@ definitions:
       alive:
         type: boolean
         description: |-
-          Whether the server is up, according to gossip, which may be outdated by
-          some seconds.
+          Whether the server is up. The nodes learn this through gossip, so the value
+          can be some seconds old.
     description: Server is a server of the raft configuration.
   Session:
     type: object
     properties:
       id:
         type: string
-        description: Clients must not interpret it. It is not secret.
+        description: |-
+          Identifies the session for Logout. Clients must not interpret the ID. It is
+          not secret.
       createTime:
         type: string
         format: date-time
@@ -2951,7 +3208,7 @@ definitions:
       current:
         type: boolean
         description: Whether this is the session of the caller.
-    description: Session is a login of a user on one device.
+    description: Session is one login of a user.
   SetRoleRequest:
     type: object
     properties:
@@ -2971,23 +3228,24 @@ definitions:
       editWindow:
         type: string
         description: |-
-          The time for which authors can edit their messages. The default is 24
+          How long after sending a message its author can edit it. The default is 24
           hours.
       deleteWindow:
         type: string
         description: |-
-          The time for which authors below MODERATOR can delete their messages. The
-          default is 0.
+          How long after sending a message its author can delete it. Moderators and
+          owners have no such limit. The default is 0.
       retention:
         type: string
         description: |-
-          The lifetime of messages in rooms without Rules.retention. It is no upper
-          limit: the owner of a room can choose a longer one. The host program sets
-          the default.
+          The age at which messages are removed, in rooms without a Rules.retention
+          of their own. This is no upper limit: the owner of a room can choose a
+          longer retention. The default is 0.
       guestsAllowed:
         type: boolean
-        description: Whether CreateGuest creates accounts. Existing guests do not
-          depend on it.
+        description: |-
+          Whether CreateGuest creates accounts. Existing guests remain if it is
+          turned off.
       registrationClosed:
         type: boolean
         description: |-
@@ -3007,9 +3265,9 @@ definitions:
         $ref: '#/definitions/MessageId'
         description: |-
           The thread of this message, which the first reply creates; see
-          ROOM_KIND_THREAD. The reason is NO_SUCH_MESSAGE if the message has
-          expired, or is deleted and has no thread. It is INVALID for a message in
-          a thread.
+          ROOM_KIND_THREAD. A send fails with NO_SUCH_MESSAGE if the message has
+          expired, or is deleted and has no thread. A message in a thread cannot
+          have a thread of its own, so a send then fails with INVALID.
     description: |-
       Target is the destination of a message: a room, the direct room with a user,
       or a thread.
@@ -3034,8 +3292,8 @@ definitions:
       refuseNewContacts:
         type: boolean
     description: |-
-      UpdateAccountRequest has the fields of Account and Privacy. An empty string
-      deletes a field.
+      UpdateAccountRequest has new values for the fields of Account and Privacy. A
+      field that is not set does not change, and an empty string deletes the value.
   UpdateAccountResponse:
     type: object
     properties:
@@ -3069,8 +3327,9 @@ definitions:
         type: integer
         format: int64
         description: |-
-          The revision that the caller has seen. If it is set, an edit of another
-          revision fails.
+          The revision that the caller has seen. It keeps the call from overwriting a
+          concurrent edit: if it is set and the message has another revision, the
+          call fails with REVISION_CHANGED.
     description: UpdateMessageRequest has the content and the limits of SendRequest.
   UpdateMessageResponse:
     type: object
@@ -3112,8 +3371,9 @@ definitions:
       displayName:
         type: string
     description: |-
-      UpdateRoomRequest has the limits of CreateRoomRequest. An empty string
-      deletes a field, except name.
+      UpdateRoomRequest has new values for a room, with the limits of
+      CreateRoomRequest. A field that is not set does not change. An empty string
+      deletes the value, but the name cannot be empty.
   UpdateRoomResponse:
     type: object
     properties:
@@ -3133,8 +3393,9 @@ definitions:
         description: |-
           The address of the device for push notifications, in the form that the host
           program expects. It is deleted when the session ends. At most 2,048 bytes.
-    description: UpdateSessionRequest changes a session. An empty string deletes a
-      field.
+    description: |-
+      UpdateSessionRequest has new values for the session of the caller. A field
+      that is not set does not change, and an empty string deletes the value.
   UpdateSessionResponse:
     type: object
   UserReactions:

@@ -76,8 +76,8 @@ export type GetStatusResponse = Message<"chat.v1.GetStatusResponse"> & {
   detail: string;
 
   /**
-   * The servers of the latest raft configuration that the node knows. Only
-   * users get them.
+   * The servers of the latest raft configuration that the node knows. Empty
+   * unless the caller is a user.
    *
    * @generated from field: repeated chat.v1.Server servers = 8;
    */
@@ -136,7 +136,7 @@ export const GetSettingsResponseSchema: GenMessage<GetSettingsResponse> = /*@__P
  */
 export type Settings = Message<"chat.v1.Settings"> & {
   /**
-   * The time for which authors can edit their messages. The default is 24
+   * How long after sending a message its author can edit it. The default is 24
    * hours.
    *
    * @generated from field: google.protobuf.Duration edit_window = 1;
@@ -144,24 +144,25 @@ export type Settings = Message<"chat.v1.Settings"> & {
   editWindow?: Duration | undefined;
 
   /**
-   * The time for which authors below MODERATOR can delete their messages. The
-   * default is 0.
+   * How long after sending a message its author can delete it. Moderators and
+   * owners have no such limit. The default is 0.
    *
    * @generated from field: google.protobuf.Duration delete_window = 2;
    */
   deleteWindow?: Duration | undefined;
 
   /**
-   * The lifetime of messages in rooms without Rules.retention. It is no upper
-   * limit: the owner of a room can choose a longer one. The host program sets
-   * the default.
+   * The age at which messages are removed, in rooms without a Rules.retention
+   * of their own. This is no upper limit: the owner of a room can choose a
+   * longer retention. The default is 0.
    *
    * @generated from field: google.protobuf.Duration retention = 3;
    */
   retention?: Duration | undefined;
 
   /**
-   * Whether CreateGuest creates accounts. Existing guests do not depend on it.
+   * Whether CreateGuest creates accounts. Existing guests remain if it is
+   * turned off.
    *
    * @generated from field: bool guests_allowed = 4;
    */
@@ -205,8 +206,8 @@ export type Server = Message<"chat.v1.Server"> & {
   voter: boolean;
 
   /**
-   * Whether the server is up, according to gossip, which may be outdated by
-   * some seconds.
+   * Whether the server is up. The nodes learn this through gossip, so the value
+   * can be some seconds old.
    *
    * @generated from field: bool alive = 4;
    */
@@ -278,9 +279,9 @@ export const RoleSchema: GenEnum<Role> = /*@__PURE__*/
  */
 export const ClusterService: GenService<{
   /**
-   * GetStatus returns the state of the answering node and, to users, the
-   * servers of the cluster. Nodes that have no leader, are draining or have
-   * failed answer too. The call never waits for a newer state.
+   * GetStatus returns the state of the answering node. If the caller is a user,
+   * it also returns the servers of the cluster. A node answers even if it has
+   * no leader, is draining or has failed, and never waits for a newer state.
    *
    * Callers: everyone. See AccountService for the definition of users.
    *

@@ -76,7 +76,8 @@ export type Message = Message$1<"chat.v1.Message"> & {
   deleteTime?: Timestamp | undefined;
 
   /**
-   * The sequence number of the quoted message in the same room.
+   * The sequence number of the message in the same room that this message
+   * replies to, or 0.
    *
    * @generated from field: uint64 reply_to = 9;
    */
@@ -141,7 +142,7 @@ export type Message = Message$1<"chat.v1.Message"> & {
   threadId: string;
 
   /**
-   * The number of messages in the thread, without deleted ones.
+   * The number of messages in the thread that are not deleted.
    *
    * @generated from field: uint64 thread_replies = 19;
    */
@@ -187,7 +188,8 @@ export const MessageIdSchema: GenMessage<MessageId> = /*@__PURE__*/
   messageDesc(file_chat_v1_message, 1);
 
 /**
- * Attachment refers to a file, which the cluster does not store.
+ * Attachment refers to a file. The cluster stores only this reference, so the
+ * client must upload the file elsewhere.
  *
  * @generated from message chat.v1.Attachment
  */
@@ -315,9 +317,9 @@ export type Target = Message$1<"chat.v1.Target"> & {
   } | {
     /**
      * The thread of this message, which the first reply creates; see
-     * ROOM_KIND_THREAD. The reason is NO_SUCH_MESSAGE if the message has
-     * expired, or is deleted and has no thread. It is INVALID for a message in
-     * a thread.
+     * ROOM_KIND_THREAD. A send fails with NO_SUCH_MESSAGE if the message has
+     * expired, or is deleted and has no thread. A message in a thread cannot
+     * have a thread of its own, so a send then fails with INVALID.
      *
      * @generated from field: chat.v1.MessageId thread_root = 3;
      */
@@ -365,8 +367,9 @@ export type SendRequest = Message$1<"chat.v1.SendRequest"> & {
 
   /**
    * The names of the users whom the message mentions, at most 50. The cluster
-   * does not extract them from the text. Users who do not exist, cannot read
-   * the room or block the caller are omitted. A malformed name is INVALID.
+   * does not extract them from the text. It drops the names of users who do not
+   * exist, cannot read the room or block the caller. A malformed name is
+   * INVALID.
    *
    * @generated from field: repeated string mentions = 5;
    */
@@ -380,7 +383,8 @@ export type SendRequest = Message$1<"chat.v1.SendRequest"> & {
   mentionsEveryone: boolean;
 
   /**
-   * The message does not count as unread, such as "a new build is available".
+   * Keeps the message from counting as unread, for notices such as "a new build
+   * is available".
    *
    * @generated from field: bool silent = 7;
    */
@@ -447,8 +451,8 @@ export type Receipt = Message$1<"chat.v1.Receipt"> & {
   createTime?: Timestamp | undefined;
 
   /**
-   * Whether an earlier call with the same operation ID sent the message. This
-   * is the receipt of that call.
+   * Whether an earlier call with the same operation ID sent the message. If so,
+   * the other fields describe the message of that call.
    *
    * @generated from field: bool duplicate = 4;
    */
@@ -472,7 +476,8 @@ export type ListMessagesRequest = Message$1<"chat.v1.ListMessagesRequest"> & {
   target?: Target | undefined;
 
   /**
-   * See ListAccountsRequest. A page also has at most 1 MiB of text.
+   * See ListAccountsRequest for page_size and page_token. A page also ends
+   * after 1 MiB of text.
    *
    * @generated from field: int32 page_size = 2;
    */
@@ -533,7 +538,8 @@ export type ListMessagesResponse = Message$1<"chat.v1.ListMessagesResponse"> & {
 
   /**
    * The messages to which messages of this page reply, if they are not on the
-   * page themselves. At most 1 MiB of text, so that some may be missing.
+   * page themselves. This list has at most 1 MiB of text, so some quoted
+   * messages may be missing.
    *
    * @generated from field: repeated chat.v1.Message quoted_messages = 3;
    */
@@ -593,8 +599,8 @@ export const BatchGetMessagesResponseSchema: GenMessage<BatchGetMessagesResponse
  */
 export type SearchMessagesRequest = Message$1<"chat.v1.SearchMessagesRequest"> & {
   /**
-   * A room with its threads, or one thread. Not set for all rooms of the
-   * caller.
+   * Restricts the search to a room with its threads, or to one thread. If it is
+   * not set, the search covers all rooms of the caller.
    *
    * @generated from field: chat.v1.Target target = 1;
    */
@@ -602,8 +608,8 @@ export type SearchMessagesRequest = Message$1<"chat.v1.SearchMessagesRequest"> &
 
   /**
    * Up to 16 terms, separated by spaces, and at most 256 bytes. Each term must
-   * occur in the text or in the name of an attachment. Empty for all messages.
-   * Punctuation alone is INVALID.
+   * occur in the text or in the name of an attachment. If there is no term, all
+   * messages match. Punctuation alone is INVALID.
    *
    * The search compares whole words and ignores case, but not accents: `cafe`
    * finds "Cafe!", but neither "cafes" nor "café". A word consists of letters
@@ -625,14 +631,14 @@ export type SearchMessagesRequest = Message$1<"chat.v1.SearchMessagesRequest"> &
   sender: string;
 
   /**
-   * Only messages with this create_time or a later one.
+   * Only messages whose create_time is this time or later.
    *
    * @generated from field: google.protobuf.Timestamp start_time = 4;
    */
   startTime?: Timestamp | undefined;
 
   /**
-   * Only messages with an earlier create_time.
+   * Only messages whose create_time is before this time.
    *
    * @generated from field: google.protobuf.Timestamp end_time = 5;
    */
@@ -666,16 +672,16 @@ export const SearchMessagesRequestSchema: GenMessage<SearchMessagesRequest> = /*
  */
 export type SearchMessagesResponse = Message$1<"chat.v1.SearchMessagesResponse"> & {
   /**
-   * A reply in a thread has the room_id of the thread. RoomService.GetRoom
-   * returns its root message.
+   * A reply in a thread has the room_id of the thread. RoomService.GetRoom for
+   * that ID names the root message in Room.thread_root.
    *
    * @generated from field: repeated chat.v1.Message messages = 1;
    */
   messages: Message[];
 
   /**
-   * Only the last page has none. A page may be short or empty although more
-   * pages follow.
+   * The page_token of the next page. Empty only on the last page. A page may be
+   * short or empty although more pages follow.
    *
    * @generated from field: string next_page_token = 2;
    */
@@ -736,8 +742,9 @@ export type UpdateMessageRequest = Message$1<"chat.v1.UpdateMessageRequest"> & {
   data: string;
 
   /**
-   * The revision that the caller has seen. If it is set, an edit of another
-   * revision fails.
+   * The revision that the caller has seen. It keeps the call from overwriting a
+   * concurrent edit: if it is set and the message has another revision, the
+   * call fails with REVISION_CHANGED.
    *
    * @generated from field: optional uint32 revision = 9;
    */
@@ -830,10 +837,10 @@ export type ReactRequest = Message$1<"chat.v1.ReactRequest"> & {
   seq: bigint;
 
   /**
-   * An emoji, or another text such as ":shipit:". 1 to 32 bytes. The cluster
-   * normalizes it (NFC, without variation selectors, spaces and control
-   * characters), so that each emoji has one key. A key that is then empty is
-   * INVALID.
+   * An emoji, or another text such as ":shipit:". 1 to 32 bytes. One emoji can
+   * have several encodings, so the cluster normalizes the key: it converts the
+   * key to NFC, and removes variation selectors, spaces and control characters.
+   * A key that is then empty is INVALID.
    *
    * @generated from field: string key = 4;
    */
@@ -1061,9 +1068,11 @@ export const ReportMessageResponseSchema: GenMessage<ReportMessageResponse> = /*
   messageDesc(file_chat_v1_message, 28);
 
 /**
- * Report is a complaint about a message. The cluster keeps it for 30 days. Its
- * copies of messages remain when the messages are edited, deleted or expire.
- * The erasure of an account removes the text of this account.
+ * Report is a complaint about a message. The cluster keeps it for 30 days.
+ *
+ * An author could otherwise remove the evidence, so a report has copies of the
+ * messages. The copies remain when the messages are edited, deleted or expire.
+ * Only the erasure of an account removes what that account has written.
  *
  * @generated from message chat.v1.Report
  */
@@ -1094,9 +1103,9 @@ export type Report = Message$1<"chat.v1.Report"> & {
   message?: Message | undefined;
 
   /**
-   * Up to five messages before it and five after it, oldest first, as far as
-   * the rules of the room let the reporter read them. Their content is only the
-   * first 1,024 bytes of the text.
+   * Up to five messages before the reported message and five after it, oldest
+   * first, as far as the rules of the room let the reporter read them. Of their
+   * content, only the first 1,024 bytes of the text are copied.
    *
    * @generated from field: repeated chat.v1.Message context = 5;
    */
@@ -1268,7 +1277,8 @@ export enum MessageFilter {
   FILES = 2,
 
   /**
-   * Messages that mention the caller, without those that mention everyone.
+   * Messages that mention the caller by name. A mention of everyone does not
+   * count.
    *
    * @generated from enum value: MESSAGE_FILTER_MENTIONS = 3;
    */
@@ -1323,14 +1333,22 @@ export const MessageService: GenService<{
    * to the direct room with that user, and creates the room if necessary. It
    * returns after a majority of the voting nodes has the message on disk.
    *
-   * Callers: members of the room whose role the rules allow to send, or all
-   * users if the target is a user. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-   * NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED),
-   * NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
-   * deleted, NO_SUCH_MESSAGE (NOT_FOUND) for the quoted message, SLOW_DOWN
-   * (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room has a slow
-   * mode, NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller
-   * or accepts no new contacts. Retry: safe.
+   * Callers: members of the room with the role in Rules.send. If the target is
+   * a user, all users; but a guest cannot create a direct room.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+   *     (PERMISSION_DENIED).
+   *   - NO_SUCH_USER (NOT_FOUND) also if the other account of a direct room is
+   *     deleted.
+   *   - NO_SUCH_MESSAGE (NOT_FOUND) for reply_to or Target.thread_root.
+   *   - SLOW_DOWN (RESOURCE_EXHAUSTED) with a google.rpc.RetryInfo if the room
+   *     has a slow mode.
+   *   - NOT_ACCEPTED (PERMISSION_DENIED) if the other user blocks the caller or
+   *     accepts no new contacts.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.Send
    */
@@ -1340,13 +1358,18 @@ export const MessageService: GenService<{
     output: typeof SendResponseSchema;
   },
   /**
-   * ListMessages lists the messages of a room, except those that the caller has
-   * hidden and those of blocked users. It returns no messages for a user with
-   * whom the caller has no direct room, and for a message without a thread.
+   * ListMessages lists the messages of a room. It omits the messages that the
+   * caller has hidden, and the messages of users whom the caller blocks. If the
+   * target is a direct room or a thread that does not exist yet, the list is
+   * empty.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), NO_SUCH_MESSAGE (NOT_FOUND)
-   * for Target.thread_root.
+   * Callers: members of the room.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
+   *     (NOT_FOUND).
+   *   - NO_SUCH_MESSAGE (NOT_FOUND) for Target.thread_root.
    *
    * @generated from rpc chat.v1.MessageService.ListMessages
    */
@@ -1357,10 +1380,12 @@ export const MessageService: GenService<{
   },
   /**
    * BatchGetMessages returns messages of a room in their current state. It
-   * omits those that do not exist, are hidden or cannot be read by the caller.
+   * omits messages that do not exist, that the caller has hidden, or that the
+   * caller cannot read.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED).
+   * Callers: members of the room.
+   *
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
    *
    * @generated from rpc chat.v1.MessageService.BatchGetMessages
    */
@@ -1372,20 +1397,22 @@ export const MessageService: GenService<{
   /**
    * SearchMessages finds the messages that meet all conditions of the request,
    * in one room or in all rooms of the caller, with their threads. It reads the
-   * current messages, so it reflects edits at once. It omits the same messages
-   * as ListMessages, and deleted ones.
+   * current messages, so it reflects edits at once. It omits deleted messages,
+   * and the messages that ListMessages omits.
    *
    * The newest message is first. The replies in a thread are sorted at the
-   * place of their root message, or last if the root has expired. They can
-   * appear twice if it expires between two pages. If the caller has ever had
-   * more than 2,000 rooms, each 2,000 of them are sorted separately.
+   * place of their root message, or last if the root has expired. So these
+   * replies can appear twice if the root expires between two pages. If the
+   * caller has ever had more than 2,000 rooms, the search goes through them in
+   * groups of 2,000, and sorts the results of each group separately.
    *
    * A call does a limited amount of work, so many pages in a row can be empty.
-   * A node runs one search or export of an account at a time, and further calls
-   * wait.
+   * For each account, a node runs only one search or export at a time, and
+   * further calls wait.
    *
-   * Callers: users; with a target, members of the room. Reasons: as for
-   * ListMessages.
+   * Callers: users; with a target, members of the room.
+   *
+   * Reasons: as for ListMessages.
    *
    * @generated from rpc chat.v1.MessageService.SearchMessages
    */
@@ -1398,13 +1425,21 @@ export const MessageService: GenService<{
    * UpdateMessage replaces the content of a message of the caller: text,
    * mentions, attachments and data.
    *
-   * Callers: the sender, while the rules allow the caller to send. Reasons:
-   * NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-   * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-   * message, TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window (send a
-   * new message), REVISION_CHANGED (ABORTED) if the request has another
-   * revision than the message, NOT_ACCEPTED (PERMISSION_DENIED) in a direct
-   * room whose other user blocks the caller. Retry: safe.
+   * Callers: the sender, while the rules allow the caller to send.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+   *     (PERMISSION_DENIED).
+   *   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+   *   - TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window. Send a new
+   *     message instead.
+   *   - REVISION_CHANGED (ABORTED) if the revision in the request differs from
+   *     the revision of the message.
+   *   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
+   *     blocks the caller.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.UpdateMessage
    */
@@ -1414,15 +1449,21 @@ export const MessageService: GenService<{
     output: typeof UpdateMessageResponseSchema;
   },
   /**
-   * DeleteMessages deletes messages for all members. Only their number, sender
-   * and times remain. It has no effect on messages that are deleted already. If
-   * it fails for one message, it deletes none.
+   * DeleteMessages deletes messages for all members. Only the number, sender,
+   * times and thread of each message remain. The call has no effect on messages
+   * that are already deleted. If one message cannot be deleted, the call
+   * deletes none.
    *
-   * Callers: the sender of the messages, and moderators of the room. Reasons:
-   * NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
-   * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND), TOO_LATE
-   * (FAILED_PRECONDITION) after Settings.delete_window (ask a moderator or an
-   * operator). Retry: safe.
+   * Callers: the sender of the messages, and moderators of the room.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+   *     (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+   *   - TOO_LATE (FAILED_PRECONDITION) after Settings.delete_window. Ask a
+   *     moderator or an operator.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.DeleteMessages
    */
@@ -1432,15 +1473,23 @@ export const MessageService: GenService<{
     output: typeof DeleteMessagesResponseSchema;
   },
   /**
-   * React adds a reaction of the caller to a message, or removes it. Adding it
-   * again has no effect.
+   * React adds a reaction of the caller to a message, or removes the reaction.
+   * Adding the same reaction again has no effect.
    *
    * Callers: members of the room, unless Rules.react names another role.
-   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-   * NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a
-   * deleted message, LIMIT (RESOURCE_EXHAUSTED) if the message has 32 different
-   * reactions or the caller has added 8, NOT_ACCEPTED as for Send, and for a
-   * new reaction if the sender blocks the caller. Retry: safe.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+   *     (PERMISSION_DENIED).
+   *   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+   *   - LIMIT (RESOURCE_EXHAUSTED) if the message already has 32 different
+   *     reactions or 8 reactions of the caller.
+   *   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
+   *     blocks the caller, and for a new reaction if the sender of the message
+   *     blocks the caller.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.React
    */
@@ -1453,8 +1502,10 @@ export const MessageService: GenService<{
    * ListReactions lists the users who reacted to a message, oldest account
    * first.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+   * Callers: members of the room.
+   *
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+   * NO_SUCH_MESSAGE (NOT_FOUND).
    *
    * @generated from rpc chat.v1.MessageService.ListReactions
    */
@@ -1467,11 +1518,18 @@ export const MessageService: GenService<{
    * PinMessage pins a message for all members, or removes the pin. ListMessages
    * lists the pinned messages.
    *
-   * Callers: moderators, or the role that Rules.pin names; both users of a
-   * direct room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE
-   * (NOT_FOUND) also for a deleted message, LIMIT (RESOURCE_EXHAUSTED) if the
-   * room has 100 pinned messages, NOT_ACCEPTED as for Send. Retry: safe.
+   * Callers: members with the role in Rules.pin, by default moderators. In a
+   * direct room, both users.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+   *     (PERMISSION_DENIED).
+   *   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+   *   - LIMIT (RESOURCE_EXHAUSTED) if the room already has 100 pinned messages.
+   *   - NOT_ACCEPTED as for Send.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.PinMessage
    */
@@ -1481,13 +1539,19 @@ export const MessageService: GenService<{
     output: typeof PinMessageResponseSchema;
   },
   /**
-   * SaveMessage saves a message for the caller, on all devices, or removes it
-   * from the saved ones. There is no event, so other devices must list the
-   * saved messages again.
+   * SaveMessage adds a message to the caller's private list of saved messages,
+   * or removes it from that list. No event reports the change, so the other
+   * sessions of the caller must list the saved messages again.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-   * message, LIMIT (RESOURCE_EXHAUSTED) if the caller has 1,000 saved messages.
+   * Callers: members of the room.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+   *   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+   *   - LIMIT (RESOURCE_EXHAUSTED) if the caller already has 1,000 saved
+   *     messages.
+   *
    * Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.SaveMessage
@@ -1512,13 +1576,18 @@ export const MessageService: GenService<{
   },
   /**
    * ReportMessage sends a complaint about a message to the operators and the
-   * host program, with a copy of the message and of those around it; see
+   * host program, with a copy of the message and of the messages around it; see
    * Report. The sender is not informed. The caller can also report a message
    * after hiding it, or after blocking its sender.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted
-   * message, LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+   * Callers: members of the room.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+   *   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+   *   - LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
+   *
    * Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.ReportMessage
@@ -1529,11 +1598,15 @@ export const MessageService: GenService<{
     output: typeof ReportMessageResponseSchema;
   },
   /**
-   * HideMessages hides messages from the caller, on all devices. Other members
+   * HideMessages hides messages from the caller, in all sessions. Other members
    * still see them.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
+   * Callers: members of the room.
+   *
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+   * NO_SUCH_MESSAGE (NOT_FOUND).
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.HideMessages
    */
@@ -1547,8 +1620,12 @@ export const MessageService: GenService<{
    * marker back. It also clears NotificationSettings.marked_unread. In a
    * thread, only followers have a marker.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND). Retry: safe.
+   * Callers: members of the room.
+   *
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+   * NO_SUCH_MESSAGE (NOT_FOUND).
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.MessageService.MarkRead
    */

@@ -80,13 +80,15 @@ export type Room = Message<"chat.v1.Room"> & {
   readSeq: bigint;
 
   /**
-   * The number of unread messages, without messages that are silent, deleted or
-   * hidden by the caller. At most 1,000 silent or deleted messages, and 1,000
-   * hidden ones, are subtracted.
+   * The number of messages after read_seq. Messages that are silent, deleted or
+   * hidden by the caller do not count. The node subtracts at most 1,000 silent
+   * or deleted messages and 1,000 hidden messages, so beyond that the number is
+   * too high.
    *
-   * No event has the counts. A client counts the messages above read_seq in the
-   * same way, or calls GetRoom if it lacks some of them, such as those of
-   * blocked users. A message of the caller moves read_seq without marker_moved.
+   * No event has the counts, so a client counts the messages after read_seq in
+   * the same way. If the client lacks some of these messages, such as the
+   * messages of blocked users, it calls GetRoom. A message of the caller moves
+   * read_seq without the event marker_moved.
    *
    * @generated from field: uint64 unread = 9;
    */
@@ -117,9 +119,9 @@ export type Room = Message<"chat.v1.Room"> & {
   rules?: Rules | undefined;
 
   /**
-   * The sequence number of the oldest message, if older ones have expired. It
-   * is last_seq + 1 if no message is left. The event room_changed reports each
-   * expiry. Clients should discard older messages.
+   * The sequence number of the oldest message that has not expired. It is 0 if
+   * no message has expired, and last_seq + 1 if no message is left. The event
+   * room_changed reports each expiry. Clients should discard older messages.
    *
    * @generated from field: uint64 first_seq = 15;
    */
@@ -148,26 +150,25 @@ export type Room = Message<"chat.v1.Room"> & {
   unreadMentions: bigint;
 
   /**
-   * The name for display, such as "Support Team". Empty if name is also the
-   * name for display.
+   * The name for display, such as "Support Team". If it is empty, show name.
    *
    * @generated from field: string display_name = 21;
    */
   displayName: string;
 
   /**
-   * The newest message that the caller can read. It may be deleted. Not set if
-   * there is none, if the last 100 messages or 128 KiB are hidden or from
-   * blocked users, and in events.
+   * The newest message that the caller can read. It may be a deleted message.
+   * Not set in events, if the room has no message, and if the last 100 messages
+   * or 128 KiB are all hidden or from blocked users.
    *
    * @generated from field: chat.v1.Message last_message = 22;
    */
   lastMessage?: Message$1 | undefined;
 
   /**
-   * The user who sent the open invitation. Only set if role is INVITED. If this
-   * user has left a private room, the room has only its ID, kind, name and
-   * creation time, and lists no members.
+   * The user who sent the open invitation. Only set if role is INVITED. If the
+   * inviter has left a private room, the invitation gives no access: the room
+   * then has only its ID, kind, name and creation time, and lists no members.
    *
    * @generated from field: string inviter = 23;
    */
@@ -198,8 +199,8 @@ export const RoomSchema: GenMessage<Room> = /*@__PURE__*/
 
 /**
  * NotificationSettings determine which messages of a room notify one user. They
- * change no count. A thread has settings of its own: those of its room do not
- * apply to it.
+ * do not change the unread counts. A thread has settings of its own, and does
+ * not inherit the settings of its room.
  *
  * @generated from message chat.v1.NotificationSettings
  */
@@ -299,9 +300,11 @@ export type Rules = Message<"chat.v1.Rules"> & {
   slowMode?: Duration | undefined;
 
   /**
-   * Members cannot read the messages from before they last joined, or the
-   * threads of these messages. A change applies to the existing members, too,
-   * in both directions; clients then list the messages again. So a member who
+   * Members cannot read the messages that were sent before they last joined, or
+   * the threads of these messages.
+   *
+   * Turning the rule on or off also affects the existing members, so clients
+   * should then list the messages again. It also means that a member who
    * inherits the room can reveal its history.
    *
    * @generated from field: bool hide_history = 8;
@@ -309,11 +312,14 @@ export type Rules = Message<"chat.v1.Rules"> & {
   hideHistory: boolean;
 
   /**
-   * The lifetime of messages, at least one minute. 0 to keep them forever, and
-   * unset for Settings.retention. It can be longer than Settings.retention,
-   * unless the host program refuses that. Messages are removed at most a minute
-   * later, or a sixtieth of the lifetime if that is longer. Millions of
-   * messages or threads that expire at once delay this by some minutes.
+   * The age at which messages are removed, at least one minute. 0 keeps
+   * messages forever. If the field is not set, Settings.retention applies. The
+   * value can be longer than Settings.retention, unless the host program
+   * refuses that.
+   *
+   * The removal can be late by a minute, or by a sixtieth of the retention if
+   * that is longer. If millions of messages or threads expire at once, it takes
+   * some minutes more.
    *
    * @generated from field: google.protobuf.Duration retention = 9;
    */
@@ -497,8 +503,9 @@ export const GetRoomResponseSchema: GenMessage<GetRoomResponse> = /*@__PURE__*/
   messageDesc(file_chat_v1_room, 8);
 
 /**
- * UpdateRoomRequest has the limits of CreateRoomRequest. An empty string
- * deletes a field, except name.
+ * UpdateRoomRequest has new values for a room, with the limits of
+ * CreateRoomRequest. A field that is not set does not change. An empty string
+ * deletes the value, but the name cannot be empty.
  *
  * @generated from message chat.v1.UpdateRoomRequest
  */
@@ -906,7 +913,8 @@ export const ListMembersResponseSchema: GenMessage<ListMembersResponse> = /*@__P
  */
 export type ListThreadsRequest = Message<"chat.v1.ListThreadsRequest"> & {
   /**
-   * It may be empty with only_followed, for the threads of all rooms.
+   * The room whose threads are listed. With only_followed, it may be empty to
+   * list the threads of all rooms.
    *
    * @generated from field: string room_id = 1;
    */
@@ -1018,9 +1026,10 @@ export type Member = Message<"chat.v1.Member"> & {
   name: string;
 
   /**
-   * The read marker of the member, see Room. It is 0 if it is hidden, see
-   * Privacy, or if the member blocks the caller or is deleted. A hidden marker
-   * is also 0 in the entry of the caller; use Room.read_seq.
+   * The read marker of the member; see Room.read_seq. It is 0 if Privacy hides
+   * the marker, if the member blocks the caller, or if the account is deleted.
+   * A caller who hides read markers also gets 0 in the caller's own entry, and
+   * finds that marker in Room.read_seq.
    *
    * @generated from field: uint64 read_seq = 2;
    */
@@ -1046,16 +1055,16 @@ export const MemberSchema: GenMessage<Member> = /*@__PURE__*/
  */
 export enum NotificationLevel {
   /**
-   * ALL in threads and in rooms of up to 100 members, and MENTIONS in larger
-   * rooms.
+   * The default. It acts like ALL in threads and in rooms of up to 100 members,
+   * and like MENTIONS in larger rooms.
    *
    * @generated from enum value: NOTIFICATION_LEVEL_UNSPECIFIED = 0;
    */
   UNSPECIFIED = 0,
 
   /**
-   * All messages except silent ones. In rooms of more than 1,000 members, it
-   * means MENTIONS.
+   * All messages that are not silent. In rooms of more than 1,000 members, it
+   * acts like MENTIONS.
    *
    * @generated from enum value: NOTIFICATION_LEVEL_ALL = 1;
    */
@@ -1069,7 +1078,8 @@ export enum NotificationLevel {
   MENTIONS = 2,
 
   /**
-   * No message. In a thread, the user does not follow it.
+   * No message. For a thread, it means that the user does not follow the
+   * thread.
    *
    * @generated from enum value: NOTIFICATION_LEVEL_NONE = 3;
    */
@@ -1116,21 +1126,26 @@ export enum RoomKind {
   PRIVATE = 3,
 
   /**
-   * The replies to one message of another room, the parent. A thread has its
-   * own sequence numbers, read markers and counts. The members, roles and rules
-   * of the parent apply, and methods for them fail with NO_SUCH_ROOM for the
-   * thread itself.
+   * A room for the replies to one message, the root, in another room, the
+   * parent. A thread has its own sequence numbers, read markers and unread
+   * counts, and shares the members, roles and rules of the parent. Methods that
+   * concern members, roles or rules fail with NO_SUCH_ROOM for the ID of a
+   * thread.
    *
    * All members can read a thread, but only its followers receive its events
    * and have unread messages. The author of the root message, the authors of
    * replies and mentioned members follow automatically, and a mention makes a
    * former follower follow again. The caller follows a thread unless its
-   * notification level is NONE. A user stops following a thread after beginning
-   * to follow 1,000 others. Threads that a user follows only because of other
-   * users count separately, until the user replies, calls MarkRead or changes
-   * their settings. The threads of a room end for a user together with the
-   * membership, without events of their own, and continue if the user joins
-   * again.
+   * notification level is NONE.
+   *
+   * A user stops following a thread after beginning to follow 1,000 newer
+   * threads. Other users must not be able to displace the threads that a user
+   * has chosen. So threads that a user follows only because of other users have
+   * a separate limit of 1,000, until the user replies, calls MarkRead or
+   * changes the settings of the thread.
+   *
+   * A user who leaves the parent loses its threads, without an event for each
+   * thread. The user follows these threads again after joining again.
    *
    * @generated from enum value: ROOM_KIND_THREAD = 4;
    */
@@ -1198,17 +1213,17 @@ export enum MemberRole {
   MODERATOR = 6,
 
   /**
-   * Can change the rules and all roles. A room has one owner, except direct
-   * rooms and those whose owner has left no members but guests. JoinRoom
-   * describes how these rooms get an owner.
+   * Can change the rules and all roles. A room has one owner. The exceptions
+   * are direct rooms, and rooms in which only guests or nobody remained when
+   * the owner left. JoinRoom describes how the latter get a new owner.
    *
    * @generated from enum value: MEMBER_ROLE_OWNER = 7;
    */
   OWNER = 7,
 
   /**
-   * Only for Rules: nobody can do this, except that the owner can always update
-   * the room.
+   * Only for Rules, where it forbids an action for everybody. The owner can
+   * still always update the room.
    *
    * @generated from enum value: MEMBER_ROLE_NOBODY = 8;
    */
@@ -1234,12 +1249,18 @@ export const RoomService: GenService<{
   /**
    * OpenDirectRoom returns the direct room of the caller and another user, and
    * creates it if necessary. Each pair of users has one direct room, which they
-   * cannot leave. Both have the role MEMBER, so neither can mention everyone. A
-   * user can also open a direct room with the own name.
+   * cannot leave. Both have the role MEMBER, so neither can mention everyone.
+   * Users can also open a direct room with themselves.
    *
-   * Callers: users. Reasons: NO_SUCH_USER (NOT_FOUND), NOT_ACCEPTED
-   * (PERMISSION_DENIED) if the room does not exist yet, and the user blocks the
-   * caller or accepts no new contacts. Retry: safe.
+   * Callers: users; a guest can only open a direct room that exists.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_USER (NOT_FOUND).
+   *   - NOT_ACCEPTED (PERMISSION_DENIED) if the room does not exist yet, and
+   *     the user blocks the caller or accepts no new contacts.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.OpenDirectRoom
    */
@@ -1250,12 +1271,19 @@ export const RoomService: GenService<{
   },
   /**
    * CreateRoom creates a public or private room, and makes the caller its
-   * owner. The rules for the name are those of AccountService.Register.
+   * owner. The name has the same canonical form, length and reserved words as
+   * the name of an account; see AccountService.Register.
    *
-   * Callers: users. Reasons: NAME_TAKEN (ALREADY_EXISTS) for a public room,
-   * LIMIT (RESOURCE_EXHAUSTED) if the caller already is a member of 1,000
-   * rooms, without direct rooms, RATE_LIMITED by default after 100 rooms per
-   * day. Retry: safe.
+   * Callers: users, except guests.
+   *
+   * Reasons:
+   *
+   *   - NAME_TAKEN (ALREADY_EXISTS) for a public room.
+   *   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
+   *     public and private rooms.
+   *   - RATE_LIMITED by default after 100 rooms per day.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.CreateRoom
    */
@@ -1268,8 +1296,9 @@ export const RoomService: GenService<{
    * GetRoom returns a room of the caller, one of its threads, or a room to
    * which the caller is invited.
    *
-   * Callers: members of the room, and invited users. Reasons: NO_SUCH_ROOM
-   * (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+   * Callers: members of the room, and invited users.
+   *
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
    *
    * @generated from rpc chat.v1.RoomService.GetRoom
    */
@@ -1279,12 +1308,16 @@ export const RoomService: GenService<{
     output: typeof GetRoomResponseSchema;
   },
   /**
-   * UpdateRoom changes the fields that are set in the request.
+   * UpdateRoom changes the fields of a room that are set in the request.
    *
-   * Callers: moderators, or the role that Rules.update names. Only the owner
-   * can change the rules. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
-   * (FAILED_PRECONDITION), NAME_TAKEN (ALREADY_EXISTS). Retry: safe.
+   * Callers: the owner, and members with the role in Rules.update, by default
+   * moderators. Only the owner can change the rules.
+   *
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+   * NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
+   * NAME_TAKEN (ALREADY_EXISTS).
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.UpdateRoom
    */
@@ -1297,9 +1330,12 @@ export const RoomService: GenService<{
    * DeleteRoom deletes a room for all members. No user can read it afterwards,
    * and its name becomes available again.
    *
-   * Callers: the owner. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM
-   * (FAILED_PRECONDITION). Retry: safe.
+   * Callers: the owner.
+   *
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+   * NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION).
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.DeleteRoom
    */
@@ -1311,17 +1347,26 @@ export const RoomService: GenService<{
   /**
    * JoinRoom makes the caller a member of a public room, or accepts the
    * invitation to a room. It has no effect if the caller is already a member.
-   * If the room has no owner, the caller becomes it, unless it is a guest or
-   * the room has messages and Rules.hide_history. Only an operator can give
-   * such a room an owner.
    *
-   * Without a public directory (see AccountService.ListAccounts), a room ID is
-   * accepted only if the caller was invited to the room or has been a member.
-   * Other public rooms can be joined by name.
+   * If the room has no owner, the caller becomes the owner, with two
+   * exceptions. A guest never becomes the owner. And nobody does if the room
+   * has messages and Rules.hide_history, because the owner could reveal these
+   * messages. Only an operator can give such a room an owner.
    *
-   * Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_ALLOWED
-   * (PERMISSION_DENIED) for a banned user, and if the caller needs an
-   * invitation and has none from a current member, LIMIT as for CreateRoom.
+   * Room IDs are easy to guess. So without a public directory (see
+   * AccountService.ListAccounts), the call accepts a room ID only if the caller
+   * was invited to the room or has been a member. Join other public rooms by
+   * name.
+   *
+   * Callers: users.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND).
+   *   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and if the caller
+   *     needs an invitation and has none from a current member.
+   *   - LIMIT as for CreateRoom.
+   *
    * Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.JoinRoom
@@ -1336,13 +1381,20 @@ export const RoomService: GenService<{
    * invitation. Afterwards, the caller receives no events of the room.
    *
    * If the owner leaves, the moderator with the oldest account becomes the
-   * owner or, without moderators, the member with the oldest account. Readers,
-   * disabled accounts, and bots that are not moderators come last. A guest
-   * never inherits a room. A private room without members is deleted.
+   * owner. If the room has no moderator, the member with the oldest account
+   * does. Readers, disabled accounts, and bots that are not moderators are
+   * chosen only if nobody else is left. A guest never inherits a room. A
+   * private room is deleted when its last member leaves.
    *
-   * Callers: users. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION) because users cannot
-   * leave direct rooms. Retry: safe.
+   * Callers: users.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+   *   - DIRECT_ROOM (FAILED_PRECONDITION) because users cannot leave direct
+   *     rooms.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.LeaveRoom
    */
@@ -1356,11 +1408,7 @@ export const RoomService: GenService<{
    *
    *   - INVITED invites a user who is not a member. The user accepts with
    *     JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
-   *     The role MEMBER may invite, unless Rules.invite names another role. An
-   *     invitation gives access only while the inviter is a member; after that,
-   *     another member can repeat it. A user has at most 100 open invitations.
-   *     At this limit, the inviter with the most open invitations loses the
-   *     oldest.
+   *     Members with the role in Rules.invite may invite, but guests may not.
    *   - NONE removes a member, withdraws an invitation or ends a ban. An
    *     inviter below MODERATOR cannot withdraw an invitation.
    *   - BANNED removes a user, who then cannot join or be invited.
@@ -1371,15 +1419,28 @@ export const RoomService: GenService<{
    *
    * Moderators can set the roles up to MEMBER for users whose role is below
    * MODERATOR. The owner can set all roles. Members can lower their own role,
-   * even to BANNED. The owner can only leave with NONE, and must otherwise name
-   * another owner first.
+   * even to BANNED. The owner is the exception: the owner can leave with NONE,
+   * but must name another owner before taking any other role.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
-   * (FAILED_PRECONDITION), NOT_ALLOWED (PERMISSION_DENIED) also if the new role
-   * is for members and the user is not a member, NOT_ACCEPTED as for
-   * OpenDirectRoom, for an invitation and for the ban of a user who never had a
-   * role in the room. Retry: safe.
+   * An invitation gives access only while the inviter is a member. If the
+   * inviter leaves, another member can repeat the invitation. A user has at
+   * most 100 open invitations. At this limit, a new invitation replaces the
+   * oldest invitation from the inviter who has the most, so that nobody can
+   * displace the invitations of others.
+   *
+   * Callers: members of the room.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
+   *     (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+   *   - NOT_ALLOWED (PERMISSION_DENIED) also if the new role is READER or
+   *     higher and the user is not a member.
+   *   - NOT_ACCEPTED (PERMISSION_DENIED) if the user blocks the caller or
+   *     accepts no new contacts. This applies to an invitation, and to the ban
+   *     of a user who never had a role in the room.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.SetRole
    */
@@ -1390,8 +1451,8 @@ export const RoomService: GenService<{
   },
   /**
    * ListRooms lists the rooms of the caller with their unread counts and last
-   * messages, oldest room first. Rooms to which the caller is invited are in
-   * the list, too, and threads are not.
+   * messages, oldest room first. The list includes the rooms to which the
+   * caller is invited, but no threads.
    *
    * Callers: users.
    *
@@ -1421,8 +1482,9 @@ export const RoomService: GenService<{
    *
    * Callers: members of the room, who can also list the invited and the banned
    * users. Invited users can list only the owner and the moderators, and must
-   * set role to OWNER or MODERATOR. Reasons: NO_SUCH_ROOM (NOT_FOUND),
-   * NOT_MEMBER (PERMISSION_DENIED).
+   * set role to OWNER or MODERATOR.
+   *
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
    *
    * @generated from rpc chat.v1.RoomService.ListMembers
    */
@@ -1432,11 +1494,14 @@ export const RoomService: GenService<{
     output: typeof ListMembersResponseSchema;
   },
   /**
-   * ListThreads lists the threads of a room, or those that the caller follows,
-   * oldest first.
+   * ListThreads lists the threads of a room, in the order of their root
+   * messages. With only_followed, it lists the threads that the caller follows,
+   * oldest thread first.
    *
-   * Callers: members of the room. Reasons without only_followed: NO_SUCH_ROOM
-   * (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+   * Callers: members of the room.
+   *
+   * Reasons without only_followed: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
+   * (PERMISSION_DENIED).
    *
    * @generated from rpc chat.v1.RoomService.ListThreads
    */
@@ -1447,11 +1512,14 @@ export const RoomService: GenService<{
   },
   /**
    * UpdateNotificationSettings replaces the settings of the caller for a room,
-   * on all devices. For a thread, the caller stops following it with the level
-   * NONE, and follows it with any other level.
+   * in all sessions. For a thread, the level NONE makes the caller stop
+   * following the thread, and any other level makes the caller follow it.
    *
-   * Callers: members of the room. Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER
-   * (PERMISSION_DENIED). Retry: safe.
+   * Callers: members of the room.
+   *
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.v1.RoomService.UpdateNotificationSettings
    */
