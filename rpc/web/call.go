@@ -29,7 +29,8 @@ func (s *serviceMux) unaryHandler(path string, m grpc.MethodDesc, service any) h
 	call := func(ctx context.Context, req *connect.Request[message]) (*connect.Response[message], error) {
 		t := &transportStream{method: path, header: http.Header{}, trailer: http.Header{}}
 		ctx = newCallContext(ctx, req.Header(), req.Peer().Addr, t)
-		out, err := m.Handler(service, ctx, func(to any) error { return req.Msg.decode(ctx, to) }, s.options.UnaryInterceptor)
+		out, err := m.Handler(service, ctx, func(to any) error { return req.Msg.decode(ctx, to) },
+			s.options.UnaryInterceptor)
 		connectionFromContext(ctx).extendWriteDeadline()
 		if err != nil {
 			return nil, convertError(err, t.header, t.trailer)
@@ -56,15 +57,18 @@ func newCallContext(ctx context.Context, header http.Header, addr string, t *tra
 	p := &peer.Peer{Addr: address(addr)}
 	p.LocalAddr, _ = ctx.Value(http.LocalAddrContextKey).(net.Addr)
 	if state := connectionFromContext(ctx).tls; state != nil {
-		p.AuthInfo = credentials.TLSInfo{State: *state, CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}}
+		p.AuthInfo = credentials.TLSInfo{
+			State:          *state,
+			CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity},
+		}
 	}
 	t.connection = connectionFromContext(ctx)
 	ctx = metadata.NewIncomingContext(peer.NewContext(ctx, p), md)
 	return grpc.NewContextWithServerTransportStream(ctx, t)
 }
 
-// decodeBinary decodes the values of a header whose name ends with "-bin",
-// which gRPC encodes. It omits invalid values.
+// decodeBinary decodes the values of a header whose name ends with "-bin". gRPC
+// sends such values in base64. decodeBinary omits invalid values.
 func decodeBinary(values []string) (decoded []string) {
 	for _, v := range values {
 		if data, err := connect.DecodeBinaryHeader(v); err == nil {

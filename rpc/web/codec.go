@@ -14,16 +14,16 @@ import (
 	"example.com/chat/internal/grpcerr"
 )
 
-// message is a request or a response. Only the gRPC method knows the type of a
-// request, so the request remains encoded until the method decodes it.
+// message is a request or a response. Only the gRPC method knows the type of
+// its request, so a request remains encoded until the method decodes it.
 type message struct {
 	value proto.Message // of a response
 	data  []byte        // of a request
 	codec codec         // of a request
 }
 
-// decode decodes a request into a message of its type. A request without data
-// has no fields.
+// decode decodes the request into to, which has the type that the method
+// expects. A request without data leaves all fields unset.
 func (m *message) decode(ctx context.Context, to any) error {
 	if len(m.data) == 0 {
 		return nil
@@ -36,7 +36,7 @@ func (m *message) decode(ctx context.Context, to any) error {
 	})
 }
 
-// codec encodes and decodes messages for connect.
+// codec encodes and decodes messages for package connect.
 type codec struct {
 	name      string
 	marshal   func([]byte, proto.Message) ([]byte, error)
@@ -57,13 +57,16 @@ func newJSONCodec(name string, turns codingTurns) codec {
 	return codec{name, protojson.MarshalOptions{}.MarshalAppend, unmarshalJSON, turns}
 }
 
-// maxJSONValues and maxJSONObjects are more than a valid request has. Package
-// rpc has such limits for the binary format.
+// maxJSONValues and maxJSONObjects limit the number of values and of objects in
+// a JSON request. No valid request reaches them. The binary format has similar
+// limits.
 const maxJSONValues, maxJSONObjects = 1024, 32
 
-// unmarshalJSON refuses unknown fields and unknown names of enum values,
-// because a misspelled name could make a room public. It counts the values
-// first, because three bytes can become a struct of 150.
+// unmarshalJSON decodes a JSON request. It refuses unknown fields and unknown
+// names of enum values, because a misspelled name could make a room public.
+//
+// Three bytes of JSON can become a struct of 150 bytes, so a small request
+// could take much memory. unmarshalJSON therefore counts the values first.
 func unmarshalJSON(data []byte, m proto.Message) error {
 	values, objects, inString := 0, 0, false
 	for i := 0; i < len(data); i++ {
@@ -117,7 +120,7 @@ func toStatus(err error) *status.Status {
 // metadata of the call.
 func convertError(err error, metadata ...http.Header) error {
 	s := toStatus(err)
-	// the codes have the same numbers
+	// The codes of gRPC and of connect have the same numbers.
 	e := connect.NewError(connect.Code(s.Code()), errors.New(s.Message()))
 	for _, d := range s.Proto().GetDetails() {
 		if detail, err := connect.NewErrorDetail(d); err == nil { // cannot fail for an Any

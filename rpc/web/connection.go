@@ -12,22 +12,24 @@ const (
 	// readTimeout limits the time in which a request must arrive, if the
 	// http.Server has no ReadTimeout.
 	readTimeout = 30 * time.Second
-	// writeTimeout limits each write of a response. The stream of a client that
-	// does not read ends after it, and the client resumes later.
+
+	// writeTimeout limits each write of a response. If a client stops reading,
+	// its stream ends after this time, and the client can resume later.
 	writeTimeout = 30 * time.Second
+
 	// responseTimeout limits the time from a request to the end of its
-	// response, if the http.Server has no WriteTimeout. Methods replace it with
-	// writeTimeout.
+	// response, if the http.Server has no WriteTimeout. When a method begins to
+	// write, writeTimeout replaces this limit.
 	responseTimeout = 2 * time.Minute
 )
 
-// connection gives calls access to their HTTP connection, because connect does
-// not pass it on.
+// connection gives a call access to its HTTP connection, which package connect
+// does not pass on.
 type connection struct {
 	*http.ResponseController
 	header         http.Header          // of the response
 	tls            *tls.ConnectionState // nil without TLS
-	hasReadTimeout bool                 // of the http.Server
+	hasReadTimeout bool                 // the http.Server has a ReadTimeout
 	read, write    deadline
 }
 
@@ -43,7 +45,12 @@ func withConnection(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		server, ok := r.Context().Value(http.ServerContextKey).(*http.Server)
 		hasWriteTimeout := ok && server.WriteTimeout > 0
-		c := &connection{ResponseController: http.NewResponseController(w), header: w.Header(), tls: r.TLS, hasReadTimeout: ok && server.ReadTimeout > 0}
+		c := &connection{
+			ResponseController: http.NewResponseController(w),
+			header:             w.Header(),
+			tls:                r.TLS,
+			hasReadTimeout:     ok && server.ReadTimeout > 0,
+		}
 		c.read = deadline{set: c.SetReadDeadline, usesTimer: r.ProtoMajor == 2}
 		c.write = deadline{set: c.SetWriteDeadline, usesTimer: r.ProtoMajor == 2 && !hasWriteTimeout}
 		defer c.read.stop()
@@ -58,17 +65,19 @@ func withConnection(next http.Handler) http.Handler {
 	})
 }
 
-// extendWriteDeadline replaces the WriteTimeout of the http.Server, which is
-// for the whole response.
+// extendWriteDeadline gives the next write writeTimeout to finish. This
+// replaces the WriteTimeout of the http.Server, which covers the whole response
+// and would end every stream.
 func (c *connection) extendWriteDeadline() { c.write.reset(writeTimeout) }
 
 // deadline ends the reads or the writes of a request. It has no effect if the
 // http.ResponseWriter does not support deadlines.
 //
 // For the first deadline of an HTTP/2 stream, net/http starts a timer even if
-// the client has reset the stream. Nothing stops this timer, and it keeps the
-// memory of the closed connection. Such a deadline therefore has a timer of its
-// own.
+// the client has already reset the stream. Nothing stops that timer, and it
+// keeps the memory of the closed connection. So for HTTP/2, a deadline uses a
+// timer of its own (usesTimer), and sets the real deadline only when that timer
+// fires.
 type deadline struct {
 	set       func(time.Time) error // SetReadDeadline or SetWriteDeadline
 	usesTimer bool

@@ -25,9 +25,9 @@ const (
 	retryDelay  = 3 * time.Second
 )
 
-// eventsHandler serves the events of the caller as text/event-stream, see the
-// documentation of the package. A heartbeat has only an id, which EventSource
-// stores without an event.
+// eventsHandler serves the events of the caller as text/event-stream; see the
+// comment of the package. A heartbeat has only an id, which EventSource stores
+// without reporting an event.
 func (s *serviceMux) eventsHandler(path string, m grpc.StreamDesc, service any) http.Handler {
 	errorWriter := connect.NewErrorWriter()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -54,8 +54,9 @@ func parseSubscribeRequest(r *http.Request) *chatpb.SubscribeRequest {
 	query := r.URL.Query()
 	isSet := func(name string) bool { return query.Has(name) && query.Get(name) != "false" && query.Get(name) != "0" }
 	request := &chatpb.SubscribeRequest{
-		Cursor: strings.ToValidUTF8(cmp.Or(r.Header.Get("Last-Event-ID"), query.Get("cursor")), "?"),
-		Away:   isSet("away"), RoomSignals: isSet("room_signals"),
+		Cursor:      strings.ToValidUTF8(cmp.Or(r.Header.Get("Last-Event-ID"), query.Get("cursor")), "?"),
+		Away:        isSet("away"),
+		RoomSignals: isSet("room_signals"),
 	}
 	for _, user := range query["presence_users"] {
 		if utf8.ValidString(user) {
@@ -66,9 +67,9 @@ func parseSubscribeRequest(r *http.Request) *chatpb.SubscribeRequest {
 }
 
 // isTemporary reports whether a later call may succeed. An EventSource never
-// connects again after an HTTP error, so it must not get one for a temporary
-// error. It must get one if its session has ended, or it would connect for
-// ever.
+// connects again after an HTTP error. So a temporary error must reach it as the
+// end of a stream, and a final error, such as the end of its session, must
+// reach it as an HTTP error.
 func isTemporary(err error) bool {
 	switch toStatus(err).Code() {
 	case codes.Unavailable, codes.ResourceExhausted, codes.Internal, codes.DeadlineExceeded:
@@ -126,13 +127,17 @@ func (e *eventWriter) write(frame *chatpb.SubscribeResponse) error {
 	return e.connection.Flush()
 }
 
-// writeEnd writes why the stream ends.
+// writeEnd writes the event "end", which says why the stream ends.
 func (e *eventWriter) writeEnd(reason error) error {
 	if err := e.start(retryDelay); err != nil {
 		return err
 	}
 	s := toStatus(reason)
-	data, err := json.Marshal(map[string]string{"code": connect.Code(s.Code()).String(), "reason": grpcerr.Reason(reason), "message": s.Message()})
+	data, err := json.Marshal(map[string]string{
+		"code":    connect.Code(s.Code()).String(),
+		"reason":  grpcerr.Reason(reason),
+		"message": s.Message(),
+	})
 	if err != nil {
 		return err
 	}

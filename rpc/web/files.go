@@ -15,13 +15,15 @@ var (
 	// from the directory client.
 	//
 	//go:embed client.js
-	script     []byte
+	script []byte
+
 	scriptETag = fmt.Sprintf(`"%x"`, sha256.Sum256(script))
 
 	// adminScript is the module of the JavaScript client for operators.
 	//
 	//go:embed admin.js
-	adminScript     []byte
+	adminScript []byte
+
 	adminScriptETag = fmt.Sprintf(`"%x"`, sha256.Sum256(adminScript))
 
 	// description is the OpenAPI document of all methods without streams. make
@@ -31,9 +33,10 @@ var (
 	description []byte
 )
 
-// Script serves the JavaScript client alone, for a program that serves web
-// pages and runs no node. For a path that ends with /admin.js, it serves the
-// module for operators.
+// Script returns a handler that serves only the JavaScript client. It is for a
+// program that serves web pages and runs no node, because [NewHandler] serves
+// the client too. For a path that ends with /admin.js, the handler serves the
+// module for operators, and for any other path it serves client.js.
 func Script() http.Handler { return http.HandlerFunc(serveScript) }
 
 func serveScript(w http.ResponseWriter, r *http.Request) {
@@ -49,8 +52,8 @@ func serveScript(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Length", strconv.Itoa(len(content)))
-	// http.ServeContent would keep a buffer of 32 KiB until the caller has read
-	// all
+	// http.ServeContent would hold a buffer of 32 KiB for as long as the caller
+	// takes to read.
 	_, _ = w.Write(content)
 }
 
@@ -61,6 +64,7 @@ func serveDescription(w http.ResponseWriter, r *http.Request) {
 	basePath := cmp.Or(strings.TrimSuffix(path, "/openapi.yaml"), "/")
 	w.Header().Set("Content-Type", "application/yaml")
 	_, _ = fmt.Fprintf(w, "basePath: %q\n", basePath) // fails if the caller has disconnected
-	// Fprintf would keep a copy until the caller has read it
+	// Fprintf would hold a copy of the document for as long as the caller takes
+	// to read.
 	_, _ = w.Write(description)
 }

@@ -1,38 +1,48 @@
 // Package web serves chat over HTTP: to web pages, to curl, and to all other
-// clients without gRPC. A host program adds a handler to its own mux, beside
-// its other routes:
+// clients without gRPC. A host program adds the handler of [NewHandler] to its
+// own mux, beside its other routes:
 //
-//	mux.Handle("/chat/", http.StripPrefix("/chat", web.NewHandler(node, web.Options{})))
+//	api := web.NewHandler(node, web.Options{})
+//	mux.Handle("/chat/", http.StripPrefix("/chat", api))
 //
-// A web page of the host program then needs no further library:
+// The handler also serves a JavaScript client, so a web page of the host
+// program needs no further library:
 //
 //	import { Client, toUser } from "/chat/client.js";
 //	const chat = new Client();
-//	await chat.login("alice", password); // chat.accounts.register({ name, password }) creates an account
+//	await chat.accounts.register({ name: "alice", password }); // only once
+//	await chat.login("alice", password);
 //	await chat.messages.send({ target: toUser("bob"), text: "hello" });
 //	for await (const { kind } of chat.events()) {
-//		if (kind.case === "message") console.log(kind.value.sender, kind.value.text);
+//		if (kind.case === "message") {
+//			console.log(kind.value.sender, kind.value.text);
+//		}
 //	}
 //
-// The README in the directory client describes this client.
+// The README in the directory client describes the JavaScript client.
 //
 // # Paths
 //
-//	POST /chat.v1.SERVICE/METHOD  all methods of the schema except EventService.Connect, because browsers cannot send streams
-//	GET  /events                  the events of the caller as text/event-stream, for EventSource and curl
+//	POST /chat.v1.SERVICE/METHOD  the methods of the schema chat.v1
+//	GET  /events                  the events of the caller
 //	GET  /client.js               the JavaScript client
-//	GET  /admin.js                its module for operators, whose calls need Options.RegisterAdmin
-//	GET  /openapi.yaml            a description of the methods for people and code generators
+//	GET  /admin.js                its module for operators
+//	GET  /openapi.yaml            a description of the methods
 //
-// A method accepts and returns a JSON object. Errors have an HTTP status, and
-// the same codes and reasons as in gRPC:
+// EventService.Connect is the only method that is missing, because browsers
+// cannot send streams. The calls of admin.js need [Options.RegisterAdmin].
 //
-//	curl -H 'Content-Type: application/json' -H "Authorization: Bearer $TOKEN" \
-//	  -d '{"target":{"user":"bob"},"text":"hello"}' http://localhost:8080/chat/chat.v1.MessageService/Send
-//	curl -N -H "Authorization: Bearer $TOKEN" http://localhost:8080/chat/events
+// A method accepts and returns a JSON object. An error has an HTTP status, and
+// the same code and reason as in gRPC:
+//
+//	curl -H 'Content-Type: application/json' \
+//	  -H "Authorization: Bearer $TOKEN" \
+//	  -d '{"target":{"user":"bob"},"text":"hello"}' \
+//	  http://localhost:8080/chat/chat.v1.MessageService/Send
 //
 // A JSON request with an unknown field or an unknown name of an enum value
-// fails with INVALID. Requests must not be compressed.
+// fails with INVALID, so that a misspelling has no surprising effect. A request
+// has at most 256 KiB, and must not be compressed.
 //
 // Clients with generated code can use the Connect protocol, gRPC-Web or gRPC
 // with the same paths. gRPC clients need the handler at the root of the mux,
@@ -40,22 +50,30 @@
 //
 // # Events
 //
-// GET /events sends each event with its cursor as id:
+// GET /events returns a text/event-stream, for EventSource and curl:
+//
+//	curl -N -H "Authorization: Bearer $TOKEN" \
+//	  http://localhost:8080/chat/events
+//
+// Each event has its cursor as id:
 //
 //	id: CURSOR
-//	data: {"cursor":"CURSOR","time":"2026-01-01T00:00:00Z","message":{"sender":"alice","text":"hello"}}
+//	data: {"cursor":"CURSOR","time":"…","message":{"text":"hello",…}}
 //
-// A client that connects again with the last id, in the header Last-Event-ID or
-// in the parameter cursor, continues after that event. EventSource does so by
-// itself:
+// To continue after an interruption, a client connects again with the last id,
+// in the header Last-Event-ID or in the parameter cursor. EventSource does so
+// by itself:
 //
-//	new EventSource("/chat/events").onmessage = (e) => console.log(JSON.parse(e.data));
+//	const source = new EventSource("/chat/events");
+//	source.onmessage = (e) => console.log(JSON.parse(e.data));
 //
-// The other fields of SubscribeRequest are parameters, too. Signals have the
-// type "signal" and no id:
+// The other fields of SubscribeRequest are parameters, too: away, room_signals,
+// and presence_users, which is repeated for each user. Signals have the type
+// "signal" and no id:
 //
-//	const source = new EventSource("/chat/events?room_signals=true&presence_users=bob&presence_users=carol&away=false");
-//	source.addEventListener("signal", (e) => console.log(JSON.parse(e.data)));
+//	const source = new EventSource(
+//		"/chat/events?room_signals=true&presence_users=bob");
+//	source.addEventListener("signal", (e) => console.log(e.data));
 //
 // When the node ends the stream, the last event has the type "end", and its
 // data has the code, reason and message of the error.
@@ -65,51 +83,56 @@
 // Users with a password log in with AccountService.Login, and send the token of
 // their session in the header Authorization.
 //
-// If the host program has users already, its middleware identifies them as for
-// all other routes, for example by a cookie. It stores the user in the context
-// of the request, and chat.Options.Authenticator reads the user from there.
-// Pages and EventSource then need no token. The example of NewHandler shows
-// this.
+// If the host program already has users, its middleware identifies them as on
+// all its other routes, for example by a cookie. The middleware stores the user
+// in the context of the request, and chat.Options.Authenticator reads the user
+// from there. Pages and EventSource then need no token. The example of
+// [NewHandler] shows this.
 //
 // # Other origins
 //
-// Browsers also send the cookies of a user with requests from pages of other
-// sites. Therefore the handler refuses calls from pages of other origins,
-// unless Options.AllowOrigin accepts the origin. These pages must use tokens.
+// Browsers also send the cookies of a user with requests from the pages of
+// other sites, which could then act as that user. So the handler refuses calls
+// from pages of other origins, unless [Options.AllowOrigin] accepts the origin.
+// Pages of accepted origins must use tokens.
 //
-// Without TLS, the host program should also refuse unknown names in
-// http.Request.Host. Otherwise, a page of another site can give a server in a
-// private network a name of its own (DNS rebinding), and create an account
-// there.
+// A page of another site can also reach a server in a private network by giving
+// that server a name of the site's own (DNS rebinding), and create an account
+// there. TLS prevents that. Without TLS, the host program should refuse
+// requests with an unknown [http.Request.Host].
 //
 // # Several nodes
 //
-// new Client() calls only the server of the page. A page that must survive the
-// failure of this server needs the URLs of all nodes, and AllowOrigin of the
-// nodes must accept the origin of the page:
+// By default, the JavaScript client calls only the server of the page. To
+// survive the failure of this server, a page needs the URLs of all nodes, and
+// [Options.AllowOrigin] of each node must accept the origin of the page:
 //
-//	const chat = new Client({ endpoints: ["https://node1.example/chat", "https://node2.example/chat"] });
+//	const chat = new Client({
+//		endpoints: ["https://n1.example/chat", "https://n2.example/chat"],
+//	});
 //
 // Browsers send cookies only to the server of the page. If cookies identify
-// your users, use a load balancer instead.
+// your users, put a load balancer in front of the nodes instead.
 //
 // # Running and stopping
 //
-// The host program keeps its own http.Server, middleware and TLS. Against
-// strangers who occupy its memory, create the server with NewServer, and its
-// listener with chat.LimitListener. The WriteTimeout of a server does not end
-// event streams. Do not put http.TimeoutHandler around this handler, because it
-// does end them. Middleware that wraps the http.ResponseWriter needs a method
-// Unwrap, see http.ResponseController.
+// The host program keeps its own [http.Server], middleware and TLS. Strangers
+// could exhaust the memory of a server without limits, so create the server
+// with [NewServer], and its listener with chat.LimitListener.
+//
+// Event streams last for hours. The WriteTimeout of a server does not end them,
+// but [http.TimeoutHandler] does, so do not put it around this handler.
+// Middleware that wraps the [http.ResponseWriter] needs a method Unwrap; see
+// [http.ResponseController].
 //
 // Calls with a password fail if they come from another machine without TLS.
 // Behind a proxy that ends TLS, set chat.Options.ClientAddress.
 //
 // Nodes reach each other with gRPC, so only a cluster of one node works without
-// a grpc.Server. Split serves gRPC and HTTP on one port.
+// a [grpc.Server]. [Split] serves gRPC and HTTP on one port.
 //
-// To stop, call these functions in this order. Drain ends the event streams,
-// for which http.Server.Shutdown waits:
+// [http.Server.Shutdown] waits for event streams, which only Drain ends. So
+// stop in this order:
 //
 //	node.Drain(ctx)
 //	httpServer.Shutdown(ctx)
@@ -135,17 +158,20 @@ import (
 	"example.com/chat/internal/limit"
 )
 
-// maxRequestSize is the maximum size of a request in bytes. No valid request is
-// larger, even if its JSON contains only escaped characters. A client without a
-// session can fill this memory for each of its concurrent requests.
+// maxRequestSize is the maximum size of a request in bytes. It should be small,
+// because a client without a session can occupy this much memory with each of
+// its concurrent requests. No valid request is larger, even if its JSON
+// contains only escaped characters.
 const maxRequestSize = 256 << 10
 
-// Registrar registers the services for clients. *chat.Node implements it.
+// Registrar is the part of a chat node that [NewHandler] needs: it registers
+// the services for clients. *chat.Node implements it.
 type Registrar interface {
 	RegisterClients(grpc.ServiceRegistrar)
 }
 
-// Options configures a handler. The zero value is for pages of the same origin.
+// Options configures the handler of [NewHandler]. The zero value serves pages
+// of the same origin, and clients that are not browsers.
 type Options struct {
 	// AllowOrigin reports whether pages of another origin, such as
 	// "https://app.example", may call this handler. These pages need a token,
@@ -153,25 +179,34 @@ type Options struct {
 	AllowOrigin func(origin string) bool
 
 	// RegisterAdmin adds the methods of chat.admin.v1, which only operators may
-	// call. Set it to Node.RegisterAdmin. nil means that the handler does not
-	// have them.
+	// call. Set it to the method RegisterAdmin of the chat.Node. If it is nil,
+	// the handler does not serve these methods.
 	RegisterAdmin func(grpc.ServiceRegistrar)
 
-	// UnaryInterceptor and StreamInterceptor run before each call, as on a
-	// grpc.Server. nil means none.
-	UnaryInterceptor  grpc.UnaryServerInterceptor
+	// UnaryInterceptor runs around each unary call, as on a [grpc.Server]. nil
+	// means no interceptor.
+	UnaryInterceptor grpc.UnaryServerInterceptor
+
+	// StreamInterceptor runs around each stream, including GET /events. nil
+	// means no interceptor.
 	StreamInterceptor grpc.StreamServerInterceptor
 }
 
 // NewHandler returns a handler for the clients of a node. It can be called
-// before or after Node.Start.
+// before or after the node is started.
 //
-// The functions in chat.Options, such as Authenticator, and the interceptors
-// receive the context of the HTTP request, with the values that the middleware
-// of the host program has stored there, and all request headers as metadata.
+// The interceptors and the functions in chat.Options, such as Authenticator,
+// receive the context of the HTTP request. This context has the values that the
+// middleware of the host program has stored, and has all request headers as
+// gRPC metadata.
 func NewHandler(n Registrar, o Options) http.Handler {
 	turns := newCodingTurns()
-	s := &serviceMux{options: o, slowCalls: limit.NewSlowCalls(), turns: turns, handlerOptions: newHandlerOptions(turns)}
+	s := &serviceMux{
+		options:        o,
+		slowCalls:      limit.NewSlowCalls(),
+		turns:          turns,
+		handlerOptions: newHandlerOptions(turns),
+	}
 	n.RegisterClients(s)
 	if o.RegisterAdmin != nil {
 		o.RegisterAdmin(s)
@@ -247,12 +282,14 @@ func isCompressed(r *http.Request) bool {
 	return false
 }
 
-// serveTracked serves a call, and ends it if it is one of too many slow calls.
+// serveTracked serves a call and counts it among the slow calls. If there are
+// too many slow calls, the limit may end this call.
 func (s *serviceMux) serveTracked(w http.ResponseWriter, r *http.Request, method http.Handler) {
 	c := connectionFromContext(r.Context())
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	// a client can end ctx, and still keep the response unread
+	// A client can end ctx and still leave the response unread. So the call is
+	// counted until this function returns, with a context of its own.
 	transport, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	ctx = s.slowCalls.Track(ctx, transport, address(r.RemoteAddr), func() {
@@ -264,22 +301,27 @@ func (s *serviceMux) serveTracked(w http.ResponseWriter, r *http.Request, method
 }
 
 func refuseUnknownPath(w http.ResponseWriter, r *http.Request) {
-	writeError(w, http.StatusNotFound, "%s %s does not exist. There are POST /chat.v1.SERVICE/METHOD, GET /events, GET /client.js and "+
+	writeError(w, http.StatusNotFound, "%s %s does not exist. "+
+		"There are POST /chat.v1.SERVICE/METHOD, GET /events, GET /client.js and "+
 		"GET /openapi.yaml, which describes all methods. Only gRPC has EventService.Connect.", r.Method, r.URL.Path)
 }
 
-// writeError writes an error of the handler itself, in the format of all other
-// errors. Its text says how to use the handler.
+// writeError writes an error of the handler itself, in the same format as the
+// errors of methods. The text should say how to use the handler.
 func writeError(w http.ResponseWriter, status int, format string, args ...any) {
 	code, reason := connect.CodeUnimplemented, "UNIMPLEMENTED"
 	if status == http.StatusForbidden {
 		code, reason = connect.CodePermissionDenied, "NOT_ALLOWED"
 	}
-	// without it, clients would repeat the call
+	// Without a reason, clients would blame a proxy and repeat the call.
 	info := &errdetails.ErrorInfo{Reason: reason, Domain: grpcerr.Domain}
-	// cannot fail for these strings
+	// Marshal cannot fail for these strings.
 	value, _ := proto.Marshal(info)
-	detail := map[string]any{"type": proto.MessageName(info), "value": base64.RawStdEncoding.EncodeToString(value), "debug": info}
+	detail := map[string]any{
+		"type":  proto.MessageName(info),
+		"value": base64.RawStdEncoding.EncodeToString(value),
+		"debug": info,
+	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	body := map[string]any{"code": code.String(), "message": fmt.Sprintf(format, args...), "details": []any{detail}}
@@ -298,8 +340,8 @@ func limitRequest(w http.ResponseWriter, r *http.Request) {
 	r.Body = requestBody{http.MaxBytesReader(w, r.Body, maxRequestSize)}
 }
 
-// requestBody is a request body that fails with a reason if it is too large.
-// connect passes this error on.
+// requestBody is a request body whose Read fails with the reason INVALID if the
+// body is too large. Package connect passes this error on to the client.
 type requestBody struct{ io.ReadCloser }
 
 func (b requestBody) Read(p []byte) (int, error) {

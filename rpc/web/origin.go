@@ -5,12 +5,12 @@ import "net/http"
 // exposedHeaders are the response headers that pages of other origins may read.
 const exposedHeaders = "Chat-Index, Grpc-Status, Grpc-Message, Grpc-Status-Details-Bin"
 
-// checkOrigin refuses calls by pages of other origins, unless allow is true for
-// the origin.
+// checkOrigin refuses calls by pages of other origins, unless allow returns
+// true for the origin.
 //
-// Pages of allowed origins cannot make calls with the cookies of a user: a
-// browser first asks for permission with OPTIONS, because no call has the
-// Content-Type of an HTML form, and the response has no
+// Even pages of allowed origins cannot make calls with the cookies of a user.
+// No call has the Content-Type of an HTML form, so a browser first asks for
+// permission with OPTIONS, and the answer has no
 // Access-Control-Allow-Credentials.
 func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 	protection := http.NewCrossOriginProtection()
@@ -20,7 +20,8 @@ func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 		origin := r.Header.Get("Origin")
 		isAllowed := origin != "" && allow != nil && allow(origin)
 		if !isAllowed && protection.Check(asPost(r)) != nil {
-			writeError(w, http.StatusForbidden, "pages of the origin %q may not call this handler, see AllowOrigin in package web", origin)
+			writeError(w, http.StatusForbidden,
+				"pages of the origin %q may not call this handler, see AllowOrigin in package web", origin)
 			return
 		}
 		if isAllowed {
@@ -38,9 +39,10 @@ func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 	})
 }
 
-// asPost returns GET /events as a POST request, because CrossOriginProtection
-// accepts each GET. A page that opened many event streams with the cookies of a
-// user would use up the streams of the session.
+// asPost makes GET /events look like a POST request, because
+// http.CrossOriginProtection accepts every GET. A foreign page could otherwise
+// open many event streams with the cookies of a user, and use up the streams of
+// the session.
 func asPost(r *http.Request) *http.Request {
 	if r.URL.Path != "/events" {
 		return r

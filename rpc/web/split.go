@@ -17,30 +17,34 @@ const (
 	// firstBytesTimeout limits the time until the first bytes of a connection
 	// have arrived.
 	firstBytesTimeout = 3 * time.Second
-	// passTimeout limits the time until a server accepts a connection. A server
-	// that is not running yet accepts none.
+
+	// passTimeout limits how long a connection waits until its server accepts
+	// it, because that server may not be running yet.
 	passTimeout = 10 * time.Second
+
 	// maxAcceptPause limits the pause after Accept has failed, for example
 	// because of too many open files.
 	maxAcceptPause = time.Second
 )
 
-// Split serves gRPC and HTTP on one port. Use the first listener for the
-// grpc.Server, and the second one for the http.Server. Each server has its own
-// TLS configuration, so l must accept TCP connections, and not those of
-// tls.Listen. To limit their number, pass a listener of chat.LimitListener.
-// Closing both listeners closes l.
+// Split serves gRPC and HTTP on one port. Pass forGRPC to the gRPC server, and
+// forHTTP to the HTTP server. Closing both listeners closes l.
 //
-// Without TLS, the connections of gRPC clients begin with HTTP/2, which
-// browsers only use with TLS. With TLS, gRPC clients offer only HTTP/2 in the
-// handshake (ALPN), and browsers also offer HTTP/1.1. An HTTP client that
-// offers only HTTP/2 reaches the grpc.Server.
+// Each server has its own TLS configuration, so l must accept plain TCP
+// connections, and must not come from [tls.Listen]. To limit the number of
+// connections, pass a listener from chat.LimitListener.
+//
+// Split recognizes gRPC clients by the first bytes of a connection. Without
+// TLS, gRPC clients begin with HTTP/2, which browsers use only with TLS. With
+// TLS, gRPC clients offer only HTTP/2 in the handshake (ALPN), while browsers
+// also offer HTTP/1.1. So an HTTP client that offers only HTTP/2 reaches the
+// gRPC server.
 //
 // Split decides once for each connection, but a proxy can send gRPC and other
-// requests over the same one. Without TLS, a proxy therefore needs two routes:
-// HTTP/2 for gRPC, and HTTP/1.1 for the rest. With TLS, a proxy that offers
-// both versions reaches the http.Server, which can pass requests with the
-// Content-Type application/grpc to the handler of [NewHandler], as
+// requests over the same connection. Without TLS, a proxy therefore needs two
+// routes: HTTP/2 for gRPC, and HTTP/1.1 for the rest. With TLS, a proxy that
+// offers both versions reaches the HTTP server. That server can pass requests
+// with the Content-Type application/grpc to the handler of [NewHandler], as
 // examples/standalone does.
 func Split(l net.Listener) (forGRPC, forHTTP net.Listener) {
 	s := &splitter{listener: l, open: 2, failed: make(chan struct{})}
@@ -49,9 +53,9 @@ func Split(l net.Listener) (forGRPC, forHTTP net.Listener) {
 	return s.forGRPC, s.forHTTP
 }
 
-// splitter distributes the connections of a listener. Its goroutine runs
-// acceptConns until the listener is closed. Each new connection has a
-// goroutine, which runs passConn until a server accepts the connection.
+// splitter distributes the connections of a listener. One goroutine runs
+// acceptConns until the listener is closed. Each new connection has a goroutine
+// that runs passConn until a server accepts the connection.
 type splitter struct {
 	listener         net.Listener
 	forGRPC, forHTTP *halfListener
@@ -62,8 +66,8 @@ type splitter struct {
 	open int        // number of open halves
 }
 
-// acceptConns accepts connections until the listener fails permanently. The
-// http.Server logs temporary failures.
+// acceptConns accepts connections until the listener fails permanently. It
+// passes temporary failures to the http.Server, which logs them.
 func (s *splitter) acceptConns() {
 	defer close(s.failed)
 	var pause time.Duration
@@ -131,8 +135,8 @@ func readProtocol(conn net.Conn) (start []byte, isGRPC bool, err error) {
 // ClientHello. It records the bytes that it reads.
 type helloConn struct {
 	net.Conn
-	unread []byte // the beginning of the connection, as far as the handshake has not read it
-	start  []byte // the beginning of the connection
+	unread []byte // the part of start that the handshake has not read yet
+	start  []byte // all bytes that were read from the connection
 }
 
 func (c *helloConn) Read(p []byte) (int, error) {
@@ -146,12 +150,13 @@ func (c *helloConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// an alert, which the client must not get
+// Write discards the alert with which the aborted handshake ends. The client
+// must not receive the alert, because the real handshake follows.
 func (c *helloConn) Write(p []byte) (int, error) { return len(p), nil }
 func (c *helloConn) Close() error                { return nil }
 
-// replayConn is a connection whose first bytes have been read already. It
-// returns them again.
+// replayConn is a connection whose first bytes have already been read. Read
+// returns these bytes again.
 type replayConn struct {
 	net.Conn
 	start []byte // nil after it was returned
@@ -180,7 +185,12 @@ type halfListener struct {
 var _ net.Listener = (*halfListener)(nil)
 
 func (s *splitter) newHalf() *halfListener {
-	return &halfListener{splitter: s, conns: make(chan net.Conn), temporaryErrs: make(chan error), closed: make(chan struct{})}
+	return &halfListener{
+		splitter:      s,
+		conns:         make(chan net.Conn),
+		temporaryErrs: make(chan error),
+		closed:        make(chan struct{}),
+	}
 }
 
 // pass waits until a server accepts the connection.

@@ -20,7 +20,8 @@ import (
 func prepareStream(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !canFlush(w) {
-			writeError(w, http.StatusInternalServerError, "the middleware of the host program breaks event streams: %T needs a method Unwrap", w)
+			writeError(w, http.StatusInternalServerError,
+				"the middleware of the host program breaks event streams: %T needs a method Unwrap", w)
 			return
 		}
 		w.Header().Set("X-Accel-Buffering", "no")
@@ -45,8 +46,8 @@ func canFlush(w http.ResponseWriter) bool {
 	}
 }
 
-// flushWriter is an http.Flusher also if the middleware of the host program has
-// only a method Unwrap. connect needs that.
+// flushWriter adds the method Flush to a response. Package connect needs an
+// http.Flusher, but the middleware of the host program may offer only Unwrap.
 type flushWriter struct {
 	http.ResponseWriter
 	connection *connection
@@ -90,7 +91,7 @@ var _ grpc.ServerStream = (*serverStream)(nil)
 
 func (s *serverStream) Context() context.Context { return s.ctx }
 
-// cannot fail
+// SetTrailer drops the error of transportStream, which is always nil.
 func (s *serverStream) SetTrailer(md metadata.MD) { _ = s.transportStream.SetTrailer(md) }
 
 func (s *serverStream) RecvMsg(m any) error {
@@ -102,8 +103,8 @@ func (s *serverStream) RecvMsg(m any) error {
 	return request.decode(s.ctx, m)
 }
 
-// SendMsg returns a status like that of gRPC. The node would log any other
-// error, although it is normal that clients disconnect.
+// SendMsg returns a status if the write fails, as gRPC does. It is normal that
+// clients disconnect, but the node would log any error that is not a status.
 func (s *serverStream) SendMsg(m any) error {
 	connectionFromContext(s.ctx).extendWriteDeadline()
 	if err := s.send(m.(proto.Message)); err != nil {

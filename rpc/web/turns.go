@@ -19,10 +19,11 @@ import (
 // maxSmallSize is the size in bytes up to which a message needs no turn.
 const maxSmallSize = 4 << 10
 
-// codingTurns lets large messages be decoded, encoded and compressed on half of
-// the processors. Each of them takes milliseconds, so that the heartbeats of
-// raft would wait too long behind a hundred. The limits for slow calls and
-// unread responses bound the number of messages that wait.
+// codingTurns limits the decoding, encoding and compression of large messages
+// to half of the processors. Each large message takes milliseconds, so the
+// heartbeats of raft would wait too long behind a hundred such messages. The
+// queue needs no limit of its own, because the limits for slow calls and unread
+// responses bound the number of waiting messages.
 type codingTurns struct{ turns *limit.Turns[netip.Prefix] }
 
 func newCodingTurns() codingTurns {
@@ -30,8 +31,9 @@ func newCodingTurns() codingTurns {
 	return codingTurns{limit.NewTurns[netip.Prefix](slots, slots, math.MaxInt)}
 }
 
-// do runs the work for a message. The addresses of requests take turns. All
-// responses count as one address, because connect passes no context to a codec.
+// do runs the work for a message of size bytes. For large messages, the
+// addresses of the callers take turns. All responses count as one address,
+// because connect passes no context to a codec.
 func (t codingTurns) do(ctx context.Context, size int, work func() error) error {
 	if size <= maxSmallSize {
 		return work()
@@ -43,16 +45,18 @@ func (t codingTurns) do(ctx context.Context, size int, work func() error) error 
 	return t.turns.Do(ctx, limit.NetworkOf(from), work)
 }
 
-// withGzip replaces the compression of connect by a faster one that takes
-// turns.
+// withGzip replaces the gzip compression of connect by a faster level of
+// compression that takes turns.
 func (t codingTurns) withGzip() connect.HandlerOption {
-	return connect.WithCompression("gzip", func() connect.Decompressor { return &gzip.Reader{} }, func() connect.Compressor {
+	newDecompressor := func() connect.Decompressor { return &gzip.Reader{} }
+	return connect.WithCompression("gzip", newDecompressor, func() connect.Compressor {
 		w, _ := gzip.NewWriterLevel(io.Discard, gzip.BestSpeed) // the level is valid
 		return compressor{w, t}
 	})
 }
 
-// compressor writes to a buffer of connect, so a turn never waits for a client.
+// compressor compresses in turns. It writes to a buffer of connect, so a slow
+// client never holds a turn.
 type compressor struct {
 	*gzip.Writer
 	turns codingTurns
