@@ -131,3 +131,18 @@ func cpuTime(b *testing.B) int64 {
 	}
 	return r.Utime.Nano() + r.Stime.Nano()
 }
+
+// BenchmarkTunnel_Open measures how two nodes open and close a tunnel on an
+// existing connection. The processor time is that of both nodes.
+func BenchmarkTunnel_Open(b *testing.B) {
+	_, a, _, accepted := newPair(b, nil)
+	before := cpuTime(b)
+	for b.Loop() {
+		c, err := a.Dial(b.Context(), Call, "b", "b")
+		if err != nil {
+			b.Fatal(err)
+		}
+		_, _ = c.Close(), (<-accepted).Close() // never fail
+	}
+	b.ReportMetric(float64(cpuTime(b)-before)/float64(b.N)/1e3, "cpu-us/op")
+}

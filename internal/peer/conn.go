@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -22,11 +23,11 @@ import (
 // MiB that a gRPC server with default options receives.
 const maxFrameSize = 64 << 10
 
-// frameSize is the most data that Write sends in a frame. With its header and
-// tag, such a frame fits into a buffer of 32 KiB. For larger messages gRPC uses
+// frameSize is the most data that Write sends in a frame. With the overhead
+// of protobuf and TLS, such a frame fits into a buffer of 32 KiB. For larger messages gRPC uses
 // buffers of 1 MiB, and clears them each time on both sides
 // (mem/buffer_pool.go, defaultBufferPoolSizeExponents).
-const frameSize = 32<<10 - 16 - tagSize
+const frameSize = 32<<10 - 16 - frameOverhead
 
 // bufferedFrames is the capacity of the buffers in each direction. Each frame
 // passes through several goroutines; without buffers, each of them waits until
@@ -78,13 +79,13 @@ type Conn struct {
 	receiveDone   chan struct{} // closed by receiveLoop
 	stalled       atomic.Bool   // one of the ends has received nothing for keepaliveTimeout
 	outgoing      chan []byte   // read by sendLoop
+	sendSlots     chan struct{} // holds one token for each frame in outgoing
 	sendDone      chan struct{}
 	sendErr       error         // why sendDone was closed; valid only after that
 	readLock      chan struct{} // holds one token while Read runs; guards unread
 	unread        []byte        // the part of a frame that Read has not returned yet
 	writeLock     chan struct{} // holds one token while Write runs
-	readCipher    frameCipher   // set at the end of the handshake
-	writeCipher   frameCipher   // set at the end of the handshake; guarded by writeLock
+	session       *session      // nil during the handshake
 	closed        chan struct{} // closed by Close
 	validHello    atomic.Bool   // set during the handshake, on the accepting node
 	closeOnce     sync.Once
@@ -154,7 +155,8 @@ func (s *serverStream) receive() ([]byte, error) {
 func newConn(stream frameStream, closeSend, abort func()) *Conn {
 	c := &Conn{
 		stream: stream, ctx: stream.context(), closeSend: closeSend, abort: abort,
-		incoming: make(chan []byte, bufferedFrames), outgoing: make(chan []byte, bufferedFrames), sendDone: make(chan struct{}), closed: make(chan struct{}),
+		incoming: make(chan []byte, bufferedFrames), outgoing: make(chan []byte, bufferedFrames), sendDone: make(chan struct{}),
+		sendSlots: make(chan struct{}, bufferedFrames), closed: make(chan struct{}),
 		readLock: make(chan struct{}, 1), writeLock: make(chan struct{}, 1), receiveDone: make(chan struct{}),
 		readDeadline: newDeadline(), writeDeadline: newDeadline(),
 	}
@@ -219,7 +221,10 @@ func (c *Conn) ReadFrame() ([]byte, error) {
 		} else if !ok {
 			return nil, fmt.Errorf("tunnel from %q: %w", c.remote.Node, c.receiveErr)
 		}
-		data, err := c.readCipher.decrypt(frame)
+		if c.session == nil {
+			return frame, nil
+		}
+		data, err := c.session.decrypt(frame)
 		if err != nil {
 			c.abort()
 			return nil, fmt.Errorf("tunnel from %q: %w", c.remote.Node, err)
@@ -273,10 +278,14 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 			return n, net.ErrClosed
 		default:
 		}
-		data := p[n:min(len(p), n+frameSize)]
+		// A frame that was encrypted must be sent, so Write waits for a place
+		// in the queue before it encrypts the frame.
 		select {
-		case c.outgoing <- c.writeCipher.encrypt(data):
-			c.writeCipher.frames++
+		case c.sendSlots <- struct{}{}:
+			data := p[n:min(len(p), n+frameSize)]
+			if err := c.queueFrame(data); err != nil {
+				return n, fmt.Errorf("tunnel to %q: %w", c.remote.Node, err)
+			}
 			n += len(data)
 		case <-c.sendDone:
 			return n, fmt.Errorf("tunnel to %q: %w", c.remote.Node, c.sendErr)
@@ -287,6 +296,22 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 		}
 	}
 	return n, nil
+}
+
+// queueFrame passes a frame to sendLoop. The caller has put a token into
+// sendSlots, so queueFrame does not block.
+func (c *Conn) queueFrame(data []byte) error {
+	if c.session == nil {
+		c.outgoing <- bytes.Clone(data)
+		return nil
+	}
+	frame, err := c.session.encrypt(data)
+	if err != nil {
+		<-c.sendSlots
+		return err
+	}
+	c.outgoing <- frame
+	return nil
 }
 
 // sendLoop sends one frame at a time, so that HTTP/2 flow control slows down
@@ -311,6 +336,9 @@ func (c *Conn) sendLoop() {
 		case <-c.ctx.Done():
 			c.sendErr = c.ctx.Err()
 			return
+		}
+		if frame != nil { // not a keepalive
+			<-c.sendSlots
 		}
 		if c.sendErr = c.stream.send(frame); c.sendErr != nil {
 			return

@@ -46,7 +46,8 @@ func newScriptedConn(frames ...[]byte) (c *Conn, sent chan []byte, end func()) {
 }
 
 // FuzzServerHandshake sends arbitrary frames, with and without a valid MAC.
-// None opens a tunnel, because no frame can contain a proof for the new nonce.
+// None opens a tunnel, because no frame can contain a signature for the new TLS
+// handshake.
 func FuzzServerHandshake(f *testing.F) {
 	x := NewTunnels(testOptions("b", nil))
 	good := newHello(f, x, func(*peerpb.Hello) {})
@@ -57,7 +58,7 @@ func FuzzServerHandshake(f *testing.F) {
 	f.Add(make([]byte, maxHelloSize+1), make([]byte, maxFrameSize+1), false)
 	f.Fuzz(func(t *testing.T, first, second []byte, sign bool) {
 		if sign {
-			first = append(x.handshakeKeys[0].mac("hello", first), first...)
+			first = x.keys.signHello(first)
 		}
 		c, _, end := newScriptedConn(first, second)
 		defer end()
@@ -68,65 +69,20 @@ func FuzzServerHandshake(f *testing.F) {
 	})
 }
 
-// FuzzClientHandshake answers with arbitrary frames, with and without a valid
-// MAC. Only the node that was called is accepted.
+// FuzzClientHandshake answers with arbitrary frames. None opens a tunnel.
 func FuzzClientHandshake(f *testing.F) {
 	x := NewTunnels(testOptions("a", nil))
-	f.Add([]byte{0}, false)
-	f.Add([]byte{}, true)
-	f.Add(bytes.Repeat([]byte("x"), nonceSize+32+1), false)
-	f.Add([]byte("0123456789abcdefb"), true)
-	f.Add([]byte("0123456789abcdefc"), true)
-	f.Fuzz(func(t *testing.T, answer []byte, sign bool) {
-		if len(answer) == 0 && !sign {
-			return // the stream would wait
-		}
-		ctx, cancel := context.WithCancel(context.Background())
-		defer cancel()
-		s := &answeringStream{scriptedStream: scriptedStream{ctx: ctx, sent: make(chan []byte, 100)}, hello: make(chan []byte, 1), answer: func(hello []byte) []byte {
-			if !sign {
-				return answer
-			}
-			n, id := splitFrame(answer, nonceSize)
-			return bytes.Join([][]byte{n, x.handshakeKeys[0].mac("accept", hello[32:], n, id), id}, nil)
-		}}
-		c := newConn(s, func() {}, cancel)
+	f.Add([]byte{0}, []byte{})
+	f.Add([]byte("\x16\x03\x03\x00\x04"), []byte("\x02\x00\x00\x00"))
+	f.Add(make([]byte, maxTLSHandshakeSize+1), []byte{})
+	f.Fuzz(func(t *testing.T, first, second []byte) {
+		c, _, end := newScriptedConn(first, second)
+		defer end()
 		c.local, c.remote = Addr{"a", Call}, Addr{"b", Call}
-		err := x.clientHandshake(c)
-		if right := sign && len(answer) == nonceSize+1 && answer[nonceSize] == 'b'; right != (err == nil) {
-			t.Errorf("got %v", err)
+		if err := x.clientHandshake(c); err == nil {
+			t.Error("the tunnel was opened")
 		}
 	})
-}
-
-// answeringStream answers the first frame.
-type answeringStream struct {
-	scriptedStream
-	hello    chan []byte
-	answer   func([]byte) []byte
-	answered bool
-}
-
-func (e *answeringStream) send(b []byte) error {
-	select {
-	case e.hello <- b:
-	default:
-	}
-	return nil
-}
-
-func (e *answeringStream) receive() ([]byte, error) {
-	if e.answered {
-		<-e.ctx.Done()
-		return nil, e.ctx.Err()
-	}
-	e.answered = true
-	select {
-	case b := <-e.hello:
-		return e.answer(b), nil
-	case <-e.ctx.Done():
-		return nil, e.ctx.Err()
-	}
 }
 
 // FuzzConn_Read checks that Read returns the data of all frames, for any size

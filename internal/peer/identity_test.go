@@ -176,7 +176,7 @@ func newHello(t testing.TB, x *Tunnels, change func(*peerpb.Hello)) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return append(x.handshakeKeys[0].mac("hello", text), text...)
+	return x.keys.signHello(text)
 }
 
 // A node receives a call as a server of another cluster with the same name and
@@ -215,14 +215,15 @@ func TestIdentity_OtherCluster(t *testing.T) {
 }
 
 // The accepting node checks each field of the hello, and the error names the
-// field.
+// field. After a valid hello, the node waits for TLS until the handshake times
+// out.
 func TestIdentity_Hello(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change func(*peerpb.Hello)
 		code   codes.Code
 		want   string
 	}{
-		"valid":                     {func(*peerpb.Hello) {}, codes.OK, ""},
+		"valid":                     {func(*peerpb.Hello) {}, codes.DeadlineExceeded, ""},
 		"an older protocol":         {func(h *peerpb.Hello) { h.Protocol = 0 }, codes.FailedPrecondition, `node "b" uses protocol version 1, not 0`},
 		"a newer protocol":          {func(h *peerpb.Hello) { h.Protocol = 2 }, codes.FailedPrecondition, `node "b" uses protocol version 1, not 2`},
 		"another name":              {func(h *peerpb.Hello) { h.Name = "y" }, codes.FailedPrecondition, `cluster named "x", not "y"`},
@@ -235,8 +236,8 @@ func TestIdentity_Hello(t *testing.T) {
 		"no caller ID":              {func(h *peerpb.Hello) { h.From = "" }, codes.FailedPrecondition, `node "b" cannot accept a caller with the ID ""`},
 		"the ID of the called node": {func(h *peerpb.Hello) { h.From = "b" }, codes.FailedPrecondition, `node "b" cannot accept a caller with the ID "b"`},
 		// accepted by the handshake only; see TestIdentity_UnknownPurpose
-		"no purpose":         {func(h *peerpb.Hello) { h.Purpose = "" }, codes.OK, ""},
-		"an unknown purpose": {func(h *peerpb.Hello) { h.Purpose = "x" }, codes.OK, ""},
+		"no purpose":         {func(h *peerpb.Hello) { h.Purpose = "" }, codes.DeadlineExceeded, ""},
+		"an unknown purpose": {func(h *peerpb.Hello) { h.Purpose = "x" }, codes.DeadlineExceeded, ""},
 		"invalid UTF-8":      {func(h *peerpb.Hello) { h.ProtoReflect().SetUnknown([]byte("\x12\x01\xff")) }, codes.InvalidArgument, "malformed hello"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -246,7 +247,7 @@ func TestIdentity_Hello(t *testing.T) {
 				if err := stream.Send(&peerpb.TunnelRequest{Data: newHello(t, a, tt.change)}); err != nil {
 					t.Fatal(err)
 				}
-				_, err := stream.Recv()
+				err := awaitEnd(stream)
 				if status.Code(err) != tt.code || err != nil && !strings.Contains(err.Error(), tt.want) {
 					t.Errorf("got %v, want %v %q", err, tt.code, tt.want)
 				}
@@ -287,7 +288,7 @@ func (i impostor) Tunnel(s grpc.BidiStreamingServer[peerpb.TunnelRequest, peerpb
 	if err := s.Send(&peerpb.TunnelResponse{Data: i.answer(m.Data)}); err != nil {
 		return err
 	}
-	_, err = s.Recv()
+	_, err = s.Recv() // the first flight of TLS
 	return err
 }
 
@@ -306,18 +307,6 @@ func TestIdentity_Impostor(t *testing.T) {
 		"garbage":       func(*testing.T, []byte) []byte { return bytes.Repeat([]byte("x"), 1000) },
 		"its own hello": func(_ *testing.T, hello []byte) []byte { return hello },
 		"a recording":   func(t *testing.T, _ []byte) []byte { return recorded(t) },
-		"its own proof": func(_ *testing.T, hello []byte) []byte {
-			return append(bytes.Repeat([]byte("n"), nonceSize), append(hello[:32:32], 'b')...)
-		},
-		"the answer of a third node": func(_ *testing.T, hello []byte) []byte {
-			c := NewTunnels(testOptions("c", nil))
-			n, id := newNonce(), []byte("c")
-			return append(n, append(c.handshakeKeys[0].mac("accept", hello[32:], n, id), id...)...)
-		},
-		"an answer for no node": func(_ *testing.T, hello []byte) []byte {
-			n := newNonce()
-			return append(n, NewTunnels(testOptions("c", nil)).handshakeKeys[0].mac("accept", hello[32:], n, nil)...)
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -339,9 +328,6 @@ func TestIdentity_Impostor(t *testing.T) {
 				if err == nil {
 					t.Fatalf("a tunnel to %v was opened", c.RemoteAddr())
 				}
-				if want := "does not know the cluster secret"; !strings.Contains(err.Error(), want) && !strings.Contains(err.Error(), "received the answer of node") {
-					t.Errorf("got %v, want %q", err, want)
-				}
 				// the purpose does not matter
 				pooled, err := a.acquireConn(poolKey{"a", RaftControl})
 				if err != nil {
@@ -359,27 +345,19 @@ func TestIdentity_Impostor(t *testing.T) {
 	}
 }
 
-// The key of the handshake differs from the secret and from the key of another
-// secret. A frame is not valid with another meaning or with other borders
-// between its parts.
+// The keys differ from the secret, from each other, and from the keys of another
+// secret.
 func TestIdentity_Key(t *testing.T) {
-	a, z := NewTunnels(testOptions("a", nil)), NewTunnels(Options{Secret: []byte("z")})
-	if bytes.Contains(a.handshakeKeys[0], a.options.Secret[:8]) || bytes.Equal(a.handshakeKeys[0], z.handshakeKeys[0]) {
-		t.Error("the key contains the secret, or is the same for another secret")
-	}
-	seen := map[string]string{}
-	for name, mac := range map[string][]byte{
-		"hello":         a.handshakeKeys[0].mac("hello", []byte("text")),
-		"accept":        a.handshakeKeys[0].mac("accept", []byte("text"), []byte("n"), []byte("id")),
-		"other borders": a.handshakeKeys[0].mac("accept", []byte("text"), []byte("ni"), []byte("d")),
-		"confirm":       a.handshakeKeys[0].mac("confirm", []byte("text"), []byte("n"), []byte("id")),
-		"other text":    a.handshakeKeys[0].mac("hello", []byte("texts")),
-		"other key":     z.handshakeKeys[0].mac("hello", []byte("text")),
-	} {
-		if other, ok := seen[string(mac)]; ok {
-			t.Errorf("%s has the same MAC as %s", name, other)
+	seen := map[string]bool{}
+	for _, letter := range []string{"s", "t"} {
+		secret := []byte(strings.Repeat(letter, 32))
+		keys := deriveKeys(secret, "a")
+		for _, key := range [][]byte{secret, keys.macKey, keys.signingKey.Seed()} {
+			if seen[string(key)] {
+				t.Errorf("the key %x is used twice", key)
+			}
+			seen[string(key)] = true
 		}
-		seen[string(mac)] = name
 	}
 }
 

@@ -83,7 +83,7 @@ func TestConn_Conformance(t *testing.T) {
 }
 
 // Frames that Write sends fit into a buffer of 32 KiB, with their headers and
-// tags.
+// the overhead of TLS.
 func TestConn_FullFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, sent, end := newScriptedConn()
@@ -100,7 +100,7 @@ func TestConn_FullFrames(t *testing.T) {
 		for len(sent) > 0 {
 			frame := <-sent
 			got = append(got, frame...)
-			if size := proto.Size(&peerpb.TunnelRequest{Data: frame}) + tagSize; size > 32<<10 {
+			if size := proto.Size(&peerpb.TunnelRequest{Data: frame}) + frameOverhead; size > 32<<10 {
 				t.Errorf("a frame of %d bytes", size)
 			}
 		}
@@ -272,7 +272,7 @@ func TestTunnel_Refuses(t *testing.T) {
 				if err == nil {
 					_, err = c.Write([]byte("x"))
 				}
-				if err == nil { // both nodes have derived their keys from the same secret
+				if err == nil { // the accepting node has completed the handshake, too
 					_, err = (<-accepted).ReadFrame()
 				}
 				if tt.want == "" && err != nil {
@@ -286,8 +286,8 @@ func TestTunnel_Refuses(t *testing.T) {
 	}
 }
 
-// A recorded tunnel cannot be replayed, because the recording has no proof for
-// the new nonce.
+// A recorded tunnel cannot be replayed, because the accepting node chooses a new
+// key for each TLS handshake.
 func TestTunnel_Replay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, _, accepted := newPair(t, nil)
@@ -299,7 +299,7 @@ func TestTunnel_Replay(t *testing.T) {
 		if f, err := (<-accepted).ReadFrame(); err != nil || string(f) != "what raft would say" {
 			t.Fatalf("got %q, %v", f, err)
 		}
-		if len(recorded) != 3 {
+		if len(recorded) != 4 { // the hello, two flights of TLS, and the data
 			t.Fatalf("recorded %d frames", len(recorded))
 		}
 		stream := openUnauthenticatedStream(t, n)
@@ -307,14 +307,22 @@ func TestTunnel_Replay(t *testing.T) {
 			// Recv returns the reason if it fails
 			_ = stream.Send(&peerpb.TunnelRequest{Data: frame})
 		}
-		_, _ = stream.Recv() // the nonce
-		if _, err := stream.Recv(); status.Code(err) != codes.Unauthenticated {
+		if err := awaitEnd(stream); status.Code(err) != codes.Unauthenticated {
 			t.Errorf("got %v", err)
 		}
 		if len(accepted) != 0 {
 			t.Error("the tunnel was opened")
 		}
 	})
+}
+
+// awaitEnd discards the frames of a stream, and returns why it has ended.
+func awaitEnd(stream grpc.BidiStreamingClient[peerpb.TunnelRequest, peerpb.TunnelResponse]) error {
+	for {
+		if _, err := stream.Recv(); err != nil {
+			return err
+		}
+	}
 }
 
 // dialRecorded opens a tunnel from a to node b like Dial, and records the
@@ -440,11 +448,9 @@ func TestTunnel_SlowHandshake(t *testing.T) {
 			time.Sleep(handshakeTimeout - time.Millisecond)
 			// Recv returns the reason if it fails
 			_ = stream.Send(&peerpb.TunnelRequest{Data: recorded[0]})
+			_ = stream.Send(&peerpb.TunnelRequest{Data: recorded[1]})
 		}()
-		_, err := stream.Recv() // the nonce
-		if err == nil {
-			_, err = stream.Recv()
-		}
+		err := awaitEnd(stream)
 		if took := time.Since(start); err == nil || took != handshakeTimeout {
 			t.Errorf("got %v after %v", err, took)
 		}
@@ -462,13 +468,15 @@ func TestTunnel_CallerFails(t *testing.T) {
 		})
 		var recorded [][]byte
 		_ = dialRecorded(t, a, Call, &recorded, nil).Close() // never fails
-		for _, readsNonce := range []bool{true, false} {
+		for _, readsAnswer := range []bool{true, false} {
 			caller := newUnauthenticatedConn(t, n, "stranger")
 			stream := openStream(t, caller)
-			if err := stream.Send(&peerpb.TunnelRequest{Data: recorded[0]}); err != nil {
-				t.Fatal(err)
+			for _, frame := range recorded[:2] {
+				if err := stream.Send(&peerpb.TunnelRequest{Data: frame}); err != nil {
+					t.Fatal(err)
+				}
 			}
-			if readsNonce {
+			if readsAnswer {
 				if _, err := stream.Recv(); err != nil {
 					t.Fatal(err)
 				}

@@ -132,10 +132,8 @@ type Hello struct {
 	To string `protobuf:"bytes,5,opt,name=to,proto3" json:"to,omitempty"`
 	// The kind of traffic in the tunnel; see Purpose in package peer.
 	Purpose string `protobuf:"bytes,6,opt,name=purpose,proto3" json:"purpose,omitempty"`
-	Nonce   []byte `protobuf:"bytes,7,opt,name=nonce,proto3" json:"nonce,omitempty"`
-	// The sender offers to encrypt the frames after the handshake. Earlier
-	// versions ignore the offer.
-	Encrypt       bool `protobuf:"varint,8,opt,name=encrypt,proto3" json:"encrypt,omitempty"`
+	// Random bytes, so that no two tunnels have the same hello.
+	Nonce         []byte `protobuf:"bytes,7,opt,name=nonce,proto3" json:"nonce,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -217,13 +215,6 @@ func (x *Hello) GetNonce() []byte {
 		return x.Nonce
 	}
 	return nil
-}
-
-func (x *Hello) GetEncrypt() bool {
-	if x != nil {
-		return x.Encrypt
-	}
-	return false
 }
 
 type ForwardRequest struct {
@@ -2199,7 +2190,7 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\rTunnelRequest\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"$\n" +
 	"\x0eTunnelResponse\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\"\xc4\x01\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\"\xaa\x01\n" +
 	"\x05Hello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1d\n" +
@@ -2208,8 +2199,7 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\x04from\x18\x04 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x05 \x01(\tR\x02to\x12\x18\n" +
 	"\apurpose\x18\x06 \x01(\tR\apurpose\x12\x14\n" +
-	"\x05nonce\x18\a \x01(\fR\x05nonce\x12\x18\n" +
-	"\aencrypt\x18\b \x01(\bR\aencrypt\"k\n" +
+	"\x05nonce\x18\a \x01(\fR\x05nonce\"k\n" +
 	"\x0eForwardRequest\x12\x1a\n" +
 	"\bcommands\x18\x01 \x03(\fR\bcommands\x12%\n" +
 	"\x0eaccepts_errors\x18\x02 \x01(\bR\racceptsErrors\x12\x16\n" +

@@ -32,8 +32,8 @@ const (
 // TunnelService is the only service on the host's gRPC server.
 type TunnelServiceClient interface {
 	// Tunnel opens a byte stream between two nodes, for raft, gossip, or
-	// PeerService. The first three frames are the handshake, which authenticates
-	// both nodes.
+	// PeerService. The first frame is a Hello with its MACs. All later frames
+	// are TLS 1.3, which authenticates both nodes and encrypts the stream.
 	Tunnel(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[TunnelRequest, TunnelResponse], error)
 }
 
@@ -65,8 +65,8 @@ type TunnelService_TunnelClient = grpc.BidiStreamingClient[TunnelRequest, Tunnel
 // TunnelService is the only service on the host's gRPC server.
 type TunnelServiceServer interface {
 	// Tunnel opens a byte stream between two nodes, for raft, gossip, or
-	// PeerService. The first three frames are the handshake, which authenticates
-	// both nodes.
+	// PeerService. The first frame is a Hello with its MACs. All later frames
+	// are TLS 1.3, which authenticates both nodes and encrypts the stream.
 	Tunnel(grpc.BidiStreamingServer[TunnelRequest, TunnelResponse]) error
 	mustEmbedUnimplementedTunnelServiceServer()
 }
