@@ -155,14 +155,13 @@ func TestApply_StopsAtBadEntry(t *testing.T) {
 	}
 }
 
-// A panic is a fault and does not end the process. Nothing of its batch is
-// applied.
+// A panic outside of a command is a fault and does not end the process. Nothing
+// of its batch is applied.
 func TestApply_Panic(t *testing.T) {
 	logs := makeLog(t, 40)
 	fsm := newTestFSM(t)
 	fsm.applyAll(logs[:20], 10)
-	session := []byte("s\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x02")
-	fsm.setRecord(session, []byte("short"))
+	logs[30] = nil
 	before := dumpState(t, fsm.FSM)
 	for _, a := range fsm.ApplyBatch(logs[20:]) {
 		if _, err := Results(a); !errors.Is(err, chaterr.ErrFault) {
@@ -174,7 +173,7 @@ func TestApply_Panic(t *testing.T) {
 	}
 }
 
-// From level 2 on, a command that panics is skipped on every node, and the FSM
+// A command that panics is skipped on every node, and the FSM
 // continues. If it panics on one node only, because a record there is damaged,
 // that node stops when the states are compared.
 func TestApply_Quarantine(t *testing.T) {
@@ -184,8 +183,7 @@ func TestApply_Quarantine(t *testing.T) {
 	var ms []*testFSM
 	for range 3 {
 		fsm := newTestFSM(t)
-		fsm.applyAll(logs[:20], 10)
-		fsm.applyAll([]*raft.Log{newEntry(t, 21, logStart, newCommand(t, state.Actor{}, nil, &state.RaiseLevel{Level: 2}))}, 1)
+		fsm.applyAll(logs[:21], 10)
 		ms = append(ms, fsm)
 	}
 	for _, fsm := range ms[:2] {

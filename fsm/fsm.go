@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -35,7 +34,7 @@ const (
 	closeTimeout = 5 * time.Second
 )
 
-// Options configures an FSM. All fields but FS and ObserveApply are required.
+// Options configures an FSM. FS, MaxLevel and ObserveApply are optional.
 type Options struct {
 	// Dir contains the state and the snapshots. The directory must exist, and
 	// no other FSM may use it.
@@ -44,6 +43,9 @@ type Options struct {
 	// FS is the file system that contains Dir. nil means the file system of the
 	// machine.
 	FS vfs.FS
+	// MaxLevel is the highest feature level that the node supports. 0 means
+	// [state.CurrentLevel]. Only tests of upgrades set another level.
+	MaxLevel uint32
 	// Publish receives the events of each batch that has any, in log order. It
 	// is called on raft's goroutine and must not block. After a restart it may
 	// receive events again.
@@ -93,10 +95,11 @@ var (
 // that the entries of the newest snapshot are applied (restoreSnapshot in
 // raft's api.go).
 func Open(o Options) (*FSM, error) {
+	o.MaxLevel = cmp.Or(o.MaxLevel, state.CurrentLevel)
 	f := &FSM{options: o, fs: files.FS{FS: cmp.Or[vfs.FS](o.FS, files.Disk)}}
 	f.fault.Store(newFirstFault())
 	var err error
-	if f.snapshots, err = openSnapshots(f.fs, filepath.Join(o.Dir, "snapshots"), o.Logger, f.fail); err != nil {
+	if f.snapshots, err = openSnapshots(f.fs, o, f.fail); err != nil {
 		return nil, err
 	}
 	dir, err := newestStateDir(f.fs, o.Dir)
@@ -132,7 +135,7 @@ func (f *FSM) openState(dir string) error {
 	if err != nil {
 		return err
 	}
-	st, err := state.Open(s.db)
+	st, err := state.Open(s.db, f.options.MaxLevel)
 	if err != nil {
 		s.release()
 		return fmt.Errorf("state in %s: %w", dir, err)
@@ -161,6 +164,9 @@ func (f *FSM) publishStatus() {
 // nodes, as of the last applied entry.
 func (f *FSM) Comparison() state.Comparison { return *f.comparison.Load() }
 
+// MaxLevel returns the highest feature level that the node supports.
+func (f *FSM) MaxLevel() uint32 { return f.options.MaxLevel }
+
 // ClusterID returns the ID of the cluster. It is empty until the first command
 // of the cluster is applied.
 func (f *FSM) ClusterID() string {
@@ -182,7 +188,7 @@ func (f *FSM) replaceState(from *storedSnapshot, retireOld func(*store)) error {
 	}
 	old := f.store
 	dir := nextStateDir(old.dir)
-	if err := linkState(f.fs, from, dir, f.options.Logger); err != nil {
+	if err := linkState(f.fs, from, dir, f.options.MaxLevel, f.options.Logger); err != nil {
 		return errors.Join(fmt.Errorf("install the state in %s: %w", from.stateDir(), err), f.fs.RemoveAll(dir+tempSuffix))
 	}
 	if err := f.openState(dir); err != nil {

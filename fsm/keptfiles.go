@@ -49,13 +49,13 @@ func parseKeptList(list []byte) map[string]string {
 }
 
 // hashFile returns the keptName for the content of a file on disk.
-func hashFile(fs files.FS, path string, m *fsmpb.Snapshot, f *fsmpb.Snapshot_File) (string, error) {
+func hashFile(fs files.FS, path string, f *fsmpb.Snapshot_File) (string, error) {
 	file, err := fs.Open(path)
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = file.Close() }() // opened for reading
-	h := newFileHash(m)
+	h := newFileHash()
 	_, err = copyBuffered(h, file)
 	return keptName(f, h), err
 }
@@ -76,11 +76,11 @@ func (s *Snapshots) KeptFiles() []byte {
 func (r *snapshotReader) OmitFiles(list []byte) int64 {
 	snap, kept := r.snapshot, parseKeptList(list)
 	var names []string
-	rest := &fsmpb.Snapshot{Format: snap.manifest.Format}
+	rest := new(fsmpb.Snapshot)
 	for _, f := range snap.manifest.Files {
 		if kept[f.Name] != "" {
 			// If the file cannot be read, the stream reports the error.
-			if name, err := hashFile(snap.fs, filepath.Join(snap.stateDir(), f.Name), snap.manifest, f); err == nil && name == kept[f.Name] {
+			if name, err := hashFile(snap.fs, filepath.Join(snap.stateDir(), f.Name), f); err == nil && name == kept[f.Name] {
 				names = append(names, name)
 				continue
 			}
@@ -144,7 +144,7 @@ func (s *Snapshots) completeKeptFiles(r io.Reader, m *fsmpb.Snapshot, omitted ma
 	names = make([]string, len(m.Files))
 	for i, f := range m.Files {
 		if names[i] = omitted[f.Name]; names[i] == "" {
-			if names[i], err = s.receiveKeptFile(r, m, f); err != nil {
+			if names[i], err = s.receiveKeptFile(r, f); err != nil {
 				return nil, err
 			}
 		}
@@ -153,7 +153,7 @@ func (s *Snapshots) completeKeptFiles(r io.Reader, m *fsmpb.Snapshot, omitted ma
 	// read them.
 	for _, f := range m.Files {
 		if omitted[f.Name] != "" {
-			err = errors.Join(err, s.verifyKeptFile(omitted[f.Name], m, f))
+			err = errors.Join(err, s.verifyKeptFile(omitted[f.Name], f))
 		}
 	}
 	return names, err
@@ -182,8 +182,8 @@ func (s *Snapshots) removeKeptExcept(omitted map[string]string) error {
 }
 
 // receiveKeptFile receives a file into keptDir, and returns its name there.
-func (s *Snapshots) receiveKeptFile(r io.Reader, m *fsmpb.Snapshot, f *fsmpb.Snapshot_File) (string, error) {
-	h, path := newFileHash(m), filepath.Join(s.keptDir(), f.Name)
+func (s *Snapshots) receiveKeptFile(r io.Reader, f *fsmpb.Snapshot_File) (string, error) {
+	h, path := newFileHash(), filepath.Join(s.keptDir(), f.Name)
 	if err := receiveFile(r, s.fs, path, f.Size, h); err != nil {
 		return "", errors.Join(err, s.fs.RemoveAll(path))
 	}
@@ -193,9 +193,9 @@ func (s *Snapshots) receiveKeptFile(r io.Reader, m *fsmpb.Snapshot, f *fsmpb.Sna
 
 // verifyKeptFile removes a kept file that was damaged since its transfer, so
 // that the next stream contains the file.
-func (s *Snapshots) verifyKeptFile(name string, m *fsmpb.Snapshot, f *fsmpb.Snapshot_File) error {
+func (s *Snapshots) verifyKeptFile(name string, f *fsmpb.Snapshot_File) error {
 	path := filepath.Join(s.keptDir(), name)
-	actual, err := hashFile(s.fs, path, m, f)
+	actual, err := hashFile(s.fs, path, f)
 	if err == nil && actual != name {
 		err = fmt.Errorf("%s: %w: it does not match its checksum", path, chaterr.ErrCorrupt)
 	}

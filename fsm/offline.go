@@ -166,7 +166,7 @@ func checkRecords(dir string, m *fsmpb.Snapshot, log *zap.Logger) (st *state.Sta
 				return nil, 0, fmt.Errorf("%s: %w: %d bytes, the manifest says %d", f.Name, chaterr.ErrCorrupt, info.Size(), f.Size)
 			}
 		}
-		if err := verifyState(diskFS, dir, m, log); err != nil {
+		if err := verifyState(diskFS, dir, m, state.CurrentLevel, log); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -175,7 +175,7 @@ func checkRecords(dir string, m *fsmpb.Snapshot, log *zap.Logger) (st *state.Sta
 		return nil, 0, err
 	}
 	defer s.release()
-	if st, err = state.Open(s.db); err != nil {
+	if st, err = state.Open(s.db, state.CurrentLevel); err != nil {
 		return nil, 0, err
 	}
 	records, err = state.Check(s.db)

@@ -17,8 +17,7 @@ import (
 // diverged, one with the correct state, and the log.
 func newDivergedFSM(t *testing.T) (bad, good *testFSM, logs []*raft.Log) {
 	t.Helper()
-	logs = makeLog(t, 40)[:20]
-	logs = append(logs, newEntry(t, 21, logStart, newCommand(t, state.Actor{}, nil, &state.RaiseLevel{Level: 2})))
+	logs = makeLog(t, 40)[:21]
 	bad, good = newTestFSM(t), newTestFSM(t)
 	for _, fsm := range []*testFSM{bad, good} {
 		fsm.applyAll(logs, 10)

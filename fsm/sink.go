@@ -144,7 +144,7 @@ func (k *sink) receive(r io.Reader) error {
 	}
 	// The state must be verified before the snapshot is durable: the function
 	// that OnDurable has set then deletes conflicting log entries.
-	if err := verifyState(k.snapshots.fs, dir, m, k.snapshots.log); err != nil {
+	if err := verifyState(k.snapshots.fs, dir, m, k.snapshots.maxLevel, k.snapshots.log); err != nil {
 		return err
 	}
 	m.Configuration, m.ConfigurationIndex = k.manifest.Configuration, k.manifest.ConfigurationIndex

@@ -185,7 +185,7 @@ func nextStateDir(dir string) string {
 // linkState creates a state directory from the files of a snapshot and verifies
 // it. Tables are linked, because Pebble never changes them. All other files are
 // copied.
-func linkState(fs files.FS, s *storedSnapshot, to string, log *zap.Logger) error {
+func linkState(fs files.FS, s *storedSnapshot, to string, maxLevel uint32, log *zap.Logger) error {
 	from := s.stateDir()
 	tmp := to + tempSuffix
 	if err := errors.Join(fs.RemoveAll(tmp), fs.MkdirAll(tmp, 0o700)); err != nil {
@@ -204,7 +204,7 @@ func linkState(fs files.FS, s *storedSnapshot, to string, log *zap.Logger) error
 			return err
 		}
 	}
-	if err := errors.Join(verifyState(fs, tmp, s.manifest, log), fs.SyncDir(tmp)); err != nil {
+	if err := errors.Join(verifyState(fs, tmp, s.manifest, maxLevel, log), fs.SyncDir(tmp)); err != nil {
 		return err
 	}
 	if err := fs.Rename(tmp, to); err != nil {
@@ -221,13 +221,13 @@ func isImmutable(name string) bool {
 
 // verifyState opens the state in dir, compares it with the manifest, and closes
 // it.
-func verifyState(fs files.FS, dir string, m *fsmpb.Snapshot, log *zap.Logger) error {
+func verifyState(fs files.FS, dir string, m *fsmpb.Snapshot, maxLevel uint32, log *zap.Logger) error {
 	var fault atomic.Pointer[error]
 	s, err := openStore(fs, dir, true, log, func(err error) { fault.CompareAndSwap(nil, &err) })
 	if err != nil {
 		return err
 	}
-	st, err := state.Open(s.db)
+	st, err := state.Open(s.db, maxLevel)
 	if err == nil && (st.Applied() < m.AppliedIndex || m.ClusterId != "" && st.ClusterID() != m.ClusterId) {
 		err = fmt.Errorf("%w: the state has cluster %q and entry %d, its manifest has cluster %q and entry %d",
 			chaterr.ErrCorrupt, st.ClusterID(), st.Applied(), m.ClusterId, m.AppliedIndex)

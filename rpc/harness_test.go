@@ -77,11 +77,10 @@ func newReplica(t testing.TB) *fakeReplica {
 			t.Error(err)
 		}
 	})
-	if r.state, err = state.Open(db); err != nil {
+	if r.state, err = state.Open(db, state.CurrentLevel); err != nil {
 		t.Fatal(err)
 	}
 	r.mustPropose(state.Actor{}, &state.FormCluster{ClusterId: "c"})
-	r.mustPropose(state.Actor{}, &state.RaiseLevel{Level: state.CurrentLevel()})
 	return r
 }
 

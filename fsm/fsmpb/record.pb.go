@@ -106,10 +106,9 @@ type Meta struct {
 	LastId uint64 `protobuf:"varint,7,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
 	// Operations whose ULID has an earlier time are deleted.
 	ForgottenMs int64 `protobuf:"varint,8,opt,name=forgotten_ms,json=forgottenMs,proto3" json:"forgotten_ms,omitempty"`
-	// Hash of all changes since the cluster reached level 2, in order. The fields
-	// from here on need this level.
+	// Hash of all changes that the log has made, in order.
 	Hash uint64 `protobuf:"fixed64,9,opt,name=hash,proto3" json:"hash,omitempty"`
-	// Number of successful commands since then, without MarkState and
+	// Number of successful commands, without MarkState and
 	// VerifyState.
 	Changes uint64 `protobuf:"varint,10,opt,name=changes,proto3" json:"changes,omitempty"`
 	// Last mark.
@@ -121,7 +120,7 @@ type Meta struct {
 	// index of the last one.
 	Quarantined     uint64 `protobuf:"varint,13,opt,name=quarantined,proto3" json:"quarantined,omitempty"`
 	QuarantineIndex uint64 `protobuf:"varint,14,opt,name=quarantine_index,json=quarantineIndex,proto3" json:"quarantine_index,omitempty"`
-	// Whether there is a sink that is not suspended. This field needs level 5.
+	// Whether there is a sink that is not suspended.
 	HasSinks      bool `protobuf:"varint,15,opt,name=has_sinks,json=hasSinks,proto3" json:"has_sinks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -408,23 +407,19 @@ type Account struct {
 	// record, which remains without name and password hash.
 	Deleted bool `protobuf:"varint,6,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	// Number of rooms that count towards the account's limit: those that it has
-	// created or joined. Direct rooms count only if the account opened them when
-	// the cluster was below level 4.
+	// created or joined, without direct rooms.
 	Rooms uint32 `protobuf:"varint,7,opt,name=rooms,proto3" json:"rooms,omitempty"`
-	// Number of accounts that this one blocks. This field and those after it need
-	// level 5.
+	// Number of accounts that this one blocks.
 	Blocks uint32 `protobuf:"varint,8,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	// How often the account has begun to follow a thread.
-	Follows           uint64 `protobuf:"varint,9,opt,name=follows,proto3" json:"follows,omitempty"`
-	HidePresence      bool   `protobuf:"varint,10,opt,name=hide_presence,json=hidePresence,proto3" json:"hide_presence,omitempty"`
-	HideReadMarkers   bool   `protobuf:"varint,11,opt,name=hide_read_markers,json=hideReadMarkers,proto3" json:"hide_read_markers,omitempty"`
-	RefuseNewContacts bool   `protobuf:"varint,12,opt,name=refuse_new_contacts,json=refuseNewContacts,proto3" json:"refuse_new_contacts,omitempty"`
-	// This field and those after it need level 6.
-	Kind     AccountKind `protobuf:"varint,13,opt,name=kind,proto3,enum=chat.fsm.v1.AccountKind" json:"kind,omitempty"`
-	Operator bool        `protobuf:"varint,14,opt,name=operator,proto3" json:"operator,omitempty"`
-	Disabled bool        `protobuf:"varint,15,opt,name=disabled,proto3" json:"disabled,omitempty"`
-	// How often another account has made this one follow a thread. Below level 7,
-	// follows counts that, too.
+	Follows           uint64      `protobuf:"varint,9,opt,name=follows,proto3" json:"follows,omitempty"`
+	HidePresence      bool        `protobuf:"varint,10,opt,name=hide_presence,json=hidePresence,proto3" json:"hide_presence,omitempty"`
+	HideReadMarkers   bool        `protobuf:"varint,11,opt,name=hide_read_markers,json=hideReadMarkers,proto3" json:"hide_read_markers,omitempty"`
+	RefuseNewContacts bool        `protobuf:"varint,12,opt,name=refuse_new_contacts,json=refuseNewContacts,proto3" json:"refuse_new_contacts,omitempty"`
+	Kind              AccountKind `protobuf:"varint,13,opt,name=kind,proto3,enum=chat.fsm.v1.AccountKind" json:"kind,omitempty"`
+	Operator          bool        `protobuf:"varint,14,opt,name=operator,proto3" json:"operator,omitempty"`
+	Disabled          bool        `protobuf:"varint,15,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	// How often another account has made this one follow a thread.
 	FollowsByOthers uint64 `protobuf:"varint,16,opt,name=follows_by_others,json=followsByOthers,proto3" json:"follows_by_others,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -687,13 +682,12 @@ func (x *Profile) GetReports() uint32 {
 
 // Session is the session of an account. Its key is the hash of its token.
 type Session struct {
-	state        protoimpl.MessageState `protogen:"open.v1"`
-	Account      uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
-	Session      uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
-	CreateTimeMs int64                  `protobuf:"varint,3,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
-	// This field and those after it need level 5.
-	Label         string `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
-	PushToken     string `protobuf:"bytes,5,opt,name=push_token,json=pushToken,proto3" json:"push_token,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	Session       uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
+	CreateTimeMs  int64                  `protobuf:"varint,3,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
+	Label         string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
+	PushToken     string                 `protobuf:"bytes,5,opt,name=push_token,json=pushToken,proto3" json:"push_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -781,14 +775,13 @@ type Room struct {
 	// with itself.
 	Pair []uint64 `protobuf:"varint,9,rep,packed,name=pair,proto3" json:"pair,omitempty"`
 	// Account that owns the room. 0 for a direct room and if nobody could inherit
-	// the room. This field and those after it need level 4.
+	// the room.
 	Owner uint64 `protobuf:"varint,10,opt,name=owner,proto3" json:"owner,omitempty"`
 	// Number of the first message that was not removed. 0 if no message was
 	// removed.
 	FirstSeq uint64 `protobuf:"varint,11,opt,name=first_seq,json=firstSeq,proto3" json:"first_seq,omitempty"`
 	Rules    *Rules `protobuf:"bytes,12,opt,name=rules,proto3" json:"rules,omitempty"`
-	// Room and number of the message to which a thread belongs. Both need
-	// level 5.
+	// Room and number of the message to which a thread belongs.
 	Parent  uint64 `protobuf:"varint,13,opt,name=parent,proto3" json:"parent,omitempty"`
 	RootSeq uint64 `protobuf:"varint,14,opt,name=root_seq,json=rootSeq,proto3" json:"root_seq,omitempty"`
 	// Set for a deleted room.
@@ -1039,22 +1032,20 @@ type Member struct {
 	ReadTimeMs int64 `protobuf:"varint,7,opt,name=read_time_ms,json=readTimeMs,proto3" json:"read_time_ms,omitempty"`
 	// Unspecified for ROLE_MEMBER and ROLE_NONE. The owner is stored as
 	// ROLE_MODERATOR, because the room names its owner. An account that left as
-	// ROLE_READER keeps this role, and has it again when it returns. This field
-	// and those after it need level 4.
+	// ROLE_READER keeps this role, and has it again when it returns.
 	Role Role `protobuf:"varint,8,opt,name=role,proto3,enum=chat.fsm.v1.Role" json:"role,omitempty"`
 	// Log position of the last change of the role, if there was one since the
 	// account joined.
 	ChangeIndex  uint64 `protobuf:"varint,9,opt,name=change_index,json=changeIndex,proto3" json:"change_index,omitempty"`
 	ChangeNumber uint32 `protobuf:"varint,10,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
-	// Whether the room is direct. Not set for direct rooms from below level 4.
+	// Whether the room is direct.
 	Direct bool `protobuf:"varint,11,opt,name=direct,proto3" json:"direct,omitempty"`
 	// Number of the last message before the account joined.
 	JoinedSeq uint64 `protobuf:"varint,12,opt,name=joined_seq,json=joinedSeq,proto3" json:"joined_seq,omitempty"`
 	// Time of the last message of the account in a room with slow mode.
 	SentTimeMs int64 `protobuf:"varint,14,opt,name=sent_time_ms,json=sentTimeMs,proto3" json:"sent_time_ms,omitempty"`
 	// Account that sent the open invitation.
-	Inviter uint64 `protobuf:"varint,15,opt,name=inviter,proto3" json:"inviter,omitempty"`
-	// This field and those after it need level 5.
+	Inviter  uint64                `protobuf:"varint,15,opt,name=inviter,proto3" json:"inviter,omitempty"`
 	Settings *NotificationSettings `protobuf:"bytes,16,opt,name=settings,proto3" json:"settings,omitempty"`
 	// Log position of the last change of the settings, under which AccountEvent
 	// has its entry.
@@ -1232,7 +1223,7 @@ type Message struct {
 	TimeMs int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	Sender uint64                 `protobuf:"varint,4,opt,name=sender,proto3" json:"sender,omitempty"`
 	Text   string                 `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`
-	// Number of edits. This field and those after it need level 4.
+	// Number of edits.
 	Revision     uint32 `protobuf:"varint,6,opt,name=revision,proto3" json:"revision,omitempty"`
 	UpdateTimeMs int64  `protobuf:"varint,7,opt,name=update_time_ms,json=updateTimeMs,proto3" json:"update_time_ms,omitempty"`
 	// Set for a deleted message, which keeps only its position, time and sender.
@@ -1252,7 +1243,7 @@ type Message struct {
 	// The first accounts that reacted, also if they have removed their reactions.
 	Reactors []uint64 `protobuf:"varint,19,rep,packed,name=reactors,proto3" json:"reactors,omitempty"`
 	// Thread of the message, its number of messages without deleted ones, and the
-	// time of its last message. They need level 5, and remain when this message
+	// time of its last message. They remain when this message
 	// is deleted.
 	Thread            uint64 `protobuf:"varint,20,opt,name=thread,proto3" json:"thread,omitempty"`
 	ThreadReplies     uint64 `protobuf:"varint,21,opt,name=thread_replies,json=threadReplies,proto3" json:"thread_replies,omitempty"`
@@ -1549,13 +1540,11 @@ type RoomEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Change:
 	//
-	//	*RoomEvent_Joined
-	//	*RoomEvent_Left
 	//	*RoomEvent_Message
 	//	*RoomEvent_Member
 	//	*RoomEvent_Room
 	Change        isRoomEvent_Change `protobuf_oneof:"change"`
-	TimeMs        int64              `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	TimeMs        int64              `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1597,24 +1586,6 @@ func (x *RoomEvent) GetChange() isRoomEvent_Change {
 	return nil
 }
 
-func (x *RoomEvent) GetJoined() uint64 {
-	if x != nil {
-		if x, ok := x.Change.(*RoomEvent_Joined); ok {
-			return x.Joined
-		}
-	}
-	return 0
-}
-
-func (x *RoomEvent) GetLeft() uint64 {
-	if x != nil {
-		if x, ok := x.Change.(*RoomEvent_Left); ok {
-			return x.Left
-		}
-	}
-	return 0
-}
-
 func (x *RoomEvent) GetMessage() uint64 {
 	if x != nil {
 		if x, ok := x.Change.(*RoomEvent_Message); ok {
@@ -1653,34 +1624,20 @@ type isRoomEvent_Change interface {
 	isRoomEvent_Change()
 }
 
-type RoomEvent_Joined struct {
-	// Account that joined the room when the cluster was below level 4.
-	Joined uint64 `protobuf:"varint,1,opt,name=joined,proto3,oneof"`
-}
-
-type RoomEvent_Left struct {
-	// Account that left the room when the cluster was below level 4.
-	Left uint64 `protobuf:"varint,2,opt,name=left,proto3,oneof"`
-}
-
 type RoomEvent_Message struct {
 	// Number of the message that has changed.
-	Message uint64 `protobuf:"varint,4,opt,name=message,proto3,oneof"`
+	Message uint64 `protobuf:"varint,1,opt,name=message,proto3,oneof"`
 }
 
 type RoomEvent_Member struct {
 	// Account whose membership has changed.
-	Member uint64 `protobuf:"varint,5,opt,name=member,proto3,oneof"`
+	Member uint64 `protobuf:"varint,2,opt,name=member,proto3,oneof"`
 }
 
 type RoomEvent_Room struct {
 	// The room itself has changed.
-	Room bool `protobuf:"varint,6,opt,name=room,proto3,oneof"`
+	Room bool `protobuf:"varint,3,opt,name=room,proto3,oneof"`
 }
-
-func (*RoomEvent_Joined) isRoomEvent_Change() {}
-
-func (*RoomEvent_Left) isRoomEvent_Change() {}
 
 func (*RoomEvent_Message) isRoomEvent_Change() {}
 
@@ -1870,11 +1827,10 @@ type Report struct {
 	Room     uint64                 `protobuf:"varint,4,opt,name=room,proto3" json:"room,omitempty"`
 	Seq      uint64                 `protobuf:"varint,5,opt,name=seq,proto3" json:"seq,omitempty"`
 	// The reported message and those around it, sorted by number.
-	Copies []*Report_Copy `protobuf:"bytes,6,rep,name=copies,proto3" json:"copies,omitempty"`
-	// This field and those after it need level 6.
-	ResolveTimeMs int64  `protobuf:"varint,7,opt,name=resolve_time_ms,json=resolveTimeMs,proto3" json:"resolve_time_ms,omitempty"`
-	Resolver      uint64 `protobuf:"varint,8,opt,name=resolver,proto3" json:"resolver,omitempty"`
-	Resolution    string `protobuf:"bytes,9,opt,name=resolution,proto3" json:"resolution,omitempty"`
+	Copies        []*Report_Copy `protobuf:"bytes,6,rep,name=copies,proto3" json:"copies,omitempty"`
+	ResolveTimeMs int64          `protobuf:"varint,7,opt,name=resolve_time_ms,json=resolveTimeMs,proto3" json:"resolve_time_ms,omitempty"`
+	Resolver      uint64         `protobuf:"varint,8,opt,name=resolver,proto3" json:"resolver,omitempty"`
+	Resolution    string         `protobuf:"bytes,9,opt,name=resolution,proto3" json:"resolution,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2439,8 +2395,11 @@ type Snapshot struct {
 	// The files contain the state after this entry or a later one, and all
 	// commands up to index. After a restore, the FSM skips entries that the state
 	// already contains.
-	AppliedIndex  uint64           `protobuf:"varint,7,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	Files         []*Snapshot_File `protobuf:"bytes,8,rep,name=files,proto3" json:"files,omitempty"`
+	AppliedIndex uint64           `protobuf:"varint,7,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	Files        []*Snapshot_File `protobuf:"bytes,8,rep,name=files,proto3" json:"files,omitempty"`
+	// Whether this is the manifest of a backup. The records of the state then
+	// follow instead of files.
+	Backup        bool `protobuf:"varint,9,opt,name=backup,proto3" json:"backup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2529,6 +2488,13 @@ func (x *Snapshot) GetFiles() []*Snapshot_File {
 		return x.Files
 	}
 	return nil
+}
+
+func (x *Snapshot) GetBackup() bool {
+	if x != nil {
+		return x.Backup
+	}
+	return false
 }
 
 // Copy is a message as it was at the time of the report.
@@ -2788,14 +2754,12 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"\x1f\n" +
 	"\tReactions\x12\x12\n" +
-	"\x04keys\x18\x01 \x03(\tR\x04keys\"\xaa\x01\n" +
-	"\tRoomEvent\x12\x18\n" +
-	"\x06joined\x18\x01 \x01(\x04H\x00R\x06joined\x12\x14\n" +
-	"\x04left\x18\x02 \x01(\x04H\x00R\x04left\x12\x1a\n" +
-	"\amessage\x18\x04 \x01(\x04H\x00R\amessage\x12\x18\n" +
-	"\x06member\x18\x05 \x01(\x04H\x00R\x06member\x12\x14\n" +
-	"\x04room\x18\x06 \x01(\bH\x00R\x04room\x12\x17\n" +
-	"\atime_ms\x18\x03 \x01(\x03R\x06timeMsB\b\n" +
+	"\x04keys\x18\x01 \x03(\tR\x04keys\"z\n" +
+	"\tRoomEvent\x12\x1a\n" +
+	"\amessage\x18\x01 \x01(\x04H\x00R\amessage\x12\x18\n" +
+	"\x06member\x18\x02 \x01(\x04H\x00R\x06member\x12\x14\n" +
+	"\x04room\x18\x03 \x01(\bH\x00R\x04room\x12\x17\n" +
+	"\atime_ms\x18\x04 \x01(\x03R\x06timeMsB\b\n" +
 	"\x06change\"\x85\x01\n" +
 	"\fAccountEvent\x12\x1c\n" +
 	"\bsettings\x18\x01 \x01(\x04H\x00R\bsettings\x12\x1a\n" +
@@ -2852,7 +2816,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rRemovedServer\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x17\n" +
-	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xc9\x02\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xe1\x02\n" +
 	"\bSnapshot\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -2862,7 +2826,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rconfiguration\x18\x05 \x01(\fR\rconfiguration\x12/\n" +
 	"\x13configuration_index\x18\x06 \x01(\x04R\x12configurationIndex\x12#\n" +
 	"\rapplied_index\x18\a \x01(\x04R\fappliedIndex\x120\n" +
-	"\x05files\x18\b \x03(\v2\x1a.chat.fsm.v1.Snapshot.FileR\x05files\x1a.\n" +
+	"\x05files\x18\b \x03(\v2\x1a.chat.fsm.v1.Snapshot.FileR\x05files\x12\x16\n" +
+	"\x06backup\x18\t \x01(\bR\x06backup\x1a.\n" +
 	"\x04File\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x04R\x04size*\xad\x02\n" +
@@ -2959,8 +2924,6 @@ func file_chat_fsm_v1_record_proto_init() {
 	}
 	file_chat_fsm_v1_entry_proto_init()
 	file_chat_fsm_v1_record_proto_msgTypes[12].OneofWrappers = []any{
-		(*RoomEvent_Joined)(nil),
-		(*RoomEvent_Left)(nil),
 		(*RoomEvent_Message)(nil),
 		(*RoomEvent_Member)(nil),
 		(*RoomEvent_Room)(nil),

@@ -119,7 +119,7 @@ func TestRecover_RemovedServer(t *testing.T) {
 	}
 	var logs []*raft.Log
 	for _, payload := range []proto.Message{
-		&state.RaiseLevel{Level: state.CurrentLevel()}, &state.FormCluster{ClusterId: "c"}, &state.RemoveServers{ServerIds: []string{serverID}},
+		&state.FormCluster{ClusterId: "c"}, &state.RemoveServers{ServerIds: []string{serverID}},
 	} {
 		command, err := state.NewCommand(state.Actor{}, nil, payload)
 		if err != nil {

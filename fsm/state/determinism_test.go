@@ -60,7 +60,7 @@ func TestDeterminism(t *testing.T) {
 				}
 				if g.IntN(8) == 0 { // a restart
 					var err error
-					if got.state, err = Open(got.db); err != nil {
+					if got.state, err = Open(got.db, CurrentLevel); err != nil {
 						t.Fatal(err)
 					}
 					got.state.cache.limit, got.state.recentOperations.limit = 100<<g.IntN(12), 10<<g.IntN(6)
@@ -97,7 +97,7 @@ func TestBatch_NoTrace(t *testing.T) {
 				h.addUser("alice")
 				room = h.mustApply(alice, &CreateRoom{Name: "room"}).Room
 			}
-			commandKinds[testKind] = &commandKind{level: 1, payload: new(fsmpb.Quarantine), apply: applyFunc(func(x *tx, _ *fsmpb.Quarantine) *Result {
+			commandKinds[testKind] = &commandKind{payload: new(fsmpb.Quarantine), apply: applyFunc(func(x *tx, _ *fsmpb.Quarantine) *Result {
 				rec, m, _ := x.actorMembership(room)
 				a := x.reader.account(alice.Account)
 				rec.LastSeq, rec.Name, m.ReadSeq, m.Left, a.Rooms, a.Name = 99, "other", 99, true, 99, "other"

@@ -15,25 +15,18 @@ const (
 	listMentions // of an account: messages that mention it
 	listSaved    // of an account: messages that it has saved
 
+	listThreads   // of a room: messages with threads, each with its thread ID
+	listFollowers // of a thread: accounts that follow it
+	listBlocked   // of an account: accounts that it blocks
+	listReports   // of an account: reports that contain its text
+
 	// The lists below belong to the cluster, whose ID is 0, and contain rooms
 	// or accounts.
 
 	listDeletedRooms   // deleted rooms that still have data
 	listErasedAccounts // deleted accounts that still have data
 	listRetention      // rooms whose rules have a retention time
-
-	// The lists below need peopleLevel.
-
-	// of a room: the numbers of the messages with threads, each with the ID of
-	// its thread
-	listThreads
-	listFollowers // of a thread: accounts that follow it
-	listBlocked   // of an account: accounts that it blocks
-	listReports   // of an account: reports that contain its text
-
-	// The list below needs adminLevel.
-
-	listGuests // of the cluster: the time of the last use and the account of each guest
+	listGuests         // the time of the last use and the account of each guest
 )
 
 // listKeys returns the entries of a message in all lists except listSaved.

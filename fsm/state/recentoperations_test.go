@@ -56,7 +56,7 @@ func TestRecentOperations(t *testing.T) {
 		}
 		if r.IntN(1000) == 0 {
 			var err error
-			if h.state, err = Open(h.db); err != nil {
+			if h.state, err = Open(h.db, CurrentLevel); err != nil {
 				t.Fatal(err)
 			}
 			h.state.recentOperations.limit = 100

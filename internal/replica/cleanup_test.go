@@ -165,7 +165,6 @@ func TestCleanup_PassAfterFailedPass(t *testing.T) {
 func runWithOneMessage(s *simulation) (*Replica, *clientLoad) {
 	s.run()
 	l := &clientLoad{sim: s}
-	l.propose(s.rng, nil, &state.RaiseLevel{Level: state.CurrentLevel()})
 	account := l.propose(s.rng, nil, &state.RegisterAccount{Name: "alice", PasswordHash: "h"}).Account
 	session := l.propose(s.rng, nil, &state.CreateSession{Account: account, TokenHash: make([]byte, 32), PasswordVersion: 1}).Session
 	l.actor = state.Actor{Account: account, Session: session}

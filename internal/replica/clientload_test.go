@@ -113,7 +113,6 @@ func newLoad(s *simulation, name string, id byte) *clientLoad {
 	r := rand.New(rand.NewPCG(s.seed, uint64(id)))
 	bugs := s.bugs
 	s.bugs.acknowledgeUnknown = false
-	l.propose(r, nil, &state.RaiseLevel{Level: state.CurrentLevel()})
 	a := l.propose(r, newOperationID(r), &state.RegisterAccount{Name: name, PasswordHash: "h"})
 	session := l.propose(r, nil, &state.CreateSession{Account: a.Account, TokenHash: bytes.Repeat([]byte{id}, 32), PasswordVersion: 1})
 	l.actor = state.Actor{Account: a.Account, Session: session.Session}

@@ -16,12 +16,20 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// runAtLevel1 runs f on three nodes at level 1, because the founders did not
-// say which level they support.
-func runAtLevel1(t *testing.T, f func(t *testing.T, s *simulation)) {
+// nextLevel is the feature level of the next version, and nextLevelCommand is a
+// command that needs this level.
+const nextLevel = state.CurrentLevel + 1
+
+var nextLevelCommand = state.AddTestCommand()
+
+// runBeforeRaise runs f on three nodes of the next version, whose cluster is
+// still at level 1.
+func runBeforeRaise(t *testing.T, f func(t *testing.T, s *simulation)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := newSimulation(t, 3, 0, bugs{})
+		s := prepareSimulation(t, 3, 0, bugs{})
+		s.maxLevel = nextLevel
+		s.run()
 		for _, m := range s.machines {
 			for !m.node().replica.Formed() {
 				time.Sleep(10 * time.Millisecond)
@@ -52,16 +60,16 @@ func registerCommand(name string) *state.Command {
 // command that the cluster's level does not include, writes nothing, and goes
 // on. When the level is raised, the command works.
 func TestPropose_AboveLevel(t *testing.T) {
-	runAtLevel1(t, func(t *testing.T, s *simulation) {
+	runBeforeRaise(t, func(t *testing.T, s *simulation) {
+		s.converge() // so that no comparison of the states is due
 		leader := s.leader().node().replica
 		applied := leader.Applied()
-		mark := newCommand(state.Actor{}, nil, &state.MarkState{}) // of level 2
 		for _, m := range s.machines {
-			if _, err := m.node().replica.Propose(t.Context(), mark); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
+			if _, err := m.node().replica.Propose(t.Context(), nextLevelCommand); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
 				t.Errorf("%s: got %v", m.id, err)
 			}
 		}
-		b, err := proto.Marshal(mark)
+		b, err := proto.Marshal(nextLevelCommand)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -72,13 +80,13 @@ func TestPropose_AboveLevel(t *testing.T) {
 		if now := leader.Applied(); now != applied {
 			t.Errorf("entries %d to %d were written", applied+1, now)
 		}
-		if err := leader.RaiseLevel(2); err != nil {
+		if err := leader.RaiseLevel(nextLevel); err != nil {
 			t.Fatal(err)
 		}
 		s.converge()
 		for _, m := range s.machines {
-			if r, err := m.node().replica.Propose(t.Context(), mark); err != nil || state.Err(r) != nil {
-				t.Errorf("%s at level 2: %v, %v", m.id, r, err)
+			if r, err := m.node().replica.Propose(t.Context(), nextLevelCommand); err != nil || state.Err(r) != nil {
+				t.Errorf("%s at the next level: %v, %v", m.id, r, err)
 			}
 		}
 	})
@@ -87,9 +95,9 @@ func TestPropose_AboveLevel(t *testing.T) {
 // TestSubmit_AboveLevel: of several commands, only those above the cluster's
 // level are refused.
 func TestSubmit_AboveLevel(t *testing.T) {
-	runAtLevel1(t, func(t *testing.T, s *simulation) {
-		mark := newCommand(state.Actor{}, nil, &state.MarkState{})
-		commands := []*state.Command{mark, registerCommand("alice"), mark, mark, registerCommand("bob"), mark}
+	runBeforeRaise(t, func(t *testing.T, s *simulation) {
+		next := nextLevelCommand
+		commands := []*state.Command{next, registerCommand("alice"), next, next, registerCommand("bob"), next}
 		for _, m := range s.machines {
 			type answer struct {
 				i   int
@@ -101,7 +109,7 @@ func TestSubmit_AboveLevel(t *testing.T) {
 			seen := map[int]bool{}
 			for range len(answers) {
 				a := <-answers
-				if above := commands[a.i] == mark; seen[a.i] || errors.Is(a.err, chaterr.ErrUpgradeNeeded) != above || !above && a.err != nil {
+				if above := commands[a.i] == nextLevelCommand; seen[a.i] || errors.Is(a.err, chaterr.ErrUpgradeNeeded) != above || !above && a.err != nil {
 					t.Errorf("%s: command %d, answered before: %v, got %v", m.id, a.i, seen[a.i], a.err)
 				}
 				seen[a.i] = true
@@ -123,11 +131,11 @@ func TestForwarded_NewerVersion(t *testing.T) {
 		"a field of the command": func(c *state.Command) { c.ProtoReflect().SetUnknown(field) },
 		"a field of the payload": func(c *state.Command) { c.Payload = append(c.Payload, field...) },
 		"a level": func(c *state.Command) {
-			c.Kind, c.Payload = fsmpb.Kind_KIND_RAISE_LEVEL, newCommand(state.Actor{}, nil, &state.RaiseLevel{Level: state.CurrentLevel() + 1}).Payload
+			c.Kind, c.Payload = fsmpb.Kind_KIND_RAISE_LEVEL, newCommand(state.Actor{}, nil, &state.RaiseLevel{Level: nextLevel + 1}).Payload
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			runAtLevel1(t, func(t *testing.T, s *simulation) {
+			runBeforeRaise(t, func(t *testing.T, s *simulation) {
 				bad := registerCommand("bob")
 				newer(bad)
 				outcomes := map[int]outcome{}
@@ -159,7 +167,7 @@ func TestPropose_NoState(t *testing.T) {
 		s.run()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := s.machines[0].node().replica.Propose(ctx, newCommand(state.Actor{}, nil, &state.MarkState{})); !errors.Is(err, chaterr.ErrNoLeader) {
+		if _, err := s.machines[0].node().replica.Propose(ctx, nextLevelCommand); !errors.Is(err, chaterr.ErrNoLeader) {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -168,17 +176,17 @@ func TestPropose_NoState(t *testing.T) {
 // TestCommonLevel: a new cluster begins at the highest level that all its
 // founders support.
 func TestCommonLevel(t *testing.T) {
-	current := state.CurrentLevel()
+	const current = 5
 	for name, tt := range map[string]struct {
 		founders []node.Info
 		want     uint32
 	}{
-		"the same version":          {[]node.Info{{Level: current}, {Level: current}}, current},
-		"one is older":              {[]node.Info{{Level: current}, {Level: 1}}, 1},
-		"the others are newer":      {[]node.Info{{Level: current + 1}, {Level: current + 2}}, current},
-		"one did not say its level": {[]node.Info{{Level: current}, {}}, 0},
+		"the same version":         {[]node.Info{{Level: current}, {Level: current}}, current},
+		"one is older":             {[]node.Info{{Level: current}, {Level: 1}}, 1},
+		"the others are newer":     {[]node.Info{{Level: current + 1}, {Level: current + 2}}, current},
+		"a restored node has none": {[]node.Info{{Level: current}, {}}, 0},
 	} {
-		if got := commonLevel(tt.founders); got != tt.want {
+		if got := commonLevel(current, tt.founders); got != tt.want {
 			t.Errorf("%s: got %d, want %d", name, got, tt.want)
 		}
 	}

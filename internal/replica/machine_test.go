@@ -253,7 +253,7 @@ func (m *machine) tryStart() error {
 		}
 	}
 	n.fsm, err = fsm.Open(fsm.Options{
-		Dir: n.dir.StateDir(), FS: n.dir.FS(), Logger: zap.NewNop(), Skipped: func() {},
+		Dir: n.dir.StateDir(), FS: n.dir.FS(), MaxLevel: m.sim.maxLevel, Logger: zap.NewNop(), Skipped: func() {},
 		Publish: func(e []state.Event) { m.sim.recordEvents(m.id, e) },
 		Fault: func(err error) {
 			if n.replica != nil {

@@ -17,15 +17,7 @@ import (
 // TestMarkRemoved: every node can mark servers, and reads the marks when the
 // call returns.
 func TestMarkRemoved(t *testing.T) {
-	runAtLevel1(t, func(t *testing.T, s *simulation) {
-		for _, m := range s.machines {
-			if err := m.node().replica.MarkRemoved(t.Context(), []string{"x/1"}, "ann"); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
-				t.Errorf("%s at level 1: got %v", m.id, err)
-			}
-		}
-		if err := s.leader().node().replica.RaiseLevel(3); err != nil {
-			t.Fatal(err)
-		}
+	runBeforeRaise(t, func(t *testing.T, s *simulation) {
 		s.converge()
 		for _, m := range s.machines {
 			r, now := m.node().replica, time.Now()

@@ -39,9 +39,8 @@ func must[T any](v T, err error) T {
 func newTestState(t testing.TB) *testState {
 	db := must(pebble.Open("", &pebble.Options{FS: vfs.NewMem(), DisableWAL: true, CacheSize: 64 << 20, Logger: quietLogger{pebble.DefaultLogger}}))
 	t.Cleanup(func() { must(0, db.Close()) })
-	s := &testState{t: t, db: db, state: must(state.Open(db))}
+	s := &testState{t: t, db: db, state: must(state.Open(db, state.CurrentLevel))}
 	s.apply(state.Actor{}, &state.FormCluster{ClusterId: "c"})
-	s.apply(state.Actor{}, &state.RaiseLevel{Level: state.CurrentLevel()})
 	for _, name := range userNames {
 		account, hash := s.apply(state.Actor{}, &state.RegisterAccount{Name: name, PasswordHash: "none"}).Account, sha256.Sum256([]byte(name))
 		session := s.apply(state.Actor{}, &state.CreateSession{Account: account, TokenHash: hash[:], PasswordVersion: 1}).Session

@@ -25,7 +25,7 @@ type testNode struct {
 	*Exchange
 	other                  *testNode
 	applied                atomic.Uint64
-	isOld                  atomic.Bool  // it refuses streams like an earlier version
+	refuses                atomic.Bool  // it refuses streams
 	attempts, open, frames atomic.Int64 // of its streams to the other node
 }
 
@@ -64,7 +64,7 @@ func (n *testNode) WaitApplied(ctx context.Context, index uint64) error {
 }
 
 func (n *testNode) SendSignals(ctx context.Context, _, _ string, frames func(context.Context) iter.Seq[node.SignalFrame]) error {
-	if n.attempts.Add(1); n.other.isOld.Load() {
+	if n.attempts.Add(1); n.other.refuses.Load() {
 		return chaterr.ErrUpgradeNeeded
 	}
 	n.open.Add(1)
@@ -125,12 +125,12 @@ func TestExchange_LeaveAfterFailover(t *testing.T) {
 	})
 }
 
-// A node of an earlier version causes few calls and no growing queue. After its
-// upgrade it gets all accounts at once.
-func TestExchange_OldNode(t *testing.T) {
+// A node that refuses streams causes few calls and no growing queue. When it
+// accepts them again, it gets all accounts at once.
+func TestExchange_RefusingNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newPair(t)
-		b.isOld.Store(true)
+		b.refuses.Store(true)
 		for account := range uint64(maxFramePresences + 1) {
 			a.Connect(account, node.Online)
 			a.Send(node.Signal{})
@@ -141,7 +141,7 @@ func TestExchange_OldNode(t *testing.T) {
 		time.Sleep(time.Minute)
 		expect(t, "few attempts", a.attempts.Load() < 25, true)
 
-		b.isOld.Store(false)
+		b.refuses.Store(false)
 		b.Connect(0, node.Away) // opens a stream, as its start would
 		synctest.Wait()
 		expect(t, "frames, without the old signals", a.frames.Load(), 2)

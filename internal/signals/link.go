@@ -81,8 +81,7 @@ func (l *link) run(ctx context.Context) {
 		}
 		start := time.Now()
 		if err := o.Peers.SendSignals(ctx, l.server.ID, addr, l.frames); err != nil {
-			// Package membership reports servers that are unreachable or run an
-			// earlier version.
+			// Package membership reports servers that are unreachable.
 			o.Logger.Debug("cannot send signals to a server", zap.String("server", l.server.ID), zap.Error(err))
 		}
 		if time.Since(start) > maxPause {

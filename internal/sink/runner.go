@@ -98,12 +98,12 @@ func (r *Runner) Start() {
 }
 
 // Register makes the cluster keep all later events for the sinks of this node.
-// The state of the node must be up to date. If the cluster cannot have the
-// sinks yet, Register returns nil, so that the node can serve clients, and the
+// The state of the node must be up to date. If the cluster has too many sinks,
+// Register returns nil, so that the node can serve clients, and the
 // Runner tries again.
 func (r *Runner) Register(ctx context.Context) error {
 	for _, w := range r.workers {
-		if err := w.register(ctx); err != nil && !errors.Is(err, chaterr.ErrUpgradeNeeded) && !errors.Is(err, chaterr.ErrLimit) {
+		if err := w.register(ctx); err != nil && !errors.Is(err, chaterr.ErrLimit) {
 			return err
 		}
 	}

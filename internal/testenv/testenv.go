@@ -1,6 +1,6 @@
 // Package testenv lets tests replace the parts of a machine that make them slow
-// or that they cannot control: the disk, the wall clock and the cost of
-// password hashes.
+// or that they cannot control: the disk, the wall clock, the cost of password
+// hashes, and the feature level of the binary.
 //
 // Options for these parts would be of no use to host programs, and dangerous in
 // production. So a test registers its disk and its clock here, under the data
@@ -19,6 +19,7 @@ import (
 var (
 	disks      sync.Map // *memdisk.Disk by data directory
 	wallClocks sync.Map // func() time.Time by data directory
+	levels     sync.Map // uint32 by data directory
 )
 
 // MountDisk creates an empty disk in memory. A node with this data directory
@@ -60,6 +61,19 @@ func WallClock(dataDir string) func() time.Time {
 		clock = value.(func() time.Time)
 	}
 	return func() time.Time { return clock().Round(0) }
+}
+
+// SetLevel sets the highest feature level of the nodes that are created with
+// this data directory from now on, so that they act as another version. The
+// level 0 restores the level of this version.
+func SetLevel(dataDir string, level uint32) { levels.Store(dataDir, level) }
+
+// Level returns the highest feature level for the node with a data directory,
+// or 0 for the level of this version.
+func Level(dataDir string) uint32 {
+	value, _ := levels.Load(dataDir)
+	level, _ := value.(uint32)
+	return level
 }
 
 // UseCheapHashes makes all new password hashes of this process cost

@@ -11,9 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"example.com/chat/internal/chaterr"
 )
 
@@ -286,11 +283,7 @@ func (m *Mirror) markThreadsStale(ctx context.Context, roomID string) error {
 		}
 	}
 	m.mu.Unlock()
-	err := m.markStale(m.client.listThreads(ctx, roomID, true))
-	if status.Code(err) == codes.Unimplemented { // the node runs a version without threads
-		return nil
-	}
-	return err
+	return m.markStale(m.client.listThreads(ctx, roomID, true))
 }
 
 // loadStaleRoom reads one of the stale rooms and returns its ID, or "" if no
