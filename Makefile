@@ -86,13 +86,12 @@ client: $(BUF)
 checkclient: client
 	@test -z "$$(git status --porcelain rpc/web/client.js rpc/web/admin.js rpc/web/client/gen)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
 
-# picture draws the pictures of the README: the page of the demo while it replaces the leader, and the terminal. It needs chromium.
+# picture draws the pictures of the README: the page of the demo while it replaces the leader. It needs chromium.
 SHOT = $(GO) -C internal/dev/browsertest run ./shot -demo -w 1200 -h 700 -after 2500ms \
 	-js 'document.querySelector("\#talk").click(); setTimeout(() => document.querySelector("\#kill").click(), 800)'
 picture:
 	$(SHOT) -out ../../../.github/page-light.webp
 	$(SHOT) -out ../../../.github/page-dark.webp -dark
-	$(GO) test ./examples/standalone -run 'TestDemo$$' -update
 
 smoke:
 	$(GO) run ./examples/standalone --smoke

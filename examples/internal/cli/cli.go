@@ -149,7 +149,7 @@ func execute(ctx context.Context, f flags, in *os.File, out io.Writer) (err erro
 		return s.execute(ctx, line)
 	}
 	if line == "" {
-		return withClient(ctx, s, f, "", func() error { return runInteractive(ctx, s, "", in, in, out) })
+		return withClient(ctx, s, f, "", func() error { return runInteractive(ctx, s, in, out) })
 	}
 	if _, err := findCommand(f.command[0]); err != nil {
 		return err

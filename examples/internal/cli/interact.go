@@ -92,9 +92,9 @@ func readLine(r *bufio.Reader) (string, error) {
 }
 
 // openInput returns the input and a function that restores the terminal. In a
-// terminal, the keys come from typed, and the output goes through the line
-// editor, which prints messages above the line that the user is typing.
-func openInput(ctx context.Context, s *session, typed io.Reader, in *os.File, out io.Writer) (commandInput, func(), error) {
+// terminal, the output goes through the line editor, which prints messages
+// above the line that the user is typing.
+func openInput(ctx context.Context, s *session, in *os.File, out io.Writer) (commandInput, func(), error) {
 	display, ok := out.(*os.File)
 	if !isTerminal(in) || !ok || !isTerminal(display) {
 		lines := bufio.NewReader(in)
@@ -109,7 +109,7 @@ func openInput(ctx context.Context, s *session, typed io.Reader, in *os.File, ou
 	if err != nil {
 		return commandInput{}, nil, err
 	}
-	keys := newKeyboard(typed)
+	keys := newKeyboard(in)
 	keys.beforeEnter = s.out.recordEnter
 	t := term.NewTerminal(struct {
 		io.Reader
@@ -210,27 +210,10 @@ func (k *keyboard) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// ChatOptions are the options of Chat.
-type ChatOptions struct {
-	Client     *client.Client // of a user who is logged in
-	User, Room string
-	Keys       io.Reader // what the user types, because the caller reads the terminal
-	In, Out    *os.File  // the terminal
-}
-
-// Chat runs the interactive client in a public room until exit, Ctrl-D or the
-// end of ctx. Then it logs the user out.
-func Chat(ctx context.Context, o ChatOptions) error {
-	s := &session{program: "chat", servers: o.Client.Endpoints(), client: o.Client, user: o.User, out: newPrinter(o.Out, false)}
-	s.out.setWidth(o.Out)
-	return runInteractive(ctx, s, "join "+o.Room, o.Keys, o.In, o.Out)
-}
-
 // runInteractive executes commands until exit, the end of the input or the end
-// of ctx. Then it logs the user out. If the user is logged in already, it
-// begins with the command first.
-func runInteractive(ctx context.Context, s *session, first string, typed io.Reader, in *os.File, out io.Writer) error {
-	input, restore, err := openInput(ctx, s, typed, in, out)
+// of ctx. Then it logs the user out.
+func runInteractive(ctx context.Context, s *session, in *os.File, out io.Writer) error {
+	input, restore, err := openInput(ctx, s, in, out)
 	if err != nil {
 		return err
 	}
@@ -240,7 +223,7 @@ func runInteractive(ctx context.Context, s *session, first string, typed io.Read
 	s.events = s.out
 	if s.user == "" {
 		s.out.print(map[string]any{"connected": s.client.Endpoints()[0]}, "connected to %s; start with /register NAME or /login NAME", s.client.Endpoints()[0])
-	} else if err := errors.Join(s.startListening(ctx), s.execute(ctx, first)); err != nil {
+	} else if err := s.startListening(ctx); err != nil {
 		return err
 	}
 	for !s.exited && ctx.Err() == nil {

@@ -10,26 +10,37 @@ import (
 
 // line is a message of the conversations that exist when the web page opens.
 type line struct {
-	place, sender, text string // place is the name of a room, or of the recipient
-	replyTo             uint64 // number of a message in the same place
-	threadOf            uint64 // the same for a message in a thread
-	mentions            string
-	reaction, by        string // a reaction and the user who adds it
-	pinned              bool
+	place        string // name of a room, or of the recipient
+	sender, text string
+	replyTo      uint64 // number of the message that this message answers
+	threadOf     uint64 // number of the message that begins the thread
+	mentions     string // name of a user
+	reaction, by string // a reaction, and the user who adds it
+	pinned       bool
 }
 
-const launch, notes = "launch", "release-notes" // a public and a private room
+// The names of a public room and of a private room.
+const launch, notes = "launch", "release-notes"
 
 var lines = []line{
 	{place: launch, sender: "carol", text: "Good morning! The release is on Monday at 10:00.", pinned: true},
 	{place: launch, sender: "dave", text: "All tests of last night have passed.", reaction: "🎉", by: "alice"},
 	{place: launch, sender: "bob", text: "Great. Are the release notes ready?"},
-	{place: launch, sender: "alice", text: "Almost. @bob, can you read them today?", replyTo: 3, mentions: "bob", reaction: "👍", by: "bob"},
+	{
+		place: launch, sender: "alice", text: "Almost. @bob, can you read them today?",
+		replyTo: 3, mentions: "bob", reaction: "👍", by: "bob",
+	},
 	{place: launch, sender: "bob", text: "Yes, after lunch. What if a server fails on Monday?"},
-	{place: launch, sender: "alice", text: "Another one takes over. Try it: kill the leader with the button above, and continue to write.", replyTo: 5},
+	{
+		place: launch, sender: "alice", replyTo: 5,
+		text: "Another one takes over. Try it: kill the leader with the button above, and continue to write.",
+	},
 	{place: launch, threadOf: 6, sender: "carol", text: "How long does that take?"},
 	{place: launch, threadOf: 6, sender: "alice", text: "About half a second. Messages wait until then."},
-	{place: launch, threadOf: 6, sender: "dave", text: "I have tried it, and no message was lost.", reaction: "👍", by: "carol"},
+	{
+		place: launch, threadOf: 6, sender: "dave", text: "I have tried it, and no message was lost.",
+		reaction: "👍", by: "carol",
+	},
 	{place: "kitchen", sender: "dave", text: "There is cake."},
 	{place: "kitchen", sender: "carol", text: "There was.", reaction: "😢", by: "bob"},
 	{place: notes, sender: "alice", text: "The draft is in this room. Please add what is missing."},
@@ -38,8 +49,8 @@ var lines = []line{
 
 // conversations are the users of the web page and the IDs of their rooms.
 type conversations struct {
-	users map[string]*client.Client
-	rooms map[string]string
+	users map[string]*client.Client // by name
+	rooms map[string]string         // IDs by name
 }
 
 // openConversations logs the users in. At the first start of a cluster, it also
@@ -65,6 +76,7 @@ func openConversations(ctx context.Context, addrs []string) (c conversations, er
 	return c, err
 }
 
+// create creates the rooms, and sends the lines.
 func (c conversations) create(ctx context.Context) error {
 	for _, user := range c.users {
 		for _, name := range []string{launch, "kitchen"} {
@@ -88,14 +100,15 @@ func (c conversations) create(ctx context.Context) error {
 	}
 	c.rooms[notes] = private.ID
 	for _, l := range lines {
-		if err := c.writeLine(ctx, l); err != nil {
+		if err := c.sendLine(ctx, l); err != nil {
 			return fmt.Errorf("message %q: %w", l.text, err)
 		}
 	}
 	return nil
 }
 
-func (c conversations) writeLine(ctx context.Context, l line) error {
+// sendLine sends a line, and adds its reaction and its pin.
+func (c conversations) sendLine(ctx context.Context, l line) error {
 	target := client.ToUser(l.place)
 	if id := c.rooms[l.place]; id != "" {
 		target = client.ToRoom(id)

@@ -39,6 +39,7 @@ func startNode(t *testing.T) []string {
 // TestOpenConversations_Twice checks that a second start with the same data
 // sends no message again.
 func TestOpenConversations_Twice(t *testing.T) {
+	t.Parallel()
 	addrs := startNode(t)
 	open := func() client.Room {
 		t.Helper()

@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"cmp"
 	"context"
 	"embed"
 	"encoding/json"
@@ -13,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"example.com/chat/examples/page"
 	"example.com/chat/rpc/client"
@@ -22,28 +22,35 @@ import (
 //go:embed static
 var demoFiles embed.FS
 
-// demoPolicy is the Content-Security-Policy of the demo page. %s are the nodes.
-const demoPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self' %s; " +
-	"frame-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
+// demoPolicy is the Content-Security-Policy of the page. %s stands for the
+// origins of the nodes.
+const demoPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
+	"connect-src 'self' %s; frame-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
 
-// demoPage serves a web page with two users side by side, and with the state of
-// the demo cluster above them.
+// demoPage serves a web page with the chats of two users side by side, and with
+// the state of the cluster above the chats.
 //
 //	GET  /              the page
-//	GET  /me/           the chat of one person: a user of the demo with ?as=alice, otherwise with a form to log in
+//	GET  /me/           a chat with a form to log in
+//	GET  /me/?as=alice  the chat of a user of the demo
 //	GET  /demo/status   the state of the cluster
 //	POST /demo/kill     kills the leader
 type demoPage struct {
-	demo          *demo
 	listener      net.Listener
 	server        *http.Server
 	goroutine     sync.WaitGroup // of the server
-	keys          chan string    // like those of the terminal
 	conversations conversations
+
+	// commands receives the command k when a user presses the button.
+	commands chan<- string
+
+	// status is the latest state of the cluster. The demo must store it before
+	// it calls serve.
+	status atomic.Pointer[pageStatus]
 }
 
-// listenDemoPage opens the port of the page, or a later one if it is in use.
-func listenDemoPage(d *demo, port int) (*demoPage, error) {
+// listenDemoPage opens the port of the page, or a later port if that port is in use.
+func listenDemoPage(port int, commands chan<- string) (*demoPage, error) {
 	ports, err := FreePorts(port, 1)
 	if err != nil {
 		return nil, err
@@ -52,12 +59,12 @@ func listenDemoPage(d *demo, port int) (*demoPage, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &demoPage{demo: d, listener: l, keys: make(chan string)}
+	p := &demoPage{listener: l, commands: commands}
 	p.server = web.NewServer(p.checkHost(p.newHandler()))
 	return p, nil
 }
 
-// hosts returns the addresses of the page. The first one is for people.
+// hosts returns the addresses of the page. The demo prints the first address.
 func (p *demoPage) hosts() []string {
 	addr := p.listener.Addr().String()
 	_, port, _ := net.SplitHostPort(addr) // it has one
@@ -90,15 +97,16 @@ func (p *demoPage) newHandler() http.Handler {
 	mux.HandleFunc("GET /me/session.json", p.serveSession)
 	mux.HandleFunc("GET /demo/status", p.serveStatus)
 	mux.HandleFunc("POST /demo/kill", func(w http.ResponseWriter, r *http.Request) {
-		sendKey(r.Context(), p.keys, "k")
+		sendCommand(r.Context(), p.commands, "k")
 		p.serveStatus(w, r)
 	})
 	return mux
 }
 
-// checkHost refuses other host names, with which a hostile web page could reach
-// a server on this machine (DNS rebinding), and requests of pages from other
-// origins.
+// checkHost protects the demo against hostile web pages. Such a page could call
+// the demo directly, or under a host name of its own that leads to this machine
+// (DNS rebinding). checkHost therefore refuses requests from other origins, and
+// all host names except those of the page.
 func (p *demoPage) checkHost(next http.Handler) http.Handler {
 	next = http.NewCrossOriginProtection().Handler(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -116,9 +124,10 @@ func (p *demoPage) serveSession(w http.ResponseWriter, r *http.Request) {
 	s := page.Session{Endpoints: page.Endpoints(p.nodeURLs())}
 	name := r.FormValue("as")
 	if c := p.conversations.users[name]; c != nil {
-		// logged out on the page
-		if _, err := c.Room(r.Context(), p.conversations.rooms[launch]); errors.Is(err, client.ErrUnauthenticated) {
-			// if it fails, the page shows the error of its first call
+		// A visitor may have logged the user out on the page.
+		_, err := c.Room(r.Context(), p.conversations.rooms[launch])
+		if errors.Is(err, client.ErrUnauthenticated) {
+			// If the login fails, the page shows the error of its first call.
 			_, _ = c.Login(r.Context(), name, password)
 		}
 		s.User, s.Token = name, c.Token()
@@ -127,8 +136,8 @@ func (p *demoPage) serveSession(w http.ResponseWriter, r *http.Request) {
 }
 
 // serve creates the users and their conversations, and starts the server.
-func (p *demoPage) serve(ctx context.Context) (err error) {
-	if p.conversations, err = openConversations(ctx, p.demo.cluster.addrs()); err != nil {
+func (p *demoPage) serve(ctx context.Context, addrs []string) (err error) {
+	if p.conversations, err = openConversations(ctx, addrs); err != nil {
 		return err
 	}
 	p.goroutine.Go(func() { _ = p.server.Serve(p.listener) }) // returns after close
@@ -155,45 +164,28 @@ type pageNode struct {
 
 // pageStatus is the state of the cluster on the page.
 type pageStatus struct {
-	Nodes []pageNode `json:"nodes"`
-	// the last leader failure and its effect; empty before the first one
-	News   string `json:"news"`
-	Counts counts `json:"counts"`
-	Room   string `json:"room"`
+	Nodes  []pageNode `json:"nodes"`
+	Counts counts     `json:"counts"`
+	Room   string     `json:"room"` // ID of the room that both chats show
+
+	// News describes the last failure of a leader, and its effect. It is empty
+	// before the first failure.
+	News string `json:"news"`
 }
 
+// serveStatus serves the latest status as JSON.
 func (p *demoPage) serveStatus(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
-	_ = json.NewEncoder(w).Encode(p.status()) // fails if the page was closed
+	s := *p.status.Load()
+	s.Room = p.conversations.rooms[launch]
+	_ = json.NewEncoder(w).Encode(s) // fails if the browser has disconnected
 }
 
-func (p *demoPage) status() pageStatus {
-	v := p.demo.latestView()
-	s := pageStatus{News: v.describeFailure(), Counts: v.counts, Room: p.conversations.rooms[launch]}
-	for _, n := range v.nodes {
-		role, text, _ := strings.Cut(n.role, ", ") // "down, restarts in 3 s"
-		s.Nodes = append(s.Nodes, pageNode{ID: n.id, URL: "http://" + n.addr, PID: n.pid, Role: role, Text: cmp.Or(text, role)})
-	}
-	return s
-}
-
+// nodeURLs returns the origins of the nodes, which the page may call.
 func (p *demoPage) nodeURLs() (urls []string) {
-	for _, n := range p.demo.latestView().nodes {
-		urls = append(urls, "http://"+n.addr)
+	for _, n := range p.status.Load().Nodes {
+		urls = append(urls, n.URL)
 	}
 	return urls
-}
-
-// describeFailure describes the last leader failure and its effect in one or
-// two sentences.
-func (v view) describeFailure() string {
-	switch {
-	case v.faults == 0:
-		return ""
-	case v.outage == 0:
-		return v.failure + ". Messages wait until there is a new leader."
-	default:
-		return fmt.Sprintf("%s. %s is the leader after %.2f\u00a0s; until then, messages waited.", v.failure, v.newLeader, v.outage.Seconds())
-	}
 }

@@ -56,11 +56,10 @@ type nodeProcess struct {
 	dataDir, logFile string
 	seeds            string // for --join; empty for the nodes that form the cluster
 
-	mu     sync.Mutex // guards the fields below
-	cmd    *exec.Cmd  // nil before start
-	stdin  io.Closer  // the process stops when it is closed
-	exited chan struct{}
-	client *client.Client // for requestStatus, which creates it
+	// These fields are nil before the first start.
+	cmd    *exec.Cmd
+	stdin  io.Closer     // the process stops when it is closed
+	exited chan struct{} // closed when the process has exited
 }
 
 // startCluster starts n nodes and waits until all are ready. The first node
@@ -215,16 +214,12 @@ func (p *localCluster) requestStatus(ctx context.Context, addrs []string) (s clu
 	return c.Status(ctx)
 }
 
-// waitForLeader waits until there is a leader.
-func (p *localCluster) waitForLeader(ctx context.Context) (*nodeProcess, error) {
-	for {
-		if n := p.findLeader(ctx); n != nil {
-			return n, nil
-		}
-		if err := sleep(ctx, 50*time.Millisecond); err != nil {
-			return nil, fmt.Errorf("there is no leader: %w", err)
-		}
+// waitForLeader waits until there is a leader, and returns its process.
+func (p *localCluster) waitForLeader(ctx context.Context) (leader *nodeProcess, err error) {
+	if err := waitUntil(ctx, func() bool { leader = p.findLeader(ctx); return leader != nil }); err != nil {
+		return nil, fmt.Errorf("there is no leader: %w", err)
 	}
+	return leader, nil
 }
 
 // findLeader returns the node that reports to be the leader in the highest
@@ -235,7 +230,7 @@ func (p *localCluster) findLeader(ctx context.Context) (leader *nodeProcess) {
 		if !n.isRunning() {
 			continue
 		}
-		if s, err := n.requestStatus(ctx); err == nil && s.Role == "leader" && s.Term > newest {
+		if s := n.requestStatus(ctx); s.Role == "leader" && s.Term > newest {
 			leader, newest = n, s.Term
 		}
 	}
@@ -274,112 +269,91 @@ func (n *nodeProcess) start() error {
 		_ = cmd.Wait() // its log contains the reason
 		close(ended)
 	}()
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	n.cmd, n.stdin, n.exited = cmd, stdin, ended
-	n.closeClientLocked()
 	return nil
-}
-
-// handles returns the running command, its standard input, and a channel that
-// is closed when it exits. They are nil before the first start.
-func (n *nodeProcess) handles() (*exec.Cmd, io.Closer, <-chan struct{}) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.cmd, n.stdin, n.exited
 }
 
 // isRunning reports whether the process was started and has not exited.
 func (n *nodeProcess) isRunning() bool {
-	_, _, ended := n.handles()
 	select {
-	case <-ended:
+	case <-n.exited:
 		return false
 	default:
-		return ended != nil
+		return n.exited != nil
 	}
 }
 
-func (n *nodeProcess) pid() int {
-	cmd, _, _ := n.handles()
-	return cmd.Process.Pid
-}
+func (n *nodeProcess) pid() int { return n.cmd.Process.Pid }
 
-// kill kills the process with SIGKILL and waits until it has exited.
+// kill kills the process with SIGKILL, and waits until it has exited.
 func (n *nodeProcess) kill() {
-	cmd, _, ended := n.handles()
-	if cmd == nil {
-		return
-	}
-	_ = cmd.Process.Kill() // fails if it has exited already
-	<-ended
+	_ = n.cmd.Process.Kill() // fails if it has exited already
+	<-n.exited
 }
 
-// stop shuts the process down, and kills it after stopTimeout.
+// stop shuts the process down. It kills the process if the shutdown takes
+// longer than stopTimeout.
 func (n *nodeProcess) stop() {
-	cmd, stdin, ended := n.handles()
-	if cmd == nil {
+	if n.cmd == nil {
 		return
 	}
-	n.mu.Lock()
-	n.closeClientLocked()
-	n.mu.Unlock()
-	_ = n.resume()    // a paused process could not shut down; fails if it has exited
-	_ = stdin.Close() // fails if the process has exited
+	// Both calls fail if the process has exited. A paused process could not
+	// shut down.
+	_ = n.resume()
+	_ = n.stdin.Close()
 	select {
-	case <-ended:
+	case <-n.exited:
 	case <-time.After(stopTimeout):
 		n.kill()
 	}
 }
 
-// waitReady waits until the node is ready.
+// waitReady waits until the node is ready. It fails if the process exits.
 func (n *nodeProcess) waitReady(ctx context.Context) error {
-	for {
-		s, err := n.requestStatus(ctx)
-		if err == nil && s.Ready {
-			return nil
-		}
-		if !n.isRunning() {
-			return fmt.Errorf("%s has exited: %s", n.id, n.lastLogLine())
-		}
-		if err := sleep(ctx, 20*time.Millisecond); err != nil {
-			return fmt.Errorf("%s is not ready: %s: %w", n.id, s.Detail, err)
-		}
+	var s client.ClusterStatus
+	err := waitUntil(ctx, func() bool { s = n.requestStatus(ctx); return s.Ready || !n.isRunning() })
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s is not ready: %s: %w", n.id, s.Detail, err)
+	case !s.Ready:
+		return fmt.Errorf("%s has exited: %s", n.id, n.lastLogLine())
 	}
+	return nil
 }
 
-// requestStatus returns the status that this node reports.
-func (n *nodeProcess) requestStatus(ctx context.Context) (client.ClusterStatus, error) {
+// requestStatus returns the status that the node reports, or the zero value if
+// the node does not answer within a second. Any goroutine may call it.
+//
+// Each call opens a new connection, because a client that has lost its
+// connection would notice a restart of the node only after a delay.
+func (n *nodeProcess) requestStatus(ctx context.Context) (s client.ClusterStatus) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	n.mu.Lock()
-	c := n.client
-	n.mu.Unlock()
-	if c != nil {
-		return c.Status(ctx)
-	}
 	c, err := client.Dial(ctx, []string{n.addr}, client.WithoutDiscovery())
 	if err != nil {
-		return client.ClusterStatus{}, err
+		return s
 	}
-	n.mu.Lock()
-	n.client, c = c, n.client
-	current := n.client
-	n.mu.Unlock()
-	if c != nil {
-		_ = c.Close() // a concurrent call has created one, too
-	}
-	return current.Status(ctx)
+	defer func() { _ = c.Close() }() // only read
+	s, _ = c.Status(ctx)             // the zero value after an error
+	return s
 }
 
-// closeClientLocked closes the client. After a restart, a new client connects
-// sooner than the old one.
-func (n *nodeProcess) closeClientLocked() {
-	if n.client != nil {
-		_ = n.client.Close()
-		n.client = nil
+// readHistory reads all messages of a room from this node, after the node has
+// applied all acknowledged messages. token belongs to a member of the room.
+func (n *nodeProcess) readHistory(ctx context.Context, token, room string) (all []client.Message, err error) {
+	c, err := client.Dial(ctx, []string{n.addr}, client.WithToken(token), client.WithoutDiscovery())
+	if err != nil {
+		return nil, err
 	}
+	defer func() { _ = c.Close() }() // only read
+	ctx = client.WithConsistency(ctx, client.Linearizable)
+	for m, err := range c.History(ctx, client.ToRoom(room), client.Query{OldestFirst: true}) {
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, m)
+	}
+	return all, nil
 }
 
 // lastLogLine returns the last line of the log of the node.
@@ -390,6 +364,17 @@ func (n *nodeProcess) lastLogLine() string {
 	}
 	lines := bytes.Split(bytes.TrimSpace(text), []byte("\n"))
 	return string(lines[len(lines)-1])
+}
+
+// waitUntil checks a condition every 20 ms until it is true. It returns an
+// error if ctx ends first.
+func waitUntil(ctx context.Context, isTrue func() bool) error {
+	for !isTrue() {
+		if err := sleep(ctx, 20*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // sleep waits for d. It returns an error if ctx ends first.

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -60,6 +61,11 @@ type changingCluster struct {
 	operator *chat.Cluster
 	messages *traffic
 	voters   string // after the last change
+
+	// The mutex of messages guards these fields.
+	failure     error         // of the first send that has failed
+	longestSend time.Duration // until a receipt, with all retries of the client
+	measureFrom time.Time     // longestSend omits sends that began earlier
 }
 
 // newChangingCluster starts three nodes, and users that know only these nodes.
@@ -85,12 +91,27 @@ func newChangingCluster(ctx context.Context, t *testing.T) *changingCluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = operator.Close() }) // the test does not depend on it
-	messages, err := startTraffic(ctx, p.addrs(), 20*time.Millisecond)
+	messages, err := startTraffic(ctx, p.addrs(), smokeSenders)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(messages.close)
-	return &changingCluster{localCluster: p, t: t, ctx: ctx, operator: operator, messages: messages, voters: "server1 server2 server3"}
+	c := &changingCluster{localCluster: p, t: t, ctx: ctx, operator: operator, messages: messages, voters: "server1 server2 server3"}
+	messages.mu.Lock()
+	defer messages.mu.Unlock()
+	messages.onSend = func(started time.Time, err error) {
+		if c.failure = cmp.Or(c.failure, err); started.After(c.measureFrom) {
+			c.longestSend = max(c.longestSend, time.Since(started))
+		}
+	}
+	return c
+}
+
+// measureSendsFrom excludes the sends that begin before start from longestSend.
+func (c *changingCluster) measureSendsFrom(start time.Time) {
+	c.messages.mu.Lock()
+	defer c.messages.mu.Unlock()
+	c.measureFrom = start
 }
 
 // join starts nodes, and waits until all running nodes are servers of the
@@ -154,17 +175,17 @@ func (c *changingCluster) killLeader(s cluster.Status) {
 	c.t.Helper()
 	leader := c.nodes[slices.IndexFunc(c.nodes, func(n *nodeProcess) bool { return n.id == s.NodeID })]
 	leader.kill()
-	killed := time.Now()
+	c.messages.startOutage()
 	if s.FailuresTolerated > 0 {
-		outage, err := c.messages.waitForReceipt(c.ctx, killed)
+		outage, err := c.messages.waitForReceipt(c.ctx)
 		if err != nil {
 			c.t.Fatal(err)
 		}
 		c.t.Logf("killed the leader, %s, while the voters were %s: no message was acknowledged for %v", leader.id, voterIDs(s), outage)
 	} else {
 		c.t.Logf("killed the leader, %s, while the voters were %s", leader.id, voterIDs(s))
-		c.messages.measureSendsFrom(killed.Add(time.Hour)) // they wait for the restart
-		defer func() { c.messages.measureSendsFrom(time.Now()) }()
+		c.measureSendsFrom(time.Now().Add(time.Hour)) // they wait for the restart
+		defer func() { c.measureSendsFrom(time.Now()) }()
 	}
 	if slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return v.ID == s.NodeID && v.Leaving }) {
 		return
@@ -211,21 +232,13 @@ func voterIDs(s cluster.Status) string {
 // on all nodes, and with those that the subscriber has received.
 func (c *changingCluster) checkMessages() {
 	c.t.Helper()
-	c.messages.stop()
-	views, err := c.messages.collectViews(c.ctx, c.localCluster)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	result := verifyViews(c.messages.receipts(), views)
-	if err := result.err(); err != nil {
+	if err := c.messages.finish(c.ctx, switchTimeout, c.nodes...); err != nil {
 		c.t.Error(err)
 	}
-	c.messages.mu.Lock()
-	defer c.messages.mu.Unlock()
-	if c.messages.failure != nil || c.messages.longestSend > maxSendTime {
-		c.t.Errorf("the longest send took %v; the first error is: %v", c.messages.longestSend, c.messages.failure)
+	if c.failure != nil || c.longestSend > maxSendTime {
+		c.t.Errorf("the longest send took %v; the first error is: %v", c.longestSend, c.failure)
 	}
-	c.t.Logf("%d messages; the longest send took %v", c.messages.sent, c.messages.longestSend)
+	c.t.Logf("%v; the longest send took %v", c.messages.currentCounts(), c.longestSend)
 }
 
 // randomPort returns the first port to try, so that tests rarely try the same

@@ -12,30 +12,42 @@ import (
 )
 
 const (
-	// smokeTimeout limits the duration of --smoke.
+	// smokeTimeout limits the duration of the smoke test.
 	smokeTimeout = 30 * time.Second
-	// trafficTime is the duration of sending before and after each fault.
+	// smokeSenders is the number of users who send messages.
+	smokeSenders = 4
+	// trafficTime is how long the users send before and after each fault.
 	trafficTime = 700 * time.Millisecond
+	// switchTimeout is longer than a subscription needs to switch to another
+	// node.
+	switchTimeout = 20 * time.Second
 )
 
-// Report is the last line of --smoke.
+// Report is the result of the smoke test. [Smoke] prints it as its last line.
 type Report struct {
 	Nodes     int `json:"nodes"`
-	Sent      int `json:"sent"`      // messages sent, acknowledged or not
+	Sent      int `json:"sent"`      // messages, acknowledged or not
 	Acked     int `json:"acked"`     // acknowledged messages
-	Delivered int `json:"delivered"` // messages delivered to the subscriber
-	// acknowledged messages that the subscriber or the history of a node lacks
+	Delivered int `json:"delivered"` // messages that the subscriber has received
+
+	// Lost counts the acknowledged messages that are missing, and Duplicated
+	// the messages that exist twice. Both are sums over the subscriber and the
+	// histories on all nodes.
 	Lost       int `json:"lost"`
 	Duplicated int `json:"duplicated"`
-	// longest time from a kill until a later message was acknowledged
+
+	// FailoverMS is the longest time from a kill until a later message was
+	// acknowledged, and ReadyMS the time until all nodes were ready at the
+	// start. Both are in milliseconds.
 	FailoverMS int64 `json:"failover_ms"`
-	ReadyMS    int64 `json:"ready_ms"` // time until all nodes were ready
+	ReadyMS    int64 `json:"ready_ms"`
+
 	// Error is the reason of a failure. The fields of later steps are 0 then.
 	Error string `json:"error,omitempty"`
 }
 
 // Smoke starts three nodes, kills the leader under load once, and checks the
-// messages. It prints a report at the end.
+// messages. It prints its progress, and at the end a [Report] as JSON.
 func Smoke(ctx context.Context, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, smokeTimeout)
 	defer cancel()
@@ -62,7 +74,7 @@ func KillLeaders(ctx context.Context, out io.Writer, port, kills int) (r Report,
 	defer func() { err = errors.Join(err, p.close()) }()
 	r.ReadyMS = time.Since(started).Milliseconds()
 	printLine("three nodes are ready after %d ms", r.ReadyMS)
-	messages, err := startTraffic(ctx, p.addrs(), sendInterval)
+	messages, err := startTraffic(ctx, p.addrs(), smokeSenders)
 	if err != nil {
 		return r, err
 	}
@@ -75,14 +87,15 @@ func KillLeaders(ctx context.Context, out io.Writer, port, kills int) (r Report,
 		if err != nil {
 			return r, err
 		}
-		killed := time.Now()
+		messages.startOutage()
 		leader.kill()
-		outage, err := messages.waitForReceipt(ctx, killed)
+		outage, err := messages.waitForReceipt(ctx)
 		if err != nil {
 			return r, fmt.Errorf("after %s was killed: %w", leader.id, err)
 		}
 		r.FailoverMS = max(r.FailoverMS, outage.Milliseconds())
-		printLine("killed the leader, %s; the next message was acknowledged after %d ms", leader.id, outage.Milliseconds())
+		printLine("killed the leader, %s; the next message was acknowledged after %d ms",
+			leader.id, outage.Milliseconds())
 		if err := sleep(ctx, trafficTime); err != nil {
 			return r, err
 		}
@@ -94,14 +107,9 @@ func KillLeaders(ctx context.Context, out io.Writer, port, kills int) (r Report,
 	if err := sleep(ctx, trafficTime); err != nil {
 		return r, err
 	}
-	messages.stop()
-	views, err := messages.collectViews(ctx, p)
-	if err != nil {
-		return r, err
-	}
-	r.Sent, r.Acked, r.Delivered = messages.sentCount(), len(messages.receipts()), len(views["subscriber"])
-	v := verifyViews(messages.receipts(), views)
-	r.Lost, r.Duplicated = v.lost, v.duplicated
+	err = messages.finish(ctx, switchTimeout, p.nodes...)
+	c := messages.currentCounts()
+	r.Sent, r.Acked, r.Delivered, r.Lost, r.Duplicated = c.Sent, c.Acknowledged, c.Delivered, c.Lost, c.Duplicated
 	printLine("%d messages sent, %d acknowledged, %d delivered", r.Sent, r.Acked, r.Delivered)
-	return r, v.err()
+	return r, err
 }

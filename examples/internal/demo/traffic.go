@@ -1,12 +1,10 @@
 package demo
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,258 +12,224 @@ import (
 )
 
 const (
-	senderCount = 4
-	password    = "correct horse battery"
+	// trafficRoom is the name of the public room for the numbered messages.
+	trafficRoom = "numbers"
+	// sendInterval is the shortest time between two messages of a sender. It
+	// keeps the sender below the limit of 50 messages per second.
+	sendInterval = 25 * time.Millisecond
+	// maxLatencies is the number of recent sends from which the percentiles of
+	// the latency are calculated.
+	maxLatencies = 1000
 )
 
-// traffic consists of users that send numbered messages to a room, and one that
-// receives them.
+// traffic shows whether a cluster keeps its promises. Some users send numbered
+// messages to a room, the user "listener" subscribes to the room, and a
+// [checker] compares the receipts with the delivered messages. The demo and the
+// smoke test both use it.
+//
+// Each sender has a goroutine, and so has the listener.
 type traffic struct {
-	room          string
-	listener      *client.Client
-	pause         time.Duration // of each sender between two messages
-	clients       []*client.Client
-	cancelSending context.CancelFunc
-	senders       sync.WaitGroup
-	receiver      sync.WaitGroup
+	listener *listener
+	senders  []*client.Client
 
-	mu          sync.Mutex // guards the fields below
-	acked       map[string]client.Receipt
-	sent        int
-	failure     error            // the first error of a send or of the subscription
-	longestSend time.Duration    // until a message was acknowledged, with all retries of the client
-	measureFrom time.Time        // longestSend does not include messages that were sent earlier
-	received    []client.Message // by the listener
-	latestAcked time.Time        // start time of the latest acknowledged send
-	changed     chan struct{}    // closed when latestAcked or received changes
+	stopped     chan struct{} // closed when the senders must begin no further send
+	cancelSends context.CancelFunc
+	sending     sync.WaitGroup
+
+	mu                 sync.Mutex // guards the fields below
+	checker            *checker
+	sent, acknowledged int
+	lastReceipt        uint64          // highest acknowledged sequence number
+	latencies          []time.Duration // of the recent acknowledged sends
+	faultTime          time.Time       // of the last call of startOutage
+	outage             time.Duration   // see lastOutage
+
+	// onSend, if a test sets it, receives the result of each send.
+	onSend func(started time.Time, err error)
 }
 
-// startTraffic creates the users and starts sending. Each sender waits for
-// pause between two messages.
-func startTraffic(ctx context.Context, addrs []string, pause time.Duration) (*traffic, error) {
-	t := &traffic{pause: pause, acked: map[string]client.Receipt{}, changed: make(chan struct{}), cancelSending: func() {}}
-	err := t.start(ctx, addrs)
+// counts contains the numbers of messages so far. See [checker] for the meaning
+// of lost and duplicated.
+type counts struct {
+	Sent         int `json:"sent"`
+	Acknowledged int `json:"acknowledged"`
+	Delivered    int `json:"delivered"`
+	Lost         int `json:"lost"`
+	Duplicated   int `json:"doubled"`
+
+	// P50 and P99 are percentiles of the time from a send to its receipt, in
+	// milliseconds.
+	P50 float64 `json:"p50_ms"`
+	P99 float64 `json:"p99_ms"`
+}
+
+// String returns the counts as a text for people.
+func (c counts) String() string {
+	return fmt.Sprintf("%d sent, %d acknowledged, %d delivered, %d lost, %d duplicated",
+		c.Sent, c.Acknowledged, c.Delivered, c.Lost, c.Duplicated)
+}
+
+// startTraffic logs the listener and a number of senders in, and starts to send
+// messages. ctx limits only the start, so that the messages can still be
+// checked after an interrupt. The caller must call close.
+func startTraffic(ctx context.Context, addrs []string, senders int) (_ *traffic, err error) {
+	sendCtx, cancelSends := context.WithCancel(context.WithoutCancel(ctx))
+	t := &traffic{stopped: make(chan struct{}), cancelSends: cancelSends}
+	defer func() {
+		if err != nil {
+			t.close()
+		}
+	}()
+	var names []string
+	var room client.Room
+	for i := range senders {
+		names = append(names, fmt.Sprintf("sender%d", i+1))
+		c, err := registerAndLogin(ctx, names[i], addrs)
+		if err != nil {
+			return nil, err
+		}
+		t.senders = append(t.senders, c)
+		if room, err = createOrJoinRoom(ctx, c, trafficRoom); err != nil {
+			return nil, err
+		}
+	}
+	t.checker = newChecker("the subscription", room.LastSeq, names)
+	t.listener, err = startListener(ctx, addrs, "listener", trafficRoom, func(_ *listener, m client.Message) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		// The room may have messages of an earlier start with the same data.
+		if m.RoomID == room.ID && m.Seq > room.LastSeq {
+			t.checker.addMessage(m)
+		}
+	})
 	if err != nil {
-		t.close()
 		return nil, err
+	}
+	for i, c := range t.senders {
+		t.sending.Go(func() { t.sendMessages(sendCtx, c, names[i]) })
 	}
 	return t, nil
 }
 
-func (t *traffic) start(ctx context.Context, addrs []string) (err error) {
-	if t.listener, err = t.addUser(ctx, "listener", addrs); err != nil {
-		return err
-	}
-	room, err := t.listener.CreateRoom(ctx, "smoke")
-	if err != nil {
-		return err
-	}
-	t.room = room.ID
-	events, err := t.listener.Subscribe(ctx, client.SubscribeOptions{})
-	if err != nil {
-		return err
-	}
-	t.receiver.Go(func() { t.receiveMessages(ctx, events) })
-	sendCtx, cancel := context.WithCancel(ctx)
-	t.cancelSending = cancel
-	for i := range senderCount {
-		name := fmt.Sprintf("sender%d", i+1)
-		c, err := t.addUser(ctx, name, addrs)
-		if err != nil {
-			return err
-		}
-		if _, err := c.JoinRoom(ctx, "smoke"); err != nil {
-			return err
-		}
-		t.senders.Go(func() { t.sendMessages(sendCtx, ctx, c, name) })
-	}
-	return nil
-}
-
-// addUser returns a client of a user, which close will close.
-func (t *traffic) addUser(ctx context.Context, name string, addrs []string) (*client.Client, error) {
-	c, err := registerAndLogin(ctx, name, addrs)
-	if err == nil {
-		t.clients = append(t.clients, c)
-	}
-	return c, err
-}
-
-// registerAndLogin returns a client that is logged in as a user. It registers
-// the user if necessary.
-func registerAndLogin(ctx context.Context, name string, addrs []string) (*client.Client, error) {
-	c, err := client.Dial(ctx, addrs)
-	if err != nil {
-		return nil, err
-	}
-	if _, err = c.Register(ctx, name, password); err == nil || errors.Is(err, client.ErrNameTaken) {
-		_, err = c.Login(ctx, name, password)
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("user %s: %w", name, err), c.Close())
-	}
-	return c, nil
-}
-
-// sendMessages sends one message after the other until sendCtx ends. It waits
-// for the result of the last one.
-func (t *traffic) sendMessages(sendCtx, ctx context.Context, c *client.Client, name string) {
-	for n := 1; sendCtx.Err() == nil; n++ {
-		time.Sleep(t.pause)
-		started := time.Now()
-		r, err := c.Send(ctx, client.ToRoom(t.room), client.Draft{Text: messageText(name, n)})
-		t.mu.Lock()
-		t.sent++
-		if err == nil {
-			t.acked[messageText(name, n)] = r
-			if started.After(t.measureFrom) {
-				t.longestSend = max(t.longestSend, time.Since(started))
-			}
-			if started.After(t.latestAcked) {
-				t.latestAcked = started
-				t.notifyLocked()
-			}
-		} else {
-			t.failure = cmp.Or(t.failure, fmt.Errorf("message %d of %s: %w", n, name, err))
-		}
-		t.mu.Unlock()
-	}
-}
-
-// measureSendsFrom excludes messages that are sent before an instant from
-// longestSend.
-func (t *traffic) measureSendsFrom(start time.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.measureFrom = start
-}
-
-// receiveMessages collects the messages that the listener receives, until ctx
-// ends or the listener is closed.
-func (t *traffic) receiveMessages(ctx context.Context, events *client.Subscription) {
-	for e, err := range events.All(ctx) {
-		t.mu.Lock()
-		if err != nil {
-			t.failure = cmp.Or(t.failure, fmt.Errorf("subscription: %w", err))
-		} else if e.Kind == client.MessageSent {
-			t.received = append(t.received, e.Message)
-			t.notifyLocked()
-		}
-		t.mu.Unlock()
-	}
-}
-
-// notifyLocked wakes the goroutines that wait for a receipt or a delivery.
-func (t *traffic) notifyLocked() {
-	close(t.changed)
-	t.changed = make(chan struct{})
-}
-
-// waitForReceipt waits until a message is acknowledged that was sent after an
-// instant. It returns the time since then.
-func (t *traffic) waitForReceipt(ctx context.Context, after time.Time) (time.Duration, error) {
-	for {
-		t.mu.Lock()
-		latest, changed := t.latestAcked, t.changed
-		t.mu.Unlock()
-		if latest.After(after) {
-			return time.Since(after), nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return 0, fmt.Errorf("no send was acknowledged: %w", context.Cause(ctx))
-		}
-	}
-}
-
-// stop stops the senders and waits for them.
-func (t *traffic) stop() {
-	t.cancelSending()
-	t.senders.Wait()
-}
-
+// close ends the goroutines, and closes the clients.
 func (t *traffic) close() {
-	t.stop()
-	for _, c := range t.clients {
-		_ = c.Close()
+	t.cancelSends()
+	t.sending.Wait()
+	for _, c := range t.senders {
+		_ = c.Close() // nothing depends on the connections
 	}
-	t.receiver.Wait()
-}
-
-func (t *traffic) sentCount() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.sent
-}
-
-// receipts returns the receipts of the acknowledged messages by text.
-func (t *traffic) receipts() map[string]client.Receipt {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return maps.Clone(t.acked)
-}
-
-// collectViews returns the messages of the room as the subscriber has received
-// them, and as the history of each node contains them. Call it after stop.
-func (t *traffic) collectViews(ctx context.Context, p *localCluster) (map[string][]client.Message, error) {
-	views := map[string][]client.Message{}
-	for _, n := range p.nodes {
-		history, err := t.readHistory(ctx, n)
-		if err != nil {
-			return nil, fmt.Errorf("history at %s: %w", n.id, err)
-		}
-		views[n.id] = history
+	if t.listener != nil {
+		t.listener.close()
 	}
-	var last uint64
-	for _, history := range views {
-		last = max(last, uint64(len(history)))
-	}
-	views["subscriber"] = t.waitForDelivery(ctx, last)
-	return views, nil
 }
 
-// waitForDelivery waits until the listener has received the message with a
-// sequence number, but not longer than a subscription needs to switch to
-// another node. It returns the received messages.
-func (t *traffic) waitForDelivery(ctx context.Context, last uint64) []client.Message {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
-	defer cancel()
-	for {
-		t.mu.Lock()
-		received, changed := t.received, t.changed
-		t.mu.Unlock()
-		if len(received) > 0 && received[len(received)-1].Seq >= last {
-			return received
-		}
+// sendMessages sends the messages of one sender. It waits for the result of
+// each message before it sends the next message, so that the messages must
+// arrive in the order of their numbers.
+func (t *traffic) sendMessages(ctx context.Context, c *client.Client, sender string) {
+	for n, tick := 1, time.Tick(sendInterval); ; n++ {
 		select {
-		case <-changed:
+		case <-tick:
+		case <-t.stopped:
+			return
 		case <-ctx.Done():
-			return received // the missing messages are lost
+			return
 		}
+		started := time.Now()
+		receipt, err := c.Send(ctx, client.ToRoom(t.listener.room.ID), client.Draft{Text: messageText(sender, n)})
+		t.recordSend(sender, started, receipt.Seq, err)
 	}
 }
 
-// readHistory reads the messages of the room from one node, after the node has
-// applied all acknowledged messages.
-func (t *traffic) readHistory(ctx context.Context, n *nodeProcess) (all []client.Message, err error) {
-	dialNode := func(ctx context.Context, addr string) (net.Conn, error) {
-		if addr != n.addr { // the client knows the other nodes, but only this one may answer
-			return nil, fmt.Errorf("%s is not %s", addr, n.id)
-		}
-		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+// recordSend records the result of a send. seq is 0 if the send has failed.
+func (t *traffic) recordSend(sender string, started time.Time, seq uint64, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.sent++
+	t.checker.addReceipt(sender, seq)
+	if t.onSend != nil {
+		t.onSend(started, err)
 	}
-	c, err := client.Dial(ctx, []string{n.addr}, client.WithToken(t.listener.Token()), client.WithDialer(dialNode))
 	if err != nil {
-		return nil, err
+		return
 	}
-	defer func() { err = errors.Join(err, c.Close()) }()
-	ctx = client.WithConsistency(ctx, client.Linearizable)
-	for m, err := range c.History(ctx, client.ToRoom(t.room), client.Query{OldestFirst: true}) {
+	t.acknowledged++
+	t.lastReceipt = max(t.lastReceipt, seq)
+	t.latencies = append(t.latencies[max(len(t.latencies)+1-maxLatencies, 0):], time.Since(started))
+	if t.outage == 0 && started.After(t.faultTime) {
+		t.outage = time.Since(t.faultTime)
+	}
+}
+
+// startOutage records that the leader fails now, and starts to measure the time
+// without acknowledged messages.
+func (t *traffic) startOutage() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.faultTime, t.outage = time.Now(), 0
+}
+
+// lastOutage returns the time from startOutage until the first receipt of a
+// message that was sent after startOutage. It returns 0 while there is no such
+// receipt.
+func (t *traffic) lastOutage() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.outage
+}
+
+// waitForReceipt waits until the outage has ended, and returns its duration.
+func (t *traffic) waitForReceipt(ctx context.Context) (time.Duration, error) {
+	if err := waitUntil(ctx, func() bool { return t.lastOutage() > 0 }); err != nil {
+		return 0, fmt.Errorf("no send was acknowledged: %w", err)
+	}
+	return t.lastOutage(), nil
+}
+
+// currentCounts returns the counts so far.
+func (t *traffic) currentCounts() counts {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c := counts{
+		Sent: t.sent, Acknowledged: t.acknowledged,
+		Delivered: t.checker.delivered, Lost: t.checker.lost, Duplicated: t.checker.duplicated,
+	}
+	if sorted := slices.Sorted(slices.Values(t.latencies)); len(sorted) > 0 {
+		percentile := func(p int) float64 { return float64(sorted[len(sorted)*p/100].Microseconds()) / 1000 }
+		c.P50, c.P99 = percentile(50), percentile(99)
+	}
+	return c
+}
+
+// finish stops the senders, waits for the results of their last messages, and
+// gives the listener the time timeout to receive the missing messages. It also
+// checks the history of the room on each of the nodes. The error describes
+// lost, duplicated and misplaced messages.
+func (t *traffic) finish(ctx context.Context, timeout time.Duration, nodes ...*nodeProcess) error {
+	defer context.AfterFunc(ctx, t.cancelSends)()
+	close(t.stopped)
+	t.sending.Wait()
+	histories, last := map[string][]client.Message{}, t.lastReceipt
+	for _, n := range nodes {
+		history, err := n.readHistory(ctx, t.listener.Token(), t.listener.room.ID)
 		if err != nil {
-			return nil, err
+			return fmt.Errorf("history at %s: %w", n.id, err)
 		}
-		all = append(all, m)
+		histories[n.id], last = history, max(last, uint64(len(history)))
 	}
-	return all, nil
+	deliveryCtx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	// After the timeout, the checker counts the missing messages.
+	_ = waitUntil(deliveryCtx, func() bool {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		return t.checker.lastSeq >= last
+	})
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.checker.finish()
+	for id, history := range histories {
+		t.checker.checkHistory(id, history)
+	}
+	return errors.Join(t.listener.failure(), t.checker.err())
 }
