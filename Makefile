@@ -11,7 +11,7 @@ GO  ?= go
 BIN := $(CURDIR)/.bin
 BUF := $(BIN)/buf-$(BUF_VERSION)
 
-.PHONY: all check format vet test systems bench race long long-test long-race fuzz generate lint-proto checkgenerate client checkclient picture smoke clean
+.PHONY: all check format vet test systems bench bench-peers race long long-test long-race fuzz generate lint-proto checkgenerate client checkclient picture smoke clean
 
 all: check test
 
@@ -31,6 +31,11 @@ test:
 bench:
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./...
 
+# bench-peers vets the benchmark's drivers for NATS, etcd and centrifuge. They are a module of their own, which ./... does not
+# include, and take minutes to compile. After an upgrade in go.mod, that module may need go mod tidy, too.
+bench-peers:
+	$(GO) -C internal/dev/bench/peers vet ./...
+
 # systems builds all packages for the other supported systems.
 systems:
 	GOOS=darwin GOARCH=arm64 $(GO) build ./...
@@ -44,7 +49,7 @@ race:
 	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/limit ./internal/grpcdial
 
 # long has the tests that seldom find a defect, or take too long for the gate. A workflow runs it every night.
-long: long-test long-race bench fuzz
+long: long-test long-race bench bench-peers fuzz
 
 long-test:
 	$(GO) test -tags long -timeout 30m ./...

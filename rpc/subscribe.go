@@ -68,7 +68,8 @@ var _ chatpb.EventServiceServer = eventService{}
 
 // Subscribe and the functions down to sendLive leave most work to others, so
 // that their stack frames are small. Go shrinks the stack of a waiting stream
-// only if it uses less than a quarter. internal/dev/webcost shows the effect.
+// only if it uses less than a quarter. The profile idle of internal/dev/bench
+// shows the effect.
 func (s eventService) Subscribe(r *chatpb.SubscribeRequest, stream grpc.ServerStreamingServer[chatpb.SubscribeResponse]) (err error) {
 	ctx, cancel := s.withRefusal(stream.Context())
 	defer cancel()

@@ -32,7 +32,7 @@ type State struct {
 // users, rooms or addresses, so the number of time series is limited.
 type Metrics struct {
 	// OnApply receives the arguments of ObserveApply, on the goroutine that
-	// applies entries. It may be nil. The load generator sets it before the
+	// applies entries. It may be nil. The benchmark sets it before the
 	// node starts, because a histogram has no maximum.
 	OnApply func(batch, slowestEntry time.Duration)
 

@@ -1,0 +1,115 @@
+//go:build unix
+
+// Command chat is the driver with which the benchmark measures this library.
+// The nodes have all features enabled except the limits on rates, and sync each
+// message to a majority of the disks before its receipt.
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"net"
+	"net/http"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/bench/harness"
+	"example.com/chat/rpc/web"
+)
+
+func main() {
+	harness.Main(harness.Driver{
+		StartNode:       startNode,
+		OpenStore:       openStore,
+		FillConcurrency: 2048,
+		OpenGateway:     openGateway,
+		RunLong:         runLong,
+	})
+}
+
+var clusterSecret = bytes.Repeat([]byte("s"), 32)
+
+// startNode starts a node that serves gRPC on its main address, and HTTP on its
+// second address.
+func startNode(config harness.NodeConfig) (describe func(*harness.Usage), err error) {
+	node, err := chat.New(nodeOptions(config))
+	if err != nil {
+		return nil, err
+	}
+	var applies applyRecorder
+	if config.Job.Profile == "long" {
+		applies.attach(node)
+	}
+	if err := serve(node, config.Addrs[config.Index]); err != nil {
+		return nil, err
+	}
+	return func(u *harness.Usage) {
+		status := node.Status()
+		u.LogEntries, u.Term = status.Committed, status.Term
+		u.Details, _ = json.Marshal(applies.takeTimes()) // integers always have an encoding
+	}, nil
+}
+
+func nodeOptions(config harness.NodeConfig) chat.Options {
+	return chat.Options{
+		NodeID:          config.Name(),
+		DataDir:         config.Dir(),
+		Advertise:       config.Addrs[config.Index].Main,
+		Seeds:           grpcAddrs(config.Addrs),
+		BootstrapExpect: len(config.Addrs),
+		ClusterSecret:   clusterSecret,
+		Authenticator:   authenticateByName,
+		Limits:          chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},
+	}
+}
+
+func grpcAddrs(nodes []harness.NodeAddrs) (addrs []string) {
+	for _, n := range nodes {
+		addrs = append(addrs, n.Main)
+	}
+	return addrs
+}
+
+// serve starts a node with its servers, and waits until the node is ready. The
+// servers run until the process ends.
+func serve(node *chat.Node, addrs harness.NodeAddrs) error {
+	forGRPC, err := net.Listen("tcp", addrs.Main)
+	if err != nil {
+		return err
+	}
+	forHTTP, err := net.Listen("tcp", addrs.Second)
+	if err != nil {
+		return err
+	}
+	server := grpc.NewServer(chat.ServerOptions()...)
+	node.Register(server)
+	handler := web.NewHandler(node, web.Options{})
+	// If a server fails, the calls of its clients report that.
+	go func() { _ = server.Serve(chat.LimitListener(forGRPC)) }()
+	go func() { _ = http.Serve(chat.LimitListener(forHTTP), handler) }()
+	if err := node.Start(context.Background()); err != nil {
+		return err
+	}
+	return node.Ready(context.Background())
+}
+
+// authenticateByName accepts the name of a user as the token. Registering
+// hashes a password, so thousands of accounts would take minutes. The nodes
+// still check sessions and permissions as usual.
+func authenticateByName(ctx context.Context) (string, error) {
+	name, ok := strings.CutPrefix(strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), ""), "Bearer ")
+	if !ok {
+		return "", errors.New("the request has no token")
+	}
+	return name, nil
+}
+
+// withUser returns a context in which gRPC calls act for a user.
+func withUser(ctx context.Context, name string) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+name)
+}

@@ -1,0 +1,242 @@
+//go:build unix
+
+package harness
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// readyTimeout limits the time from the start of a node until it accepts
+// clients. A node with a large store may need minutes.
+const readyTimeout = 10 * time.Minute
+
+// Cluster is the cluster that a job measures, together with the job and its
+// output. Its methods for nodes are not safe for concurrent use.
+type Cluster struct {
+	Job
+	reporter
+
+	// Addrs has the addresses of each node.
+	Addrs []NodeAddrs
+
+	driver Driver
+
+	// processes is empty if the nodes run in this process. The entry of a node
+	// that is down is nil.
+	processes []*process
+}
+
+// NodeAddrs are the two addresses (host:port) on which a node may listen.
+type NodeAddrs struct {
+	// Main is the address for clients.
+	Main string
+
+	// Second is free for the driver's use, such as the traffic between the
+	// nodes, or a second protocol for clients.
+	Second string
+}
+
+// NodeConfig describes a node to [Driver.StartNode].
+type NodeConfig struct {
+	Job   Job
+	Addrs []NodeAddrs // of all nodes
+	Index int         // of this node in Addrs
+}
+
+// NodeName returns the name of the node with an index: n1, n2 and so on.
+func NodeName(index int) string { return fmt.Sprint("n", index+1) }
+
+// Name returns the name of the node.
+func (n NodeConfig) Name() string { return NodeName(n.Index) }
+
+// Dir returns the data directory of the node.
+func (n NodeConfig) Dir() string { return filepath.Join(n.Job.Dir, n.Name()) }
+
+func (c *Cluster) nodeConfig(i int) NodeConfig { return NodeConfig{c.Job, c.Addrs, i} }
+
+// start starts all nodes, and waits until they accept clients.
+func (c *Cluster) start(ctx context.Context, oneProcess bool) error {
+	nodes := c.System.Nodes
+	c.ShowProgress("starting the nodes")
+	free, err := findFreeAddrs(2 * nodes)
+	if err != nil {
+		return err
+	}
+	for i := range nodes {
+		c.Addrs = append(c.Addrs, NodeAddrs{free[2*i], free[2*i+1]})
+	}
+	if !oneProcess {
+		c.processes = make([]*process, nodes)
+		return c.startMissingNodes(ctx)
+	}
+	return awaitNodes(ctx, nodes, func(i int) error {
+		_, err := c.driver.StartNode(c.nodeConfig(i))
+		return err
+	})
+}
+
+// findFreeAddrs returns n addresses on loopback with consecutive free ports.
+// The ports are below the range of ephemeral ports, so that no outgoing
+// connection takes the port of a node that is down.
+func findFreeAddrs(n int) ([]string, error) {
+	for range 1000 {
+		var addrs []string
+		for port := 10_000 + rand.IntN(20_000); len(addrs) < n; port++ {
+			l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+			if err != nil || l.Close() != nil {
+				break
+			}
+			addrs = append(addrs, l.Addr().String())
+		}
+		if len(addrs) == n {
+			return addrs, nil
+		}
+	}
+	return nil, errors.New("no free ports on 127.0.0.1")
+}
+
+// startMissingNodes starts a process for each node that is down, and waits
+// until all nodes accept clients.
+func (c *Cluster) startMissingNodes(ctx context.Context) error {
+	if err := c.launchMissingNodes(); err != nil {
+		return err
+	}
+	// A node answers its first request when it accepts clients.
+	processes := slices.Clone(c.processes)
+	return awaitNodes(ctx, len(processes), func(i int) error {
+		_, err := processes[i].requestUsage(0)
+		return err
+	})
+}
+
+// launchMissingNodes is like startMissingNodes, but does not wait.
+func (c *Cluster) launchMissingNodes() error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	for i, p := range c.processes {
+		if p != nil {
+			continue
+		}
+		if p, err = startProcess(self, nodeRole, c.nodeConfig(i)); err != nil {
+			return err
+		}
+		c.processes[i] = p
+	}
+	return nil
+}
+
+// awaitNodes calls wait for all nodes at once, because no node becomes ready
+// alone. After an error it returns early, and the other calls end with the
+// process.
+func awaitNodes(ctx context.Context, nodes int, wait func(i int) error) error {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	results := make(chan error, nodes)
+	for i := range nodes {
+		go func() { results <- wait(i) }()
+	}
+	for range nodes {
+		select {
+		case err := <-results:
+			if err != nil {
+				return fmt.Errorf("start a node: %w", err)
+			}
+		case <-ctx.Done():
+			return fmt.Errorf("wait for the nodes: %w", context.Cause(ctx))
+		}
+	}
+	return nil
+}
+
+// kill ends the process of a node with SIGKILL.
+func (c *Cluster) kill(i int) {
+	c.processes[i].kill()
+	c.processes[i] = nil
+}
+
+// KillAll ends the processes of all nodes with SIGKILL.
+func (c *Cluster) KillAll() {
+	for i := range c.processes {
+		c.kill(i)
+	}
+}
+
+// stop ends the processes of the nodes, and lets them write their CPU profiles.
+func (c *Cluster) stop() (err error) {
+	for _, p := range c.processes {
+		if p != nil {
+			p.closeInput()
+			err = errors.Join(err, p.cmd.Wait())
+		}
+	}
+	return err
+}
+
+// runNode runs a node until the standard input ends. Each line of the input is
+// a number of garbage collections, and requests a [Usage] after them.
+func runNode(d Driver, argument string) (err error) {
+	var config NodeConfig
+	if err := json.Unmarshal([]byte(argument), &config); err != nil {
+		return err
+	}
+	stopProfile, err := config.Job.startCPUProfile(config.Name())
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stopProfile()) }()
+
+	// The node starts in the background, because the end of the input has to
+	// end the process even while the node waits for the other nodes.
+	requests, failed := make(chan int, 1), make(chan error, 2)
+	go func() { failed <- serveUsage(d, config, requests) }()
+	go func() {
+		for {
+			var collections int
+			if _, err := fmt.Scanln(&collections); err != nil {
+				failed <- err
+				return
+			}
+			requests <- collections
+		}
+	}()
+	if err := <-failed; !errors.Is(err, io.EOF) {
+		return fmt.Errorf("node %s: %w", config.Name(), err)
+	}
+	return nil
+}
+
+// serveUsage starts the node, and then answers the requests of its parent.
+func serveUsage(d Driver, config NodeConfig, requests <-chan int) error {
+	describe, err := d.StartNode(config)
+	for out := json.NewEncoder(os.Stdout); err == nil; {
+		usage := readOwnUsage(<-requests)
+		if describe != nil {
+			describe(&usage)
+		}
+		err = out.Encode(usage)
+	}
+	return err
+}
+
+// requestUsage asks the process of a node for its usage.
+func (p *process) requestUsage(collections int) (u Usage, err error) {
+	if _, err = fmt.Fprintln(p.in, collections); err == nil {
+		err = p.out.Decode(&u)
+	}
+	if err != nil {
+		return u, fmt.Errorf("the node's process does not answer: %w", err)
+	}
+	return u, nil
+}

@@ -1,0 +1,70 @@
+//go:build unix
+
+package harness
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestPercentile(t *testing.T) {
+	var durations []time.Duration
+	for d := time.Duration(100); d >= 1; d-- {
+		durations = append(durations, d)
+	}
+	for p, want := range map[int]time.Duration{50: 50, 99: 99, 100: 100} {
+		if got := percentile(durations, p); got != want {
+			t.Errorf("p%d: got %v, want %v", p, got, want)
+		}
+	}
+	if got := percentile(nil, 99); got != 0 {
+		t.Errorf("of nothing: got %v", got)
+	}
+}
+
+// TestDelayRecorder_FindsTexts expects a delay for each text in a frame, and
+// none for other content.
+func TestDelayRecorder_FindsTexts(t *testing.T) {
+	if text := newText(); len(text) != messageBytes {
+		t.Errorf("%q has %d bytes, want %d", text, len(text), messageBytes)
+	}
+	var r delayRecorder
+	r.record("{" + newText() + "," + timePrefix + "is followed by no time," + newText() + timePrefix)
+	delays, err := r.take(t.Context(), 2)
+	if err != nil || len(delays) != 2 || delays[0] < 0 || delays[0] > time.Hour {
+		t.Errorf("got %v, %v, want two delays", delays, err)
+	}
+}
+
+func TestForEach(t *testing.T) {
+	var sum atomic.Int64
+	err := ForEach(t.Context(), 101, 3, func(i int) error { sum.Add(int64(i)); return nil })
+	if err != nil || sum.Load() != 5050 {
+		t.Errorf("got the sum %d and %v, want 5050", sum.Load(), err)
+	}
+	failure := errors.New("failure")
+	if err := ForEach(t.Context(), 1<<30, 3, func(int) error { return failure }); !errors.Is(err, failure) {
+		t.Errorf("got %v, want %v", err, failure)
+	}
+}
+
+// TestDiskMiB_HardLinks expects that a file counts once, because the snapshots
+// of chat are hard links to the files of its state.
+func TestDiskMiB_HardLinks(t *testing.T) {
+	dir := t.TempDir()
+	name := filepath.Join(dir, "state")
+	if err := os.WriteFile(name, []byte(strings.Repeat(filler, 8)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Link(name, filepath.Join(dir, "snapshot")); err != nil {
+		t.Fatal(err)
+	}
+	if got := DiskMiB(dir); got > 1.5 {
+		t.Errorf("got %v MiB, want about 1", got)
+	}
+}

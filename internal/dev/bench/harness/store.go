@@ -1,0 +1,308 @@
+//go:build unix
+
+package harness
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+)
+
+// Store is the client side of a system that replicates messages in rooms, and
+// delivers them to subscribers. The profiles in this file measure a Store.
+type Store interface {
+	// Leader waits until the cluster has a leader, and returns its index.
+	Leader(ctx context.Context) (int, error)
+
+	// Connect returns a new client of the node with an index, or of [AnyNode].
+	// The client may use the given rooms. Clients that name the same room
+	// share it.
+	Connect(ctx context.Context, node int, rooms []int) (Client, error)
+}
+
+// AnyNode selects a client that survives the loss of nodes. Its Send repeats
+// the message, at other nodes if necessary, until the cluster confirms it.
+const AnyNode = -1
+
+// AttemptTimeout limits each attempt of a client of [AnyNode], if the system's
+// own client does not repeat calls. The failover of such a system seems slower
+// by at most this time.
+const AttemptTimeout = 150 * time.Millisecond
+
+// Client is a connection to a [Store]. It is safe for concurrent use.
+type Client interface {
+	// Send returns when the system has confirmed the message.
+	Send(ctx context.Context, room int, text string) error
+
+	// Subscribe calls onMessage for each message that is sent to the room after
+	// Subscribe has returned, until the client is closed.
+	Subscribe(ctx context.Context, room int, onMessage func(text string)) error
+
+	Close() error
+}
+
+const (
+	// sendingClients is the number of clients that all senders share.
+	sendingClients = 4
+
+	// sendRooms and loadRooms are the numbers of rooms in the profiles send and
+	// load. Both are multiples of sendingClients.
+	sendRooms, loadRooms = 100, 1000
+
+	// deliverInterval is the pause of a sender in the profile deliver.
+	deliverInterval = 10 * time.Millisecond
+
+	// subscribersPerClient is the number of subscribers that share a client in
+	// the profile fanout.
+	subscribersPerClient = 20
+
+	// sendsBeforeFailover is the number of messages before each failover, so
+	// that the leader does not fail in an idle cluster.
+	sendsBeforeFailover = 50
+)
+
+// firstRoom is the argument of [Store.Connect] in profiles with a single room.
+var firstRoom = []int{0}
+
+// storeRun is the state of a profile that measures a Store. Its clients stay
+// open until the process ends.
+type storeRun struct {
+	*Cluster
+	store  Store
+	leader int // at the start
+}
+
+// withStore turns a method of storeRun into the function of a [Profile].
+func withStore(run func(storeRun, context.Context) error) func(context.Context, *Cluster) error {
+	return func(ctx context.Context, c *Cluster) error {
+		c.ShowProgress("connecting")
+		store, err := c.driver.OpenStore(ctx, c)
+		if err != nil {
+			return err
+		}
+		leader, err := store.Leader(ctx)
+		if err != nil {
+			return err
+		}
+		return run(storeRun{c, store, leader}, ctx)
+	}
+}
+
+// connectSenders connects sendingClients clients to the leader. Room r belongs
+// to the client r % sendingClients.
+func (r storeRun) connectSenders(ctx context.Context, rooms int) (clients []Client, err error) {
+	for i := range sendingClients {
+		var own []int
+		for room := i; room < rooms; room += sendingClients {
+			own = append(own, room)
+		}
+		client, err := r.store.Connect(ctx, r.leader, own)
+		if err != nil {
+			return nil, err
+		}
+		clients = append(clients, client)
+	}
+	return clients, nil
+}
+
+func (r storeRun) measureSends(ctx context.Context) error {
+	clients, err := r.connectSenders(ctx, sendRooms)
+	if err != nil {
+		return err
+	}
+	sends, err := r.runCallers(ctx, r.N, func(sender, i int) error {
+		// Each sender keeps its client, and uses all rooms of that client.
+		client := sender % sendingClients
+		room := ((sender*31+i)*sendingClients + client) % sendRooms
+		return clients[client].Send(ctx, room, newText())
+	})
+	if err != nil {
+		return err
+	}
+	r.AddFigure("sends/s", sends.perSecond)
+	r.addPercentiles("send", sends.latencies)
+	r.AddFigure("processor µs of a send, nodes and clients",
+		sends.microsecondsEach(sends.usage.nodes+sends.usage.clients))
+	return nil
+}
+
+func (r storeRun) measureDelivery(ctx context.Context) error {
+	sender, err := r.store.Connect(ctx, r.leader, firstRoom)
+	if err != nil {
+		return err
+	}
+	subscriber, err := r.store.Connect(ctx, (r.leader+1)%r.System.Nodes, firstRoom)
+	if err != nil {
+		return err
+	}
+	var recorder delayRecorder
+	if err := subscriber.Subscribe(ctx, 0, recorder.record); err != nil {
+		return err
+	}
+	var sent atomic.Int64
+	_, err = r.runCallers(ctx, r.N, func(int, int) error {
+		time.Sleep(deliverInterval)
+		err := sender.Send(ctx, 0, newText())
+		if err == nil {
+			sent.Add(1)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	delays, err := recorder.take(ctx, int(sent.Load()))
+	if err != nil {
+		return err
+	}
+	r.addPercentiles("send to delivery", delays)
+	return nil
+}
+
+func (r storeRun) measureFanout(ctx context.Context) error {
+	// Only one message is in flight, so each N deliveries complete a message.
+	var deliveries atomic.Int64
+	complete := make(chan struct{}, 1)
+	count := func(string) {
+		if deliveries.Add(1)%int64(r.N) == 0 {
+			complete <- struct{}{}
+		}
+	}
+	var client Client
+	for i := range r.N {
+		if i%subscribersPerClient == 0 {
+			var err error
+			if client, err = r.store.Connect(ctx, r.leader, firstRoom); err != nil {
+				return err
+			}
+		}
+		if err := client.Subscribe(ctx, 0, count); err != nil {
+			return err
+		}
+	}
+	sender, err := r.store.Connect(ctx, r.leader, firstRoom)
+	if err != nil {
+		return err
+	}
+	sends, err := r.runCallers(ctx, 1, func(int, int) error {
+		if err := sender.Send(ctx, 0, newText()); err != nil {
+			return err
+		}
+		select {
+		case <-complete:
+			return nil
+		case <-time.After(time.Minute):
+			return errors.New("a message has not reached all subscribers")
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	r.AddFigure("deliveries/s", sends.perSecond*float64(r.N))
+	r.AddFigure("processor µs of a delivery, nodes and clients",
+		sends.microsecondsEach(sends.usage.clients)/float64(r.N))
+	return nil
+}
+
+func (r storeRun) measureFailovers(ctx context.Context) error {
+	var outages []time.Duration
+	for round := range r.N {
+		r.ShowProgress("failover %d of %d", round+1, r.N)
+		if err := r.startMissingNodes(ctx); err != nil {
+			return err
+		}
+		if err := sleep(ctx, r.Warm); err != nil { // the former leader catches up
+			return err
+		}
+		outage, err := r.killLeader(ctx)
+		if err != nil {
+			return err
+		}
+		outages = append(outages, outage)
+	}
+	r.AddFigure("kill -9 to the next receipt, median ms", Milliseconds(percentile(outages, 50)))
+	r.AddFigure("kill -9 to the next receipt, maximum ms", Milliseconds(percentile(outages, 100)))
+	return nil
+}
+
+// killLeader returns the time from the end of the leader to the next receipt.
+func (r storeRun) killLeader(ctx context.Context) (outage time.Duration, err error) {
+	client, err := r.store.Connect(ctx, AnyNode, firstRoom)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, client.Close()) }()
+	send := func(int) error { return client.Send(ctx, 0, newText()) }
+	if err := ForEach(ctx, sendsBeforeFailover, 1, send); err != nil {
+		return 0, err
+	}
+	leader, err := r.store.Leader(ctx)
+	if err != nil {
+		return 0, err
+	}
+	start := time.Now()
+	r.kill(leader)
+	err = send(0)
+	return time.Since(start), err
+}
+
+func (r storeRun) measureLoad(ctx context.Context) error {
+	if err := r.fillRooms(ctx); err != nil {
+		return err
+	}
+	r.ShowProgress("waiting %v for background work, such as compactions", r.For)
+	if err := sleep(ctx, r.For); err != nil {
+		return err
+	}
+	sample, err := r.TakeSample(0)
+	if err != nil {
+		return err
+	}
+	r.AddFigure("memory of a node, MiB", sample.NodeMiB())
+	r.AddFigure("disk of a node, MiB", r.NodeDiskMiB())
+
+	r.ShowProgress("restarting all nodes")
+	client, err := r.store.Connect(ctx, AnyNode, firstRoom)
+	if err != nil {
+		return err
+	}
+	r.KillAll()
+	start := time.Now()
+	if err := r.launchMissingNodes(); err != nil {
+		return err
+	}
+	if err := client.Send(ctx, 0, newText()); err != nil {
+		return err
+	}
+	r.AddFigure("kill -9 of all nodes to the next receipt, ms", Milliseconds(time.Since(start)))
+	return nil
+}
+
+// fillRooms sends N messages to the rooms in turn.
+func (r storeRun) fillRooms(ctx context.Context) error {
+	clients, err := r.connectSenders(ctx, loadRooms)
+	if err != nil {
+		return err
+	}
+	start := time.Now()
+	err = ForEach(ctx, r.N, r.driver.FillConcurrency, func(i int) error {
+		if i%10_000 == 0 {
+			r.ShowProgress("%d of %d messages", i, r.N)
+		}
+		send := func(ctx context.Context) error {
+			return clients[i%sendingClients].Send(ctx, i%loadRooms, newText())
+		}
+		if send(ctx) == nil { // the timers of Retry would slow down each send
+			return nil
+		}
+		return Retry(ctx, time.Minute, send)
+	})
+	if err != nil {
+		return err
+	}
+	r.AddFigure("sends/s", float64(r.N)/time.Since(start).Seconds())
+	return nil
+}
