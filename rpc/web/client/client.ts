@@ -1,15 +1,3 @@
-/**
- * Client of a chat cluster.
- *
- *     const chat = new Client();
- *     await chat.login("alice", password);
- *     await chat.messages.send({ target: toUser("bob"), text: "hello" });
- *     for await (const { kind } of chat.events()) {
- *       if (kind.case === "message") console.log(kind.value.sender, kind.value.text);
- *     }
- *
- * @module
- */
 import { toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
 import { createClient, type CallOptions, type Client as Service, type Transport } from "@connectrpc/connect";
 import { EndpointList } from "./endpoints.ts";
@@ -25,20 +13,6 @@ import { canShare, SharedStream, subscribeShared } from "./sharedstream.ts";
 import { maxPresenceUsers, SignalRequest } from "./signals.ts";
 import { subscribe, type SubscriptionOptions } from "./subscription.ts";
 import { FailoverTransport } from "./transport.ts";
-
-export { reason, retryable } from "./errors.ts";
-export { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
-export { AccountKind, PresenceState, type Account, type Presence, type Privacy, type Session } from "./gen/chat/v1/account_pb.ts";
-export { Role, type GetStatusResponse, type Server, type Settings } from "./gen/chat/v1/cluster_pb.ts";
-export type { Event, MemberChanged, MessageChanged, MessagesHidden, MarkerMoved, RoomChanged } from "./gen/chat/v1/event_pb.ts";
-export type { ReadMarker, SettingsChanged, Signal, UserSignal } from "./gen/chat/v1/event_pb.ts";
-export { MessageFilter, Order } from "./gen/chat/v1/message_pb.ts";
-export type { Attachment, Message, Reaction, Receipt, Target, UserReactions } from "./gen/chat/v1/message_pb.ts";
-export { Mirror, type MirrorOptions } from "./mirror.ts";
-export { isFollowed, threadKey, type MirroredRoom } from "./mirroredroom.ts";
-export type { Draft, OutgoingMessage } from "./outbox.ts";
-export { MemberRole, NotificationLevel, RoomKind } from "./gen/chat/v1/room_pb.ts";
-export type { Member, NotificationSettings, Room, Rules } from "./gen/chat/v1/room_pb.ts";
 
 /** Options configures a Client. */
 export interface Options {
@@ -251,12 +225,3 @@ function toAbsoluteURL(url: string): string {
   if (!URL.canParse(url, base)) throw new TypeError(`endpoint "${url}" is not a URL such as "https://node1.example/chat"`);
   return new URL(url, base).href.replace(/\/$/, "");
 }
-
-/** toRoom returns the target of a message to a room. */
-export const toRoom = (id: string) => ({ to: { case: "roomId", value: id } }) as const;
-
-/** toUser returns the target of a message to another user. The first message creates the direct room of the two users. */
-export const toUser = (name: string) => ({ to: { case: "user", value: name } }) as const;
-
-/** toThread returns the target of a reply in the thread of a message. The first reply creates the thread. */
-export const toThread = (roomId: string, seq: bigint) => ({ to: { case: "threadRoot", value: { roomId, seq } } }) as const;

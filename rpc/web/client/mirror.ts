@@ -8,8 +8,9 @@ import type { Message } from "./gen/chat/v1/message_pb.ts";
 import { MemberRole, NotificationSettingsSchema, type NotificationSettings } from "./gen/chat/v1/room_pb.ts";
 import {
   canRead, hasSameAccess, insertMessages, isFollowed, parseThreadKey, roomKey, threadKey, withMarker, withMessage, type MirroredRoom,
+  type OutgoingMessage,
 } from "./mirroredroom.ts";
-import { Outbox, type Draft, type OutgoingMessage } from "./outbox.ts";
+import { Outbox, type Draft } from "./outbox.ts";
 import { ProfileCache } from "./profiles.ts";
 import { RoomStore } from "./roomstore.ts";
 import { TypingTracker } from "./typing.ts";

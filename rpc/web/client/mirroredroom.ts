@@ -1,8 +1,7 @@
 import { create } from "@bufbuild/protobuf";
-import { toRoom, toThread } from "./client.ts";
-import type { Message, Target } from "./gen/chat/v1/message_pb.ts";
+import type { Message, SendRequest, Target } from "./gen/chat/v1/message_pb.ts";
 import { MemberRole, NotificationLevel, RoomKind, RoomSchema, type Room } from "./gen/chat/v1/room_pb.ts";
-import type { OutgoingMessage } from "./outbox.ts";
+import { toRoom, toThread } from "./target.ts";
 
 const lastMessageRange = 100n; // messages that a node examines for Room.lastMessage
 
@@ -32,6 +31,14 @@ export interface MirroredRoom {
    * program watches the room, see Mirror.watch. Threads and rooms of more than 100 members have none.
    */
   readonly readMarkers: ReadonlyMap<string, bigint>;
+}
+
+export interface OutgoingMessage {
+  readonly request: SendRequest;
+  /** The time at which the program has sent the message. */
+  readonly time: Date;
+  /** The reason why the cluster has refused the message. Without one, the mirror is sending it. */
+  readonly error?: unknown;
 }
 
 /** threadKey returns the key of the thread of a message in a Mirror, "ROOM/SEQ". Unlike an ID, it exists before the first reply. */

@@ -2,15 +2,7 @@ import { create, fromJsonString, toJsonString, type MessageInitShape } from "@bu
 import { repeat } from "./calls.ts";
 import type { Client } from "./client.ts";
 import { MessageSchema, SendRequestSchema, type Message, type Receipt, type SendRequest } from "./gen/chat/v1/message_pb.ts";
-import { targetKey, toTarget } from "./mirroredroom.ts";
-
-export interface OutgoingMessage {
-  readonly request: SendRequest;
-  /** The time at which the program has sent the message. */
-  readonly time: Date;
-  /** The reason why the cluster has refused the message. Without one, the mirror is sending it. */
-  readonly error?: unknown;
-}
+import { targetKey, toTarget, type OutgoingMessage } from "./mirroredroom.ts";
 
 /** Draft is the content of a message, see SendRequest in the schema. */
 export type Draft = Omit<MessageInitShape<typeof SendRequestSchema>, "operationId" | "target" | "$typeName" | "$unknown">;

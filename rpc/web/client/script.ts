@@ -1,7 +1,7 @@
 /** This module is built into rpc/web/client.js, which each node serves. */
 import { Client as PackageClient, type Options } from "./client.ts";
 
-export * from "./client.ts";
+export * from "./index.ts";
 
 export class Client extends PackageClient {
   constructor(o: Options = {}) {

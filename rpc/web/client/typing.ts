@@ -1,5 +1,6 @@
-import { toRoom, type Client } from "./client.ts";
+import type { Client } from "./client.ts";
 import { retryable } from "./errors.ts";
+import { toRoom } from "./target.ts";
 
 // The schema specifies the first two times, see SendSignalRequest. All are in ms.
 const sendInterval = 3_000;

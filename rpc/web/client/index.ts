@@ -1,0 +1,28 @@
+/**
+ * Client of a chat cluster.
+ *
+ *     const chat = new Client();
+ *     await chat.login("alice", password);
+ *     await chat.messages.send({ target: toUser("bob"), text: "hello" });
+ *     for await (const { kind } of chat.events()) {
+ *       if (kind.case === "message") console.log(kind.value.sender, kind.value.text);
+ *     }
+ *
+ * @module
+ */
+export { Client, type EventOptions, type Options, type Subscription } from "./client.ts";
+export { reason, retryable } from "./errors.ts";
+export { Mirror, type MirrorOptions } from "./mirror.ts";
+export { isFollowed, threadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
+export type { Draft } from "./outbox.ts";
+export { toRoom, toThread, toUser } from "./target.ts";
+
+export { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
+export { AccountKind, PresenceState, type Account, type Presence, type Privacy, type Session } from "./gen/chat/v1/account_pb.ts";
+export { Role, type GetStatusResponse, type Server, type Settings } from "./gen/chat/v1/cluster_pb.ts";
+export type { Event, MemberChanged, MessageChanged, MessagesHidden, MarkerMoved, RoomChanged } from "./gen/chat/v1/event_pb.ts";
+export type { ReadMarker, SettingsChanged, Signal, UserSignal } from "./gen/chat/v1/event_pb.ts";
+export { MessageFilter, Order } from "./gen/chat/v1/message_pb.ts";
+export type { Attachment, Message, Reaction, Receipt, Target, UserReactions } from "./gen/chat/v1/message_pb.ts";
+export { MemberRole, NotificationLevel, RoomKind } from "./gen/chat/v1/room_pb.ts";
+export type { Member, NotificationSettings, Room, Rules } from "./gen/chat/v1/room_pb.ts";
