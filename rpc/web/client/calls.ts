@@ -5,9 +5,12 @@ import type { Room } from "./gen/chat/v1/room_pb.ts";
 import { toTarget } from "./mirroredroom.ts";
 
 const pageSize = 500;
-const batchSize = 50; // of BatchGetMessages
+const batchSize = 50; // limit of BatchGetMessages
 
-/** repeat repeats a call until it succeeds or is refused, or until signal aborts. */
+/**
+ * repeat makes a call until it succeeds, however long the cluster is
+ * unavailable. It throws if the cluster refuses the call, or if signal aborts.
+ */
 export async function repeat<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -22,37 +25,59 @@ export async function repeat<T>(signal: AbortSignal, call: () => Promise<T>): Pr
 /** listRooms returns all rooms of the user. */
 export async function listRooms(client: Client): Promise<Room[]> {
   const rooms: Room[] = [];
-  for (let pageToken = ""; ; ) {
+  for (let pageToken = ""; ;) {
     const page = await client.rooms.listRooms({ pageSize, pageToken });
     rooms.push(...page.rooms);
     if (!(pageToken = page.nextPageToken)) return rooms;
   }
 }
 
-/** listThreads returns the threads that the user follows in a room, or in all rooms for an empty ID. */
+/**
+ * listThreads returns the threads that the user follows in a room. If roomId is
+ * empty, it returns the followed threads of all rooms.
+ */
 export async function listThreads(client: Client, roomId: string): Promise<Room[]> {
   const threads: Room[] = [];
-  for (let pageToken = ""; ; ) {
+  for (let pageToken = ""; ;) {
     const page = await client.rooms.listThreads({ roomId, onlyFollowed: true, pageSize, pageToken });
     threads.push(...page.threads);
     if (!(pageToken = page.nextPageToken)) return threads;
   }
 }
 
-/** listMessages returns the newest messages of a range, and whether they include the oldest one that the user can read. */
-export async function listMessages(client: Client, key: string, limit: number, range: { beforeSeq?: bigint; afterSeq?: bigint }) {
+/**
+ * listMessages returns the newest messages in a range of a room or thread, at
+ * most limit of them. In the result, complete is true if the messages include
+ * the oldest message that the user can read.
+ */
+export async function listMessages(
+  client: Client,
+  key: string,
+  limit: number,
+  range: { beforeSeq?: bigint; afterSeq?: bigint },
+) {
   const request = { ...range, target: toTarget(key), pageToken: "" };
   const messages: Message[] = [];
   do {
-    const page = await client.messages.listMessages({ ...request, pageSize: Math.min(pageSize, limit - messages.length) });
+    const page = await client.messages.listMessages({
+      ...request,
+      pageSize: Math.min(pageSize, limit - messages.length),
+    });
     messages.push(...page.messages);
     request.pageToken = page.nextPageToken;
   } while (request.pageToken && messages.length < limit);
   return { messages, complete: !range.afterSeq && !request.pageToken };
 }
 
-/** getMessages returns messages of a room by seq, and undefined for those that the user cannot read. */
-export async function getMessages(client: Client, roomId: string, seqs: bigint[]): Promise<Map<bigint, Message | undefined>> {
+/**
+ * getMessages returns messages of a room by their sequence numbers. The value
+ * is undefined for a message that the user cannot read.
+ */
+export async function getMessages(
+  client: Client,
+  roomId: string,
+  seqs: bigint[],
+): Promise<Map<bigint, Message | undefined>> {
   const found = new Map<bigint, Message | undefined>(seqs.map((seq) => [seq, undefined]));
   for (let i = 0; i < seqs.length; i += batchSize) {
     const { messages } = await client.messages.batchGetMessages({ roomId, seqs: seqs.slice(i, i + batchSize) });

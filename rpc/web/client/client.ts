@@ -2,7 +2,13 @@ import { toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
 import { createClient, type CallOptions, type Client as Service, type Transport } from "@connectrpc/connect";
 import { EndpointList } from "./endpoints.ts";
 import { ChatError, reason } from "./errors.ts";
-import { AccountService, ExportRecordSchema, type Account, type CreateGuestResponse, type LoginResponse } from "./gen/chat/v1/account_pb.ts";
+import {
+  AccountService,
+  ExportRecordSchema,
+  type Account,
+  type CreateGuestResponse,
+  type LoginResponse,
+} from "./gen/chat/v1/account_pb.ts";
 import { ClusterService } from "./gen/chat/v1/cluster_pb.ts";
 import { EventService, type Event, type Signal } from "./gen/chat/v1/event_pb.ts";
 import { MessageService, type Message, type SearchMessagesRequestSchema } from "./gen/chat/v1/message_pb.ts";
@@ -14,74 +20,124 @@ import { maxPresenceUsers, SignalRequest } from "./signals.ts";
 import { subscribe, type SubscriptionOptions } from "./subscription.ts";
 import { FailoverTransport } from "./transport.ts";
 
-/** Options configures a Client. */
+/** Options configures a {@link Client}. */
 export interface Options {
   /**
-   * URLs of the handler on each node, such as "https://node1.example/chat". Relative URLs are possible. Default: the node from
-   * which the page has loaded client.js; with the npm package, "/chat" on the server of the page.
+   * The URL of the HTTP handler on each node, such as
+   * "https://node1.example/chat". A URL can be relative to the page.
+   *
+   * The default is the node from which the page has loaded client.js. With the
+   * npm package, the default is "/chat" on the server of the page.
    */
   endpoints?: string[];
-  /** Token of an earlier login, or of the host program. Without a token, the cookies of the page authenticate calls. */
-  token?: string;
+
   /**
-   * Name of the user whom the cookies authenticate. With it, calls fail with UNAUTHENTICATED if the cookies belong to another
-   * user, and the tabs of the user share one connection for events.
+   * The token of an earlier login, or a token of the host program. Without a
+   * token, the cookies of the page authenticate the calls.
+   */
+  token?: string;
+
+  /**
+   * The name of the user whom the cookies authenticate.
+   *
+   * All tabs share the cookies, so a login in another tab can change the user
+   * of this page. If the name is set, calls then fail with UNAUTHENTICATED. The
+   * name also lets the tabs of the user share one connection for events.
    */
   user?: string;
 }
 
-/** EventOptions configures Client.events. */
+/** EventOptions configures {@link Client.events}. */
 export interface EventOptions {
-  /** Event.cursor of the last event that the program has processed. Without a cursor, only new events follow. */
-  cursor?: string;
-  /** Ends the sequence. */
-  signal?: AbortSignal;
   /**
-   * Called with true when a node has accepted the subscription, and with false when the connection is lost. Until the next
-   * true, no events arrive; they follow later.
+   * The Event.cursor of the last event that the program has processed. The
+   * subscription begins after that event. Without a cursor, the subscription
+   * has only new events.
+   */
+  cursor?: string;
+
+  /** Aborting this signal ends the subscription without an error. */
+  signal?: AbortSignal;
+
+  /**
+   * onLive is called with true when a node has accepted the subscription, and
+   * with false when the connection is lost. No events arrive while the
+   * connection is lost. They follow after the next call with true.
    */
   onLive?: (live: boolean) => void;
+
   /**
-   * Receives short-lived notices: the signals of other members, such as "typing", their read markers, and the presence of the
-   * users of Subscription.watchPresence. Unlike events, signals are lost while there is no connection.
+   * onSignal receives short-lived notices: the signals of other members, such
+   * as "typing", the read markers of other members, and the presence of the
+   * users in {@link Subscription.watchPresence}. Unlike events, signals are
+   * lost while there is no connection.
    */
   onSignal?: (signal: Signal) => void;
-  /** Called at the start of each stream from a node. Signals before it may be lost, so read the markers of members again. */
+
+  /**
+   * onStream is called whenever a node starts a new stream for the
+   * subscription. Signals may have been lost before that, so a program that
+   * shows the read markers of members has to read them again.
+   */
   onStream?: () => void;
 }
 
-/** Subscription is a sequence of events. While a program reads it, the user is online, or away if the page is hidden. */
+/**
+ * Subscription is a sequence of events. While a program reads the sequence, the
+ * presence of the user is online, or away if the page is hidden.
+ */
 export interface Subscription extends AsyncGenerator<Event, void, undefined> {
   /**
-   * watchPresence replaces the users whose presence EventOptions.onSignal receives: first the current one, and then each
-   * change. The same presence may arrive twice. Names are as in Account.name. More than 500 of them cause a RangeError.
+   * watchPresence replaces the set of users whose presence
+   * {@link EventOptions.onSignal} receives. For each user, onSignal first
+   * receives the current presence, and then each change. The same presence may
+   * arrive twice.
+   *
+   * The names are those of Account.name. More than 500 names cause a
+   * RangeError.
    */
   watchPresence(users: Iterable<string>): void;
 }
 
 /**
- * Client calls a chat cluster. It sends each call to one node, and to another one if that node cannot serve it. Calls that
- * change data have an operation ID, so that they take effect once. A call ends after 30 s, or after the option timeoutMs.
+ * Client calls a chat cluster.
  *
- * Errors have a message for people. See reason and retryable for programs. A call that the program aborts rejects with the
- * reason of its AbortSignal.
+ * It sends each call to one node, and repeats the call at another node if the
+ * first node cannot serve it. Each call that changes data has an operation ID,
+ * so a repeated call takes effect only once. The client gives up after 30
+ * seconds, or after the call option timeoutMs.
+ *
+ * The message of an error is meant for users. Programs use {@link reason} and
+ * {@link retryable}. A call that the program aborts rejects with the reason of
+ * its AbortSignal.
  */
 export class Client {
-  /** Accounts and sessions. */
+  /** The methods for accounts and sessions. */
   readonly accounts: Service<typeof AccountService>;
-  /** Rooms and their members. */
+
+  /** The methods for rooms and their members. */
   readonly rooms: Service<typeof RoomService>;
-  /** Messages, reactions and read markers. */
+
+  /** The methods for messages, reactions and read markers. */
   readonly messages: Service<typeof MessageService>;
-  /** State and settings of the cluster. */
+
+  /** The methods for the status and the settings of the cluster. */
   readonly cluster: Service<typeof ClusterService>;
-  /** sendSignal sends a short-lived notice, such as "typing", to the other members of a room. See EventOptions.onSignal. */
+
+  /**
+   * sendSignal sends a short-lived notice, such as "typing", to the other
+   * members of a room. They receive it in {@link EventOptions.onSignal}.
+   */
   readonly sendSignal: Service<typeof EventService>["sendSignal"];
 
   #session = new Session();
   #transport: FailoverTransport;
   #endpoints: string[];
 
+  /**
+   * The constructor opens no connection. It throws a TypeError if
+   * {@link Options.endpoints} is empty, or has an invalid URL.
+   */
   constructor(o: Options = {}) {
     this.#endpoints = (o.endpoints ?? ["/chat"]).map(toAbsoluteURL);
     if (!this.#endpoints.length) throw new TypeError("endpoints is empty; it needs the URL of at least one node");
@@ -95,12 +151,17 @@ export class Client {
     this.sendSignal = createClient(EventService, this.#transport).sendSignal;
   }
 
-  /** Token of the session, or "" without one. Keep it secret. */
+  /**
+   * The token of the session, or "" if there is none. Keep the token secret.
+   */
   get token(): string {
     return this.#session.token;
   }
 
-  /** Transport of all calls, which adds the token and operation IDs, and selects the node. createAdminClient uses it. */
+  /**
+   * The transport of all calls. It selects the node, and adds the token and the
+   * operation ID. createAdminClient builds its client on this transport.
+   */
   get transport(): Transport {
     return this.#transport;
   }
@@ -111,8 +172,12 @@ export class Client {
   }
 
   /**
-   * loginAsGuest creates an account with a random name, and starts its only session. The account has no password, so it is lost
-   * with the token. Without Settings.guestsAllowed, the call fails with the reason REGISTRATION_CLOSED.
+   * loginAsGuest creates an account with a random name, and starts the only
+   * session of that account. A guest has no password, so whoever loses the
+   * token loses the account.
+   *
+   * The call fails with the reason REGISTRATION_CLOSED unless
+   * Settings.guestsAllowed is true.
    */
   async loginAsGuest(displayName = ""): Promise<Account> {
     return this.#startSession(await this.accounts.createGuest({ displayName }));
@@ -124,22 +189,31 @@ export class Client {
     return account!;
   }
 
-  /** logout ends the session on all nodes, and in all tabs that use it. It succeeds if the session has already ended. */
+  /**
+   * logout ends the session on all nodes, and in all tabs that use the session.
+   * It also succeeds if the session has already ended.
+   */
   async logout(): Promise<void> {
     try {
       await this.accounts.logout({});
     } catch (err) {
-      const cause = err instanceof ChatError ? err.cause : undefined; // an earlier attempt of this call has ended the session
+      // If an earlier attempt of this call has ended the session, the error is
+      // UNKNOWN_OUTCOME, and its cause is UNAUTHENTICATED.
+      const cause = err instanceof ChatError ? err.cause : undefined;
       if (reason(err) !== "UNAUTHENTICATED" && reason(cause) !== "UNAUTHENTICATED") throw err;
     }
     this.#session.token = "";
   }
 
   /**
-   * search yields the results of MessageService.SearchMessages, newest first. It reads one page at a time while the program
-   * iterates. The option timeoutMs applies to each page.
+   * search yields the results of MessageService.SearchMessages, newest first.
+   * It reads one page at a time while the program iterates. The call option
+   * timeoutMs applies to each page.
    */
-  async *search(query: MessageInitShape<typeof SearchMessagesRequestSchema>, o?: CallOptions): AsyncGenerator<Message, void> {
+  async *search(
+    query: MessageInitShape<typeof SearchMessagesRequestSchema>,
+    o?: CallOptions,
+  ): AsyncGenerator<Message, void> {
     const request = { ...query };
     do {
       const page = await this.messages.searchMessages(request, o);
@@ -148,10 +222,14 @@ export class Client {
     } while (request.pageToken);
   }
 
-  /** export returns the data of the user, with one ExportRecord in JSON on each line. The option timeoutMs applies to each page. */
+  /**
+   * export returns the data of the user as a file with one ExportRecord in JSON
+   * on each line. It reads the data in pages, and the call option timeoutMs
+   * applies to each page.
+   */
   async export(o?: CallOptions): Promise<Blob> {
     const parts: Blob[] = [];
-    for (let pageToken = ""; ; ) {
+    for (let pageToken = ""; ;) {
       const page = await this.accounts.exportAccount({ pageToken }, o);
       parts.push(new Blob(page.records.map((record) => `${toJsonString(ExportRecordSchema, record)}\n`)));
       if (!(pageToken = page.nextPageToken)) return new Blob(parts, { type: "application/jsonl" });
@@ -159,20 +237,29 @@ export class Client {
   }
 
   /**
-   * newOperationId returns an ID for one operation. A program that stores the ID with its request can repeat the request for
-   * 24 hours, also after a reload of the page, and it takes effect once.
+   * newOperationId returns an ID for one operation.
+   *
+   * The client gives each call a new ID, so a request that the program itself
+   * repeats would take effect twice. To prevent that, put an ID into the
+   * request and store the request. The program can then repeat the request for
+   * 24 hours, also after a reload of the page.
    */
   newOperationId(): string {
     return createOperationId(this.#session.time);
   }
 
   /**
-   * events yields the events of the session in order, each once. If the connection or the node fails, it continues on another
-   * node at the same position. A later login does not change it. It throws an error when the session ends.
+   * events yields the events of the session in order, and each event once. If
+   * the connection or the node fails, the subscription continues on another
+   * node at the same position.
+   *
+   * The subscription keeps the session that the client has at the time of this
+   * call, even after a later login. It throws an error when that session ends.
    */
   events(o: EventOptions = {}): Subscription {
     const request = new SignalRequest((signals, isNewStream) =>
-      // An exception of the program must not end the stream, which other tabs may share.
+      // Other tabs may share the stream, so an exception in a callback of the
+      // program must not end it. The callbacks therefore run in a microtask.
       queueMicrotask(() => {
         if (isNewStream) o.onStream?.();
         for (const signal of signals) if (request.includes(signal)) o.onSignal?.(signal);
@@ -192,10 +279,17 @@ export class Client {
       live = now;
     };
     const open = (options: SubscriptionOptions) => subscribe(this.#transport, token, options);
-    const options = { cursor: o.cursor, signal: o.signal ?? new AbortController().signal, request, onLost: () => setLive(false) };
+    const options = {
+      cursor: o.cursor,
+      signal: o.signal ?? new AbortController().signal,
+      request,
+      onLost: () => setLive(false),
+    };
     let frames;
     if (canShare() && (token || this.#session.user)) {
-      // The number changes with the protocol between the tabs, because an open tab may run an earlier version.
+      // An open tab may run another version of this client. The number in the
+      // name keeps such tabs apart: raise it when the protocol between the tabs
+      // changes.
       const name = JSON.stringify(["chat", 2, token || this.#session.user, ...this.#endpoints.toSorted()]);
       const stream = new SharedStream(name, open, options, (frame) => this.#session.updateFromFrame(frame));
       frames = subscribeShared(stream, open, options);
@@ -206,7 +300,8 @@ export class Client {
     try {
       for await (const frame of frames) {
         setLive(true);
-        for (const event of frame.events) if (event.kind.case) yield event; // newer nodes may have other kinds
+        // A newer node may send kinds of events that this client does not know.
+        for (const event of frame.events) if (event.kind.case) yield event;
       }
     } finally {
       globalThis.document?.removeEventListener("visibilitychange", updateAway);
@@ -215,13 +310,16 @@ export class Client {
 }
 
 function toPresenceUsers(users: Iterable<string>): string[] {
-  const names = [...new Set(users)].filter((name) => name.length <= 64); // no account has a longer one
-  if (names.length > maxPresenceUsers) throw new RangeError(`cannot watch ${names.length} users; the limit is ${maxPresenceUsers}`);
+  // No account has a name of more than 64 characters.
+  const names = [...new Set(users)].filter((name) => name.length <= 64);
+  if (names.length > maxPresenceUsers)
+    throw new RangeError(`cannot watch ${names.length} users; the limit is ${maxPresenceUsers}`);
   return names.sort();
 }
 
 function toAbsoluteURL(url: string): string {
-  const base = globalThis.location?.href; // Node.js has none
-  if (!URL.canParse(url, base)) throw new TypeError(`endpoint "${url}" is not a URL such as "https://node1.example/chat"`);
+  const base = globalThis.location?.href; // Node.js has no location
+  if (!URL.canParse(url, base))
+    throw new TypeError(`endpoint "${url}" is not a URL such as "https://node1.example/chat"`);
   return new URL(url, base).href.replace(/\/$/, "");
 }

@@ -1,10 +1,14 @@
-// A cursor has the form CLUSTER.INDEX.NUMBER: the index of a log entry, and the number of an event in it.
+// A cursor has the form CLUSTER.INDEX.NUMBER. INDEX is the index of a log
+// entry, and NUMBER is the position of an event in that entry.
 const parse = (cursor: string) => cursor.split(".").slice(-2).map(Number);
 
 /** indexOf returns the log index of a cursor. */
 export const indexOf = (cursor: string): number => parse(cursor)[0];
 
-/** isAfter reports whether cursor a is after cursor b of the same cluster. Every cursor is after "". */
+/**
+ * isAfter reports whether cursor a is after cursor b. Both must be from the
+ * same cluster. Every other cursor is after the empty cursor.
+ */
 export function isAfter(a: string, b: string): boolean {
   if (!b) return !!a;
   const [indexA, numberA] = parse(a);

@@ -1,11 +1,14 @@
 /**
- * Client of a chat cluster.
+ * This module is the client of a chat cluster, for web pages and for Node.js.
+ * {@link Client} makes calls and receives events. {@link Mirror} builds on it,
+ * and keeps a local copy of rooms and messages for a user interface.
  *
  *     const chat = new Client();
  *     await chat.login("alice", password);
  *     await chat.messages.send({ target: toUser("bob"), text: "hello" });
  *     for await (const { kind } of chat.events()) {
- *       if (kind.case === "message") console.log(kind.value.sender, kind.value.text);
+ *       if (kind.case !== "message") continue;
+ *       console.log(kind.value.sender, kind.value.text);
  *     }
  *
  * @module
@@ -18,9 +21,23 @@ export type { Draft } from "./outbox.ts";
 export { toRoom, toThread, toUser } from "./target.ts";
 
 export { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
-export { AccountKind, PresenceState, type Account, type Presence, type Privacy, type Session } from "./gen/chat/v1/account_pb.ts";
+export {
+  AccountKind,
+  PresenceState,
+  type Account,
+  type Presence,
+  type Privacy,
+  type Session,
+} from "./gen/chat/v1/account_pb.ts";
 export { Role, type GetStatusResponse, type Server, type Settings } from "./gen/chat/v1/cluster_pb.ts";
-export type { Event, MemberChanged, MessageChanged, MessagesHidden, MarkerMoved, RoomChanged } from "./gen/chat/v1/event_pb.ts";
+export type {
+  Event,
+  MemberChanged,
+  MessageChanged,
+  MessagesHidden,
+  MarkerMoved,
+  RoomChanged,
+} from "./gen/chat/v1/event_pb.ts";
 export type { ReadMarker, SettingsChanged, Signal, UserSignal } from "./gen/chat/v1/event_pb.ts";
 export { MessageFilter, Order } from "./gen/chat/v1/message_pb.ts";
 export type { Attachment, Message, Reaction, Receipt, Target, UserReactions } from "./gen/chat/v1/message_pb.ts";

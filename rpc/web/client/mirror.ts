@@ -7,7 +7,16 @@ import type { Event, Signal } from "./gen/chat/v1/event_pb.ts";
 import type { Message } from "./gen/chat/v1/message_pb.ts";
 import { MemberRole, NotificationSettingsSchema, type NotificationSettings } from "./gen/chat/v1/room_pb.ts";
 import {
-  canRead, hasSameAccess, insertMessages, isFollowed, parseThreadKey, roomKey, threadKey, withMarker, withMessage, type MirroredRoom,
+  canRead,
+  hasSameAccess,
+  insertMessages,
+  isFollowed,
+  parseThreadKey,
+  roomKey,
+  threadKey,
+  withMarker,
+  withMessage,
+  type MirroredRoom,
   type OutgoingMessage,
 } from "./mirroredroom.ts";
 import { Outbox, type Draft } from "./outbox.ts";
@@ -15,40 +24,78 @@ import { ProfileCache } from "./profiles.ts";
 import { RoomStore } from "./roomstore.ts";
 import { TypingTracker } from "./typing.ts";
 
-const maxSignalMembers = 100; // larger rooms have no signals
-const maxNewMessages = 500; // that a room may receive before the mirror drops messages that the reader has loaded
-const reloadDelay = 50; // ms; one call then covers several changes of a room
-const markerDelay = 1000; // ms; each marker is a write on all nodes
+/** Rooms with more members than this have no signals. */
+const maxSignalMembers = 100;
 
+/**
+ * The number of new messages that a room may receive before the mirror drops
+ * older messages that the reader has loaded.
+ */
+const maxNewMessages = 500;
+
+/**
+ * The milliseconds for which the mirror waits before it reads a room again, so
+ * that one call covers several changes.
+ */
+const reloadDelay = 50;
+
+/**
+ * The milliseconds for which the mirror waits before it sends a read marker,
+ * because each marker is a write on all nodes.
+ */
+const markerDelay = 1000;
+
+/** MirrorOptions configures a {@link Mirror}. */
 export interface MirrorOptions {
-  /** Name of this user, as in Account.name. */
+  /** The name of the user who is logged in, as in Account.name. */
   user: string;
-  /** Number of messages that the mirror holds of a room that nobody has opened, and that loadEarlier reads. Default: 50. */
+
+  /**
+   * The number of messages that the mirror keeps of a room that nobody has
+   * opened. It is also the number of messages that {@link Mirror.loadEarlier}
+   * reads. The default is 50.
+   */
   recent?: number;
-  /** Holds unsent messages, so that they are sent after a reload of the page. Use sessionStorage, because tabs share localStorage. */
+
+  /**
+   * The place where the mirror stores unsent messages, so that it can send them
+   * after a reload of the page. Without a storage, a reload loses them. Use
+   * sessionStorage, because the tabs would overwrite each other's messages in
+   * localStorage.
+   */
   storage?: Pick<Storage, "getItem" | "setItem">;
 }
 
 /**
- * Mirror is a local copy of the rooms and threads of a user and of their newest messages. The events and signals of the session
- * keep it current.
+ * Mirror is a local copy of a user's rooms and threads, and of their newest
+ * messages. The events and signals of the session keep the copy current.
  *
  *     const mirror = new Mirror(chat, { user: "alice" });
  *     mirror.subscribe(() => draw(mirror.rooms));
  *
- * The objects that it returns are replaced and never modified, as React and other frameworks expect:
+ * The mirror never modifies an object that it has returned. It replaces the
+ * object, as React and other frameworks expect:
  *
  *     const rooms = useSyncExternalStore(mirror.subscribe, () => mirror.rooms);
  *
- * Changes that the program makes with the client, such as an edit, appear in the copy through their events. The name of a deleted
- * account remains until the mirror reads the room and its messages again.
+ * If the program changes something with the client, such as the text of a
+ * message, the change appears in the copy through its event. The name of a
+ * deleted account remains in the copy until the mirror reads the room and its
+ * messages again.
  */
 export class Mirror {
   readonly user: string;
-  /** loading: until the rooms are known. lost: no node has the subscription at the moment. ended: see error. */
+
+  /**
+   * The state is "loading" until the rooms are known, and then "live". It is
+   * "lost" while no node serves the subscription, and "ended" after the mirror
+   * has stopped with an {@link error}.
+   */
   state: "loading" | "live" | "lost" | "ended" = "loading";
+
   /** The reason why the mirror has ended, such as the end of the session. */
   error?: unknown;
+
   /** The names of the users whom this user blocks, sorted. */
   blocked: readonly string[] = [];
 
@@ -61,13 +108,26 @@ export class Mirror {
   #store: RoomStore;
   #typing: TypingTracker;
   #profiles: ProfileCache;
-  #account?: Account; // of this user
+  #account?: Account; // of the mirror's own user
   #presences = new Map<string, Presence | undefined>();
-  #loading?: Promise<void>; // of the first state
-  #lastTask: Promise<unknown> = Promise.resolve(); // the last of the tasks that run one after the other, see #exclusive
-  #stale = new Map<string, boolean>(); // rooms to read again; the value says whether to read their messages, too
-  #earlier = new Map<string, Promise<void>>(); // running calls of loadEarlier
+  #loading?: Promise<void>; // the first call of #loadAll
 
+  /** The last task in the queue of #exclusive. */
+  #lastTask: Promise<unknown> = Promise.resolve();
+
+  /**
+   * The rooms that have to be read again. The value says whether to read their
+   * messages, too.
+   */
+  #stale = new Map<string, boolean>();
+
+  /** The running calls of loadEarlier, by key. */
+  #earlier = new Map<string, Promise<void>>();
+
+  /**
+   * The constructor subscribes to the events of the client's session, and
+   * starts to load the rooms. Call {@link close} to end the subscription.
+   */
   constructor(client: Client, o: MirrorOptions) {
     const { signal } = this.#closed;
     this.#client = client;
@@ -87,45 +147,67 @@ export class Mirror {
   }
 
   /**
-   * subscribe calls a function after each change, and returns a function that ends this. The argument is the event that
-   * caused the change, if there is one.
+   * subscribe calls the listener after each change of the copy. The argument of
+   * the listener is the event that caused the change, if there is one. The
+   * result of subscribe is a function that removes the listener.
    */
   readonly subscribe = (listener: (event?: Event) => void): (() => void) => {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   };
 
-  /** The rooms of the user, and those to which the user is invited. The room with the newest message is first. */
+  /**
+   * The rooms of the user, including the rooms to which the user is invited.
+   * The room with the newest message is first.
+   */
   get rooms(): readonly MirroredRoom[] {
     return this.#store.rooms;
   }
 
-  /** The threads that the user follows. The thread with the newest message is first. */
+  /**
+   * The threads that the user follows. The thread with the newest message is
+   * first.
+   */
   get threads(): readonly MirroredRoom[] {
     return this.#store.threads;
   }
 
-  /** get returns a room or a thread by MirroredRoom.key or by Room.id. */
+  /**
+   * get returns a room or a thread by its {@link MirroredRoom.key} or its
+   * Room.id. It returns undefined if the mirror has no such room.
+   */
   get(key: string): MirroredRoom | undefined {
     return this.#store.get(key);
   }
 
   /**
-   * profile returns the account of a user, or undefined until it is loaded. Call it whenever the program draws the user: the
-   * mirror then reads accounts that are missing or older than five minutes. The own account is current, and has the privacy settings.
+   * profile returns the account of a user, or undefined until the account is
+   * loaded.
    *
-   * Users choose displayName and avatarUri freely. Always show the name, too, and load no pictures from foreign servers.
+   * There are no events for the profiles of other users. So call profile
+   * whenever the program draws a user: the mirror then reads the accounts that
+   * are missing or older than five minutes. The account of the mirror's own
+   * user is always current, and includes the privacy settings.
+   *
+   * Users choose displayName and avatarUri freely. Always show the unique name,
+   * too, and load no pictures from foreign servers.
    */
   profile(user: string): Account | undefined {
     return user === this.user ? this.#account : this.#profiles.get(user);
   }
 
-  /** presence returns the last known presence of one of the users of watchPresence. */
+  /**
+   * presence returns the last known presence of a user. It returns undefined
+   * unless the user is in {@link watchPresence}, and a presence has arrived.
+   */
   presence(user: string): Presence | undefined {
     return this.#presences.get(user);
   }
 
-  /** watchPresence replaces the users whose presence the mirror holds, see Subscription.watchPresence. */
+  /**
+   * watchPresence replaces the set of users whose presence the mirror holds.
+   * {@link Subscription.watchPresence} describes the limits.
+   */
   watchPresence(users: Iterable<string>) {
     const presences = new Map([...users].map((user) => [user, this.presence(user)]));
     this.#events.watchPresence(presences.keys());
@@ -133,11 +215,16 @@ export class Mirror {
   }
 
   /**
-   * watch tells the mirror that the program shows a room or a thread, and returns a function that ends this. A room then has
-   * readMarkers. A thread is then in the mirror also if the user does not follow it, or if it has no replies yet.
+   * watch tells the mirror that the program shows a room or a thread. Call the
+   * returned function when the program stops showing it.
    *
-   * A thread that the user does not follow has no events. The mirror reads it again when a reply is added or deleted. Edits and
-   * reactions appear only then, or after refresh.
+   * A watched room has {@link MirroredRoom.readMarkers}. A watched thread is in
+   * the mirror even if the user does not follow it, or if it has no replies
+   * yet.
+   *
+   * The user receives no events from a thread without following it. The mirror
+   * reads such a thread again when a reply is added or deleted. Edits and
+   * reactions in the thread appear only then, or after {@link refresh}.
    */
   watch(key: string): () => void {
     key = this.#store.toKey(key);
@@ -153,7 +240,11 @@ export class Mirror {
     };
   }
 
-  /** refresh reads a thread again if the user does not follow it. Call it after the program has changed one of its messages. */
+  /**
+   * refresh reads a thread again if the user does not follow it. Such a thread
+   * has no events, so call refresh after the program has changed one of the
+   * thread's messages.
+   */
   refresh(key: string) {
     const r = this.get(key);
     if (r && !isFollowed(r.room)) this.#reload(r.key, true);
@@ -165,8 +256,10 @@ export class Mirror {
   }
 
   /**
-   * loadEarlier reads the next older messages of a room, or all messages from a sequence number on. Call it when the
-   * reader opens a room or scrolls up. It fails if the cluster cannot be reached for 30 s.
+   * loadEarlier reads the next older messages of a room. If from is set, it
+   * reads all messages from that sequence number on. Call loadEarlier when the
+   * reader opens a room or scrolls up. It fails if the cluster cannot be
+   * reached for 30 seconds.
    */
   loadEarlier(key: string, from?: bigint): Promise<void> {
     key = this.#store.toKey(key);
@@ -177,7 +270,11 @@ export class Mirror {
     return load;
   }
 
-  /** markRead moves the read marker of the user to the last message of a room. */
+  /**
+   * markRead moves the read marker of the user to the last message of a room.
+   * The copy changes at once, and the cluster receives the marker about a
+   * second later.
+   */
   markRead(key: string) {
     const room = this.get(key)?.room;
     if (!room || room.readSeq >= room.lastSeq) return;
@@ -187,13 +284,16 @@ export class Mirror {
   }
 
   /**
-   * updateSettings changes some notification settings of a room, and keeps the others. The user stops following a thread with
-   * the level NONE, and follows it with any other level. Errors: see RoomService.UpdateNotificationSettings.
+   * updateSettings changes some notification settings of a room, and keeps the
+   * other settings. In a thread, the level NONE makes the user stop following
+   * the thread, and any other level makes the user follow it. The errors are
+   * those of RoomService.UpdateNotificationSettings.
    */
   updateSettings(key: string, change: Partial<NotificationSettings>): Promise<void> {
     return this.#exclusive(async () => {
       const { id: roomId, notificationSettings: old } = this.#require(key).room;
-      if (change.markedUnread) await this.#sendMarker(roomId); // a later marker would clear the mark
+      // A read marker clears the mark, so a pending marker has to go first.
+      if (change.markedUnread) await this.#sendMarker(roomId);
       const notificationSettings = { ...create(NotificationSettingsSchema, old), ...change };
       const { room } = await this.#client.rooms.updateNotificationSettings({ roomId, notificationSettings });
       this.#store.setRoom(room!, false);
@@ -201,27 +301,33 @@ export class Mirror {
     });
   }
 
-  /** sendTyping tells the other members that the user is writing. Call it for each input: it sends one signal in 3 seconds. */
+  /**
+   * sendTyping tells the other members that the user is typing. Call it for
+   * each input, because it sends at most one signal in 3 seconds. It does
+   * nothing in a room of more than 100 members.
+   */
   sendTyping(key: string) {
     const room = this.get(key)?.room;
     if (room?.id && room.members <= maxSignalMembers) this.#typing.sendSignal(room.id);
   }
 
   /**
-   * send adds a message to a room. It is in MirroredRoom.outgoing at once, and is repeated under one operation ID until
-   * the cluster accepts or refuses it. It throws an error if the mirror does not have the room.
+   * send sends a message to a room or a thread. The message appears in
+   * {@link MirroredRoom.outgoing} at once. The mirror repeats it under one
+   * operation ID until the cluster accepts or refuses it. send throws an error
+   * if the mirror does not have the room.
    */
   send(key: string, draft: Draft) {
     this.#typing.cancelSignal();
     this.#outbox.send(this.#require(key).key, draft);
   }
 
-  /** resend sends a refused message again. */
+  /** resend sends a refused message again, with a new operation ID. */
   resend(m: OutgoingMessage) {
     this.#outbox.resend(m);
   }
 
-  /** discard removes a refused message. */
+  /** discard removes a refused message from {@link MirroredRoom.outgoing}. */
   discard(m: OutgoingMessage) {
     this.#outbox.discard(m);
   }
@@ -240,9 +346,14 @@ export class Mirror {
   }
 
   /**
-   * #exclusive runs a task after the previous one. Events are such tasks, too. So a task that reads from the cluster gets a
-   * state that includes all earlier events, and later events change this state. An event that is applied twice is
-   * harmless, because it has the current state of its object.
+   * #exclusive runs a task after the previous task has ended.
+   *
+   * An answer of the cluster could overwrite the effect of a newer event. To
+   * prevent that, both reading from the cluster and applying an event are
+   * tasks. A read thus gets a state that includes all earlier events, and later
+   * events change that state. Applying an event whose effect the state already
+   * includes is harmless, because an event carries the current state of its
+   * object.
    */
   #exclusive<T>(task: () => T | Promise<T>): Promise<T> {
     const result = this.#lastTask.then(task);
@@ -251,7 +362,8 @@ export class Mirror {
   }
 
   #setLive(live: boolean) {
-    // The rooms are read after the subscription has started, so that no change is missing.
+    // The rooms are read after the subscription has started, so that no change
+    // is missing.
     if (live) this.#loading ??= this.#exclusive(() => this.#loadAll()).catch((err) => this.#end(err));
     if (this.state !== "loading") this.#setState(live ? "live" : "lost");
   }
@@ -275,7 +387,10 @@ export class Mirror {
 
   // Events and signals
 
-  /** #apply changes the copy according to an event. If the event does not contain enough for that, the room is read again. */
+  /**
+   * #apply changes the copy according to an event. If the event does not
+   * contain enough data for that, the mirror reads the room again.
+   */
   #apply({ kind }: Event) {
     switch (kind.case) {
       case "message":
@@ -295,25 +410,31 @@ export class Mirror {
         else if (room && seq > room.readSeq) this.#reload(roomId);
         return;
       }
-      case "roomChanged": // without the fields that belong to this user
+      case "roomChanged":
+        // The event lacks the fields that belong to this user.
         return this.#reload(kind.value.room!.id);
       case "memberChanged": {
         const { roomId, member } = kind.value;
-        // The user may have left the room and joined it again, and never receives the events between. With another role than
-        // MEMBER, that is rare, so the old messages remain until the new ones are read.
+        // The user may have left the room and joined it again. The events
+        // between never arrive, so the old messages may be stale. A user who
+        // joins has the role MEMBER. With another role that case is rare, so
+        // the old messages remain until the new messages are read.
         const isOwn = member!.name === this.user;
         if (isOwn && member!.role === MemberRole.MEMBER) this.#store.update(roomId, { messages: [], complete: false });
-        return this.#reload(roomId, isOwn); // also for the number of members
+        // The number of members may have changed, too.
+        return this.#reload(roomId, isOwn);
       }
       case "settingsChanged": {
         const { roomId, notificationSettings } = kind.value;
         const room = this.get(roomId)?.room;
-        if (!room || room.threadRoot) return this.#reload(roomId, true); // a new follower has missed events
+        // A user who begins to follow a thread has missed its events.
+        if (!room || room.threadRoot) return this.#reload(roomId, true);
         return this.#store.update(roomId, { room: { ...room, notificationSettings } });
       }
       case "accountChanged":
         this.#account = kind.value;
-        return this.#loadReadMarkers(this.#store.watched); // the privacy settings may hide them
+        // New privacy settings may hide or show the read markers.
+        return this.#loadReadMarkers(this.#store.watched);
       case "blocksChanged":
         return this.#loadAll();
     }
@@ -340,10 +461,16 @@ export class Mirror {
     const all = insertMessages(r.messages, [m]);
     const messages = all.slice(-(this.#store.limits.get(key) ?? this.#recent));
     const complete = r.complete && messages.length === all.length;
-    this.#store.update(key, { room: withMessage(r.room, m, this.user), outgoing: this.#outbox.get(key), messages, complete });
+    this.#store.update(key, {
+      room: withMessage(r.room, m, this.user),
+      outgoing: this.#outbox.get(key),
+      messages,
+      complete,
+    });
     this.#typing.removeUser(m.roomId, m.sender);
     this.#moveReadMarker(key, m.sender, m.seq);
-    if (m.replyTo) void this.#exclusive(() => this.#loadQuoted(key)).catch(() => {}); // shown without the quoted text
+    // If the call fails, the reply is shown without the quoted text.
+    if (m.replyTo) void this.#exclusive(() => this.#loadQuoted(key)).catch(() => {});
   }
 
   #replaceMessage(m: Message, reactions?: { user: string; keys: string[] }) {
@@ -369,7 +496,11 @@ export class Mirror {
     if (seq > (markers?.get(user) ?? seq)) this.#publish(key, { readMarkers: new Map(markers).set(user, seq) });
   }
 
-  /** #updateOutgoing copies the messages of the outbox. It adds one that the cluster has accepted, unless its event was first. */
+  /**
+   * #updateOutgoing copies the outgoing messages of a room from the outbox.
+   * sent is a message that the cluster has accepted. It is added to the room
+   * unless its event has arrived first.
+   */
   #updateOutgoing(key: string, sent?: Message) {
     const r = this.get(key);
     if (!r) return this.#reload(key);
@@ -382,7 +513,10 @@ export class Mirror {
 
   // Calls
 
-  /** #loadAll reads the whole state: at the start, and after a change of the blocks, which affects all rooms. */
+  /**
+   * #loadAll reads the whole state. The mirror needs that at the start, and
+   * after a change of the blocked users, which affects all rooms.
+   */
   async #loadAll() {
     const { accounts } = this.#client;
     const [rooms, threads, own, blocked] = await Promise.all([
@@ -399,21 +533,24 @@ export class Mirror {
       this.#setState("live");
       this.#outbox.restore();
     }
-    // The roots follow after the messages that the program loads first.
+    // The roots of the threads can wait. The delay lets the program load the
+    // messages that it shows first.
     const parents = new Set(threads?.map((t) => t.threadRoot!.roomId));
     setTimeout(async () => {
       for (const id of parents) await this.#exclusive(() => this.#loadRoots(id, this.#store.selectThreads(id)));
     }, reloadDelay);
   }
 
-  /** #reload reads a room again, soon. */
+  /** #reload schedules a new read of a room after reloadDelay. */
   #reload(key: string, withMessages = false) {
-    if (!this.#stale.size) setTimeout(() => this.#exclusive(() => this.#reloadAll()).catch((err) => this.#end(err)), reloadDelay);
+    if (!this.#stale.size)
+      setTimeout(() => this.#exclusive(() => this.#reloadAll()).catch((err) => this.#end(err)), reloadDelay);
     this.#stale.set(key, withMessages || !!this.#stale.get(key));
   }
 
   async #reloadAll() {
-    const stale = new Map<string, boolean>(); // #stale may have a thread under its key and under its ID
+    // #stale may have a thread twice, under its key and under its ID.
+    const stale = new Map<string, boolean>();
     for (const [keyOrId, withMessages] of this.#stale) {
       const key = this.#store.toKey(keyOrId);
       stale.set(key, withMessages || !!stale.get(key));
@@ -421,7 +558,9 @@ export class Mirror {
     this.#stale.clear();
     for (const [key, withMessages] of stale) {
       try {
-        await this.#repeat(() => (parseThreadKey(key) ? this.#loadThread(key, withMessages) : this.#loadRoom(key, withMessages)));
+        await this.#repeat(() =>
+          parseThreadKey(key) ? this.#loadThread(key, withMessages) : this.#loadRoom(key, withMessages),
+        );
       } catch (err) {
         if (!["NO_SUCH_ROOM", "NOT_MEMBER", "NO_SUCH_MESSAGE"].includes(reason(err))) throw err;
         this.#store.remove(this.#store.toKey(key));
@@ -453,11 +592,15 @@ export class Mirror {
       return;
     }
     this.#loadReadMarkers([key]);
-    // There are no events for the threads that the user gains or loses together with a room or its history.
-    if (withMessages || !old || !hasSameAccess(old.room, room) || old.room.firstSeq !== room.firstSeq) await this.#loadThreads(roomId);
+    // The user gains or loses threads together with a room or its history. No
+    // events report that, so the threads are read again.
+    if (withMessages || !old || !hasSameAccess(old.room, room) || old.room.firstSeq !== room.firstSeq)
+      await this.#loadThreads(roomId);
   }
 
-  /** #loadThreads reads the threads that the user follows or watches in a room. */
+  /**
+   * #loadThreads reads the threads that the user follows or watches in a room.
+   */
   async #loadThreads(roomId: string) {
     const followed = (await this.#repeatOptional(() => listThreads(this.#client, roomId))) ?? [];
     for (const thread of followed) this.#store.setRoom(thread, true);
@@ -467,7 +610,7 @@ export class Mirror {
     await this.#loadRoots(roomId, this.#store.selectThreads(roomId));
   }
 
-  /** #loadRoots reads the messages of a room to which threads belong. */
+  /** #loadRoots reads the root messages of some threads of a room. */
   async #loadRoots(roomId: string, threads: MirroredRoom[]) {
     const seqs = threads.map((r) => r.room.threadRoot!.seq);
     for (const [seq, root] of (await this.#repeatOptional(() => getMessages(this.#client, roomId, seqs))) ?? []) {
@@ -477,14 +620,23 @@ export class Mirror {
     this.#notify();
   }
 
-  /** #reloadMessages replaces the messages of a room in one step, so that its reader keeps the position. */
+  /**
+   * #reloadMessages reads the messages of a room again. It replaces them in one
+   * step, so that the reader keeps the scroll position.
+   */
   async #reloadMessages(key: string) {
     const { room, messages: old } = this.#require(key);
     const limit = Math.min(Number(room.lastSeq - (old[0]?.seq ?? room.lastSeq)) + 1, this.#store.limits.get(key) ?? 0);
     const { messages, complete } = await listMessages(this.#client, key, Math.max(limit, this.#recent), {});
     for (const m of messages) if (m.seq > (old.at(-1)?.seq ?? 0n)) this.#outbox.removeArrived(key, m);
-    const sent = this.get(key)?.messages.filter((m) => !old.includes(m)) ?? []; // during the call
-    this.#store.update(key, { messages: insertMessages(sent, messages), complete, quoted: new Map(), outgoing: this.#outbox.get(key) });
+    // These messages were sent during the call.
+    const sent = this.get(key)?.messages.filter((m) => !old.includes(m)) ?? [];
+    this.#store.update(key, {
+      messages: insertMessages(sent, messages),
+      complete,
+      quoted: new Map(),
+      outgoing: this.#outbox.get(key),
+    });
     await this.#loadQuoted(key);
   }
 
@@ -494,7 +646,8 @@ export class Mirror {
     if (!r || r.complete || (from && r.messages.length && r.messages[0].seq <= from)) return;
     const range = { beforeSeq: r.messages[0]?.seq, afterSeq: from ? from - 1n : 0n };
     const loaded = await listMessages(this.#client, key, from ? Infinity : this.#recent, range);
-    const now = this.get(key)?.messages ?? []; // may have a message that was sent meanwhile
+    // The room may have gained a sent message during the call.
+    const now = this.get(key)?.messages ?? [];
     if (r.messages.length && !now.length) return; // the thread was removed
     const messages = insertMessages(now, loaded.messages);
     this.#store.limits.set(key, messages.length + maxNewMessages);
@@ -503,7 +656,10 @@ export class Mirror {
     this.#notify();
   }
 
-  /** #loadQuoted reads the messages to which messages of a room reply. */
+  /**
+   * #loadQuoted reads the older messages to which the loaded messages of a room
+   * reply.
+   */
   async #loadQuoted(key: string) {
     const r = this.get(key);
     if (!r) return;
@@ -514,7 +670,11 @@ export class Mirror {
     this.#publish(key, { quoted: new Map([...r.quoted, ...found]) });
   }
 
-  /** #loadReadMarkers reads the markers of the other members of watched rooms, after the messages that the program loads now. */
+  /**
+   * #loadReadMarkers reads the read markers of the other members of watched
+   * rooms. It waits for reloadDelay, so that the program can load the messages
+   * first.
+   */
   #loadReadMarkers(keys: string[]) {
     const load = async (roomId: string) => {
       const room = this.get(roomId)?.room;
@@ -530,7 +690,8 @@ export class Mirror {
   async #sendMarker(roomId: string) {
     const seq = this.#store.markers.get(roomId);
     if (!seq) return;
-    await this.#client.messages.markRead({ roomId, seq }).catch(() => {}); // the next message repeats it
+    // After a failure, the marker for the next message makes up for this one.
+    await this.#client.messages.markRead({ roomId, seq }).catch(() => {});
     if (this.#store.markers.get(roomId) === seq) this.#store.markers.delete(roomId);
     else setTimeout(() => this.#sendMarker(roomId), markerDelay);
   }
@@ -539,7 +700,11 @@ export class Mirror {
     return repeat(this.#closed.signal, call);
   }
 
-  /** #repeatOptional returns undefined if the call is refused, for example by the host program or a node of an earlier version. */
+  /**
+   * #repeatOptional is #repeat for data without which the mirror still works.
+   * It returns undefined if the call is refused, for example by the host
+   * program.
+   */
   #repeatOptional<T>(call: () => Promise<T>): Promise<T | undefined> {
     return this.#repeat(call).catch(() => undefined);
   }

@@ -3,48 +3,95 @@ import type { Message, SendRequest, Target } from "./gen/chat/v1/message_pb.ts";
 import { MemberRole, NotificationLevel, RoomKind, RoomSchema, type Room } from "./gen/chat/v1/room_pb.ts";
 import { toRoom, toThread } from "./target.ts";
 
-const lastMessageRange = 100n; // messages that a node examines for Room.lastMessage
+/** The number of newest messages in which a node looks for Room.lastMessage. */
+const lastMessageRange = 100n;
 
-/** MirroredRoom is a room or thread with its newest messages. It never changes: after a change, Mirror.get returns another object. */
+/**
+ * MirroredRoom is a room or a thread with its newest messages. The object never
+ * changes: after a change, Mirror.get returns another object.
+ */
 export interface MirroredRoom {
-  /** The argument for the methods of Mirror: Room.id for a room, and the result of threadKey for a thread. */
-  readonly key: string;
   /**
-   * The room with the current counts. Its lastMessage is not current. Messages of blocked users alone do not make it unread,
-   * but they may be counted if an unread message follows them. The id of a thread is empty until it has a reply and is loaded.
+   * The key by which the methods of Mirror identify the room. It is Room.id for
+   * a room, and the result of {@link threadKey} for a thread.
+   */
+  readonly key: string;
+
+  /**
+   * The room with its current counts. Room.lastMessage is not kept current, so
+   * use {@link messages} instead.
+   *
+   * Messages of blocked users alone do not make the room unread, but they may
+   * be counted if an unread message follows them. The id of a thread is empty
+   * until the thread has a reply and is loaded.
    */
   readonly room: Room;
-  /** The message to which a thread belongs, if it is loaded and the user can read it. */
-  readonly root?: Message;
-  /** The newest messages that the user can read, oldest first. At first, this is only the last one: see Mirror.loadEarlier. */
-  readonly messages: readonly Message[];
-  /** Whether messages has the oldest message that the user can read. */
-  readonly complete: boolean;
-  /** Older messages to which messages reply, by seq. undefined: the user cannot read the message. */
-  readonly quoted: ReadonlyMap<bigint, Message | undefined>;
-  /** Messages of this user that the cluster has not accepted yet. */
-  readonly outgoing: readonly OutgoingMessage[];
-  /** The other users who are writing a message. */
-  readonly typing: readonly string[];
+
   /**
-   * The read marker of each other member whom the user does not block; 0 if it is hidden. The markers are current while the
-   * program watches the room, see Mirror.watch. Threads and rooms of more than 100 members have none.
+   * For a thread, the message to which the thread belongs. It is undefined
+   * until that message is loaded, and if the user cannot read it.
+   */
+  readonly root?: Message;
+
+  /**
+   * The newest messages that the user can read, oldest first. At first the list
+   * has only the last message. Mirror.loadEarlier adds older messages.
+   */
+  readonly messages: readonly Message[];
+
+  /**
+   * Whether {@link messages} includes the oldest message that the user can
+   * read.
+   */
+  readonly complete: boolean;
+
+  /**
+   * The older messages to which {@link messages} reply, by their sequence
+   * numbers. The value is undefined if the user cannot read the message.
+   */
+  readonly quoted: ReadonlyMap<bigint, Message | undefined>;
+
+  /** The user's own messages that the cluster has not accepted yet. */
+  readonly outgoing: readonly OutgoingMessage[];
+
+  /** The names of the other users who are typing a message. */
+  readonly typing: readonly string[];
+
+  /**
+   * The read marker of each other member whom the user does not block, by name.
+   * The value is 0 if the marker is hidden.
+   *
+   * The markers are current only while the program watches the room with
+   * Mirror.watch. Threads and rooms of more than 100 members have no markers.
    */
   readonly readMarkers: ReadonlyMap<string, bigint>;
 }
 
+/** OutgoingMessage is a message that the cluster has not accepted yet. */
 export interface OutgoingMessage {
   readonly request: SendRequest;
+
   /** The time at which the program has sent the message. */
   readonly time: Date;
-  /** The reason why the cluster has refused the message. Without one, the mirror is sending it. */
+
+  /**
+   * The reason why the cluster has refused the message. While it is undefined,
+   * the mirror is still sending the message.
+   */
   readonly error?: unknown;
 }
 
-/** threadKey returns the key of the thread of a message in a Mirror, "ROOM/SEQ". Unlike an ID, it exists before the first reply. */
+/**
+ * threadKey returns the key that the thread of a message has in a Mirror. The
+ * key has the form "ROOM/SEQ". Unlike the ID of the thread, it exists before
+ * the first reply.
+ */
 export const threadKey = (root: { roomId: string; seq: bigint }): string => `${root.roomId}/${root.seq}`;
 
-/** parseThreadKey returns undefined for the key of a room. */
+/**
+ * parseThreadKey returns the root message that the key of a thread names. It
+ * returns undefined for the key of a room.
+ */
 export function parseThreadKey(key: string): { roomId: string; seq: bigint } | undefined {
   const match = /^(.+)\/([1-9]\d*)$/.exec(key);
   return match ? { roomId: match[1], seq: BigInt(match[2]) } : undefined;
@@ -59,20 +106,34 @@ export function toTarget(key: string) {
   return root ? toThread(root.roomId, root.seq) : toRoom(key);
 }
 
-/** isFollowed reports whether the user receives the events of a thread. It is true for all other rooms. */
-export const isFollowed = (room: Room): boolean => !room.threadRoot || room.notificationSettings?.level !== NotificationLevel.NONE;
+/**
+ * isFollowed reports whether the user receives the events of a thread. It is
+ * always true for a room that is not a thread.
+ */
+export const isFollowed = (room: Room): boolean =>
+  !room.threadRoot || room.notificationSettings?.level !== NotificationLevel.NONE;
 
 /** createMirroredRoom returns a room that has only its last message. */
 export function createMirroredRoom(room: Room): MirroredRoom {
   return { key: roomKey(room), room, outgoing: [], typing: [], readMarkers: new Map(), ...initialMessages(room) };
 }
 
-/** initialMessages returns the fields for a room of which only the last message is known. */
+/**
+ * initialMessages returns the fields for a room of which only the last message
+ * is known.
+ */
 export function initialMessages(room: Room): Pick<MirroredRoom, "messages" | "complete" | "quoted"> {
-  return { messages: room.lastMessage ? [room.lastMessage] : [], complete: !room.lastSeq || !canRead(room), quoted: new Map() };
+  return {
+    messages: room.lastMessage ? [room.lastMessage] : [],
+    complete: !room.lastSeq || !canRead(room),
+    quoted: new Map(),
+  };
 }
 
-/** createThread returns a thread that the user does not follow, and that may not exist yet. */
+/**
+ * createThread returns a thread that the user does not follow, and that may not
+ * exist yet.
+ */
 export function createThread(parent: MirroredRoom, seq: bigint): MirroredRoom {
   const root = parent.messages.find((m) => m.seq === seq);
   const room = create(RoomSchema, {
@@ -87,15 +148,31 @@ export function createThread(parent: MirroredRoom, seq: bigint): MirroredRoom {
 
 export const canRead = (room: Room) => room.role >= MemberRole.READER;
 
-/** hasSameAccess reports whether the membership and the history rule let the user read the same messages in two states of a room. */
-export const hasSameAccess = (a: Room, b: Room) => canRead(a) === canRead(b) && !a.rules?.hideHistory === !b.rules?.hideHistory;
+/**
+ * hasSameAccess reports whether the user can read the same messages in two
+ * states of a room, as far as the membership and the rule hideHistory decide
+ * that.
+ */
+export const hasSameAccess = (a: Room, b: Room) =>
+  canRead(a) === canRead(b) && !a.rules?.hideHistory === !b.rules?.hideHistory;
 
-/** withMarker returns the room with the read marker at seq, which is the last message. */
-export const withMarker = (room: Room, seq: bigint): Room => ({ ...room, readSeq: seq, unread: 0n, unreadMentions: 0n });
+/**
+ * withMarker returns the room with the read marker at seq, and without unread
+ * messages. seq must be the number of the last message.
+ */
+export const withMarker = (room: Room, seq: bigint): Room => ({
+  ...room,
+  readSeq: seq,
+  unread: 0n,
+  unreadMentions: 0n,
+});
 
-/** withMessage returns the room with the counts of a user after a new message. */
+/**
+ * withMessage returns the room with the counts that a user has after a new
+ * message.
+ */
 export function withMessage(room: Room, m: Message, user: string): Room {
-  if (m.seq <= room.lastSeq) return room; // the counts include the message already
+  if (m.seq <= room.lastSeq) return room; // already counted
   room = { ...room, lastSeq: m.seq };
   if (m.sender === user) return withMarker(room, m.seq);
   if (m.silent) return room;
@@ -104,7 +181,12 @@ export function withMessage(room: Room, m: Message, user: string): Room {
   return room;
 }
 
-/** withoutBlocked returns a room from the cluster without counts for the messages after the last one that the user can read. */
+/**
+ * withoutBlocked corrects the unread counts of a room from the cluster. These
+ * counts include the messages of blocked users, which the user never sees. So
+ * withoutBlocked does not count the messages after the last message that the
+ * user can read.
+ */
 export function withoutBlocked(room: Room): Room {
   const lastReadable = room.lastMessage?.seq ?? room.lastSeq - lastMessageRange;
   const max = lastReadable > room.readSeq ? lastReadable - room.readSeq : 0n;
@@ -112,7 +194,10 @@ export function withoutBlocked(room: Room): Room {
   return { ...room, unread: limit(room.unread), unreadMentions: limit(room.unreadMentions) };
 }
 
-/** insertMessages returns messages, sorted by seq, with those of added. They replace older versions. */
+/**
+ * insertMessages merges two lists of messages, and sorts the result by sequence
+ * number. A message in added replaces an older version of itself.
+ */
 export function insertMessages(messages: readonly Message[], added: readonly Message[]): readonly Message[] {
   const all = new Map([...messages, ...added].map((m) => [m.seq, m]));
   return [...all.values()].sort((a, b) => (a.seq < b.seq ? -1 : 1));

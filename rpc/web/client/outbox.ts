@@ -1,26 +1,45 @@
 import { create, fromJsonString, toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
 import { repeat } from "./calls.ts";
 import type { Client } from "./client.ts";
-import { MessageSchema, SendRequestSchema, type Message, type Receipt, type SendRequest } from "./gen/chat/v1/message_pb.ts";
+import {
+  MessageSchema,
+  SendRequestSchema,
+  type Message,
+  type Receipt,
+  type SendRequest,
+} from "./gen/chat/v1/message_pb.ts";
 import { targetKey, toTarget, type OutgoingMessage } from "./mirroredroom.ts";
 
-/** Draft is the content of a message, see SendRequest in the schema. */
-export type Draft = Omit<MessageInitShape<typeof SendRequestSchema>, "operationId" | "target" | "$typeName" | "$unknown">;
+/**
+ * Draft is the content of a new message. SendRequest in the schema describes
+ * the fields.
+ */
+export type Draft = Omit<
+  MessageInitShape<typeof SendRequestSchema>,
+  "operationId" | "target" | "$typeName" | "$unknown"
+>;
 
 interface OutboxOptions {
   user: string;
   storage?: Pick<Storage, "getItem" | "setItem">;
   signal: AbortSignal;
-  /** Called after a change of the messages of a room. sent is a message that the cluster has accepted. */
+
+  /**
+   * onChange is called after the outgoing messages of a room have changed. sent
+   * is set if the cluster has accepted a message.
+   */
   onChange: (key: string, sent?: Message) => void;
 }
 
-/** Outbox holds the messages of a Mirror until the cluster accepts them. Keys are those of MirroredRoom. */
+/**
+ * Outbox holds and sends the messages of a Mirror until the cluster accepts
+ * them. It identifies a room by MirroredRoom.key.
+ */
 export class Outbox {
   #client: Client;
   #options: OutboxOptions;
   #messages = new Map<string, readonly OutgoingMessage[]>();
-  #sending = new Map<string, SendRequest>(); // one at a time in each room
+  #sending = new Map<string, SendRequest>(); // one request for each room
 
   constructor(client: Client, o: OutboxOptions) {
     this.#client = client;
@@ -32,13 +51,18 @@ export class Outbox {
   }
 
   send(key: string, draft: Draft) {
-    this.#add(create(SendRequestSchema, { ...draft, target: toTarget(key), operationId: this.#client.newOperationId() }));
+    this.#add(
+      create(SendRequestSchema, { ...draft, target: toTarget(key), operationId: this.#client.newOperationId() }),
+    );
   }
 
   resend(m: OutgoingMessage) {
     const request = { ...m.request, operationId: this.#client.newOperationId() };
     const key = targetKey(request.target!);
-    this.#set(key, this.get(key).map((o) => (o === m ? { request, time: new Date() } : o)));
+    this.#set(
+      key,
+      this.get(key).map((o) => (o === m ? { request, time: new Date() } : o)),
+    );
     void this.#sendAll(key);
   }
 
@@ -47,25 +71,32 @@ export class Outbox {
     this.#set(key, this.#getOthers(key, request));
   }
 
-  /** removeRoom discards the messages of a room without a call of onChange. */
+  /** removeRoom discards the messages of a room. It does not call onChange. */
   removeRoom(key: string) {
     if (this.#messages.delete(key)) this.#store();
   }
 
-  /** removeArrived removes a message that has arrived before its receipt, so that the mirror does not have it twice. */
+  /**
+   * The event of a message can arrive before its receipt, and the mirror would
+   * then show the message twice. So removeArrived removes the message that is
+   * being sent if m has the same sender and text.
+   */
   removeArrived(key: string, m: Message) {
     const request = this.#sending.get(key);
-    if (m.sender === this.#options.user && m.text === request?.text) this.#messages.set(key, this.#getOthers(key, request));
+    if (m.sender === this.#options.user && m.text === request?.text)
+      this.#messages.set(key, this.#getOthers(key, request));
   }
 
-  /** restore sends the messages that were unsent before the reload of the page. */
+  /**
+   * restore sends the messages that were unsent before the reload of the page.
+   */
   restore() {
     let requests: SendRequest[] = [];
     try {
       const texts: string[] = JSON.parse(this.#options.storage?.getItem(this.#storageKey) ?? "[]");
       requests = texts.map((text) => fromJsonString(SendRequestSchema, text));
     } catch {
-      // Another version of the client has stored them.
+      // The stored text is invalid, or from another version of the client.
     }
     for (const request of requests) this.#add(request);
   }
@@ -76,10 +107,13 @@ export class Outbox {
     void this.#sendAll(key);
   }
 
-  /** #sendAll sends the messages of a room one after the other, so that their order remains. */
+  /**
+   * #sendAll sends the messages of a room one after the other, so that their
+   * order remains.
+   */
   async #sendAll(key: string) {
     const { signal, user } = this.#options;
-    for (let next; !signal.aborted && !this.#sending.has(key) && (next = this.get(key).find((o) => !o.error)); ) {
+    for (let next; !signal.aborted && !this.#sending.has(key) && (next = this.get(key).find((o) => !o.error));) {
       const { request, time } = next;
       this.#sending.set(key, request);
       try {
@@ -108,7 +142,8 @@ export class Outbox {
     try {
       this.#options.storage?.setItem(this.#storageKey, JSON.stringify([...requests].map(toStored)));
     } catch {
-      // The storage is full. The message is sent, but not after a reload.
+      // The storage is full. The messages are still sent, but a reload of the
+      // page loses them.
     }
   }
 
@@ -123,7 +158,8 @@ function toMessage(request: SendRequest, { roomId, seq, createTime }: Receipt, s
   return create(MessageSchema, { ...content, roomId, seq, createTime, sender });
 }
 
-const stored = new WeakMap<SendRequest, string>(); // every change stores all unsent messages
+/** Each change stores all unsent messages, so their JSON is cached. */
+const stored = new WeakMap<SendRequest, string>();
 function toStored(r: SendRequest): string {
   let json = stored.get(r);
   if (!json) stored.set(r, (json = toJsonString(SendRequestSchema, r)));

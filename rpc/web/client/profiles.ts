@@ -1,10 +1,17 @@
 import type { Client } from "./client.ts";
 import type { Account } from "./gen/chat/v1/account_pb.ts";
 
-const maxAge = 300_000; // ms; there are no events for the profiles of other users
-const batchSize = 100; // of BatchGetAccounts
+/**
+ * The milliseconds after which an account is read again. There are no events
+ * for the profiles of other users.
+ */
+const maxAge = 300_000;
+const batchSize = 100; // limit of BatchGetAccounts
 
-/** ProfileCache holds the accounts that a program has asked for. It makes calls only after such a request. */
+/**
+ * ProfileCache holds the accounts that a program has asked for. It calls the
+ * cluster only after the program has asked for an account.
+ */
 export class ProfileCache {
   #client: Client;
   #onChange: () => void;
@@ -16,7 +23,10 @@ export class ProfileCache {
     this.#onChange = onChange;
   }
 
-  /** get returns an account from the cache, and reads it soon if it is missing or old. */
+  /**
+   * get returns an account from the cache. If the account is missing or old,
+   * the cache reads it in the background, and then calls onChange.
+   */
   get(name: string): Account | undefined {
     const entry = this.#entries.get(name);
     if (name && (!entry || Date.now() - entry.requestTime > maxAge)) {
@@ -27,13 +37,16 @@ export class ProfileCache {
   }
 
   async #loadWanted() {
-    for (const [name, { requestTime }] of this.#entries) if (Date.now() - requestTime > 2 * maxAge) this.#entries.delete(name);
-    for (const wanted = this.#wanted.splice(0); wanted.length; ) {
+    for (const [name, { requestTime }] of this.#entries)
+      if (Date.now() - requestTime > 2 * maxAge) this.#entries.delete(name);
+    for (const wanted = this.#wanted.splice(0); wanted.length;) {
       const names = wanted.splice(0, batchSize);
       const response = await this.#client.accounts.batchGetAccounts({ names }).catch(() => {});
-      if (!response) return; // the next attempt is after maxAge
+      // After a failure, these accounts are requested again after maxAge.
+      if (!response) return;
       const requestTime = Date.now();
-      for (const name of names) this.#entries.set(name, { account: response.accounts.find((a) => a.name === name), requestTime });
+      for (const name of names)
+        this.#entries.set(name, { account: response.accounts.find((a) => a.name === name), requestTime });
       this.#onChange();
     }
   }

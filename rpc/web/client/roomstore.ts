@@ -1,15 +1,38 @@
 import type { Room } from "./gen/chat/v1/room_pb.ts";
 import {
-  compareRooms, createMirroredRoom, createThread, hasSameAccess, initialMessages, isFollowed, parseThreadKey, roomKey,
-  withoutBlocked, type MirroredRoom,
+  compareRooms,
+  createMirroredRoom,
+  createThread,
+  hasSameAccess,
+  initialMessages,
+  isFollowed,
+  parseThreadKey,
+  roomKey,
+  withoutBlocked,
+  type MirroredRoom,
 } from "./mirroredroom.ts";
 import type { Outbox } from "./outbox.ts";
 
-/** RoomStore holds the rooms and threads of a Mirror by MirroredRoom.key. It makes no calls. */
+/**
+ * RoomStore holds the rooms and threads of a Mirror by MirroredRoom.key. It
+ * makes no calls to the cluster.
+ */
 export class RoomStore {
-  readonly watched: string[] = []; // a key for each call of Mirror.watch
-  readonly limits = new Map<string, number>(); // maximum number of messages of rooms whose reader has loaded more than usual
-  readonly markers = new Map<string, bigint>(); // read markers of this user that the cluster may not have yet, by Room.id
+  /**
+   * The keys of the watched rooms, once for each active call of Mirror.watch.
+   */
+  readonly watched: string[] = [];
+
+  /**
+   * The largest number of messages to keep, for the rooms whose reader has
+   * loaded more messages than usual.
+   */
+  readonly limits = new Map<string, number>();
+
+  /**
+   * The user's own read markers that the cluster may not have yet, by Room.id.
+   */
+  readonly markers = new Map<string, bigint>();
   #rooms = new Map<string, MirroredRoom>();
   #threadKeys = new Map<string, string>(); // by Room.id
   #sorted: { rooms?: readonly MirroredRoom[]; threads?: readonly MirroredRoom[] } = {};
@@ -31,7 +54,11 @@ export class RoomStore {
     return this.#rooms.get(this.toKey(keyOrId));
   }
 
-  /** setRoom stores a room as the cluster returned it. If its messages are stale, only a watched room keeps them. */
+  /**
+   * setRoom stores a room as the cluster has returned it. hasStaleMessages says
+   * that the mirror may have missed events. The room then drops its old
+   * messages, unless the program watches the room.
+   */
   setRoom(room: Room, hasStaleMessages: boolean) {
     const key = roomKey(room);
     const marker = this.markers.get(room.id) ?? 0n;
@@ -43,13 +70,20 @@ export class RoomStore {
     } else if (!hasSameAccess(old.room, room) || (hasStaleMessages && !this.watched.includes(key))) {
       this.update(key, { room, ...initialMessages(room) });
     } else {
-      const messages = old.messages.filter((m) => m.seq >= room.firstSeq); // the others have expired
-      this.update(key, { room, messages: messages.length || hasStaleMessages ? messages : initialMessages(room).messages });
+      // The messages before firstSeq have expired.
+      const messages = old.messages.filter((m) => m.seq >= room.firstSeq);
+      this.update(key, {
+        room,
+        messages: messages.length || hasStaleMessages ? messages : initialMessages(room).messages,
+      });
     }
     this.removeIfUnused(key);
   }
 
-  /** addThread adds an empty thread, and returns true, if the key is that of a missing thread in a room of the mirror. */
+  /**
+   * addThread adds an empty thread if the mirror has the room of the thread,
+   * but not the thread itself. It returns whether it has added the thread.
+   */
   addThread(key: string): boolean {
     const root = parseThreadKey(key);
     const parent = root && this.#rooms.get(root.roomId);
@@ -58,7 +92,9 @@ export class RoomStore {
     return true;
   }
 
-  /** setThreadId completes a thread that was added before its first reply. */
+  /**
+   * setThreadId sets the ID of a thread that was added before its first reply.
+   */
   setThreadId(key: string, id: string) {
     const room = this.get(key)?.room;
     if (!room?.threadRoot) return;
@@ -79,6 +115,10 @@ export class RoomStore {
     this.#sorted = {};
   }
 
+  /**
+   * removeIfUnused removes a thread that the user neither follows nor watches,
+   * unless the thread has outgoing messages.
+   */
   removeIfUnused(key: string) {
     const r = this.get(key);
     if (r && !isFollowed(r.room) && !r.outgoing.length && !this.watched.includes(key)) this.remove(key);

@@ -1,4 +1,10 @@
-/** This module is built into rpc/web/client.js, which each node serves. */
+/**
+ * This module is built into rpc/web/client.js, which each node serves. It
+ * differs from the npm package only in the default endpoint, which is the node
+ * that has served the file.
+ *
+ * @module
+ */
 import { Client as PackageClient, type Options } from "./client.ts";
 
 export * from "./index.ts";

@@ -5,16 +5,29 @@ import type { SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
 /** Session is the state that all calls of a client share. */
 export class Session {
   token = "";
-  user = ""; // whom the cookies must authenticate
-  #lastIndex = 0; // log index of the newest state that this client has seen
-  #clockOffset = 0; // clock of the cluster minus clock of this device, in ms
 
-  /** Time of the cluster in ms, which checks the time in operation IDs. */
+  /** The name of the user whom the cookies must authenticate, or "". */
+  user = "";
+
+  /** The log index of the newest state that this client has seen. */
+  #lastIndex = 0;
+
+  /** The time of the cluster minus the time of this device, in milliseconds. */
+  #clockOffset = 0;
+
+  /**
+   * The time of the cluster in milliseconds. The cluster checks the time in
+   * operation IDs, and the clock of this device may be wrong.
+   */
   get time(): number {
     return Date.now() + this.#clockOffset;
   }
 
-  /** headers adds the token or the user to the headers of a call, and the index, so that a read includes all that this client has seen. */
+  /**
+   * headers returns the headers of a call, with the token or the expected user.
+   * It also adds the newest log index, so that a read includes everything that
+   * this client has seen, whichever node answers.
+   */
   headers(token: string, init?: HeadersInit): Headers {
     const h = new Headers(init);
     if (token) h.set("Authorization", `Bearer ${token}`);
@@ -31,7 +44,10 @@ export class Session {
     if (t) this.#clockOffset = timestampMs(t) - Date.now();
   }
 
-  /** updateFromFrame must be called when a frame arrives. */
+  /**
+   * updateFromFrame must be called as soon as a frame arrives, because it
+   * compares the time in the frame with the clock of this device.
+   */
   updateFromFrame(frame: SubscribeResponse) {
     this.updateIndex(indexOf(frame.cursor));
     this.updateClock(frame.serverTime);

@@ -7,24 +7,41 @@ interface Post {
   isNewStream: boolean;
 }
 
-const changed = "changed"; // tells the tab with the connection that a tab has another request
+/**
+ * With this message, a tab tells the tab with the connection that its request
+ * has changed.
+ */
+const changed = "changed";
 
-/** Time in ms between a change and its effect. A switch between two tabs is two changes that cancel each other. */
+/**
+ * The milliseconds between the change of a request and its effect. A switch
+ * between two tabs is two changes that cancel each other, and should not start
+ * a new stream.
+ */
 const changeDelay = 50;
-/** Time in ms after which the request of a closed tab ends. */
+
+/**
+ * The milliseconds between two queries of all requests. The request of a closed
+ * tab ends with the next query.
+ */
 const queryInterval = 5_000;
 
 /**
- * SharedSignals combines the SignalRequests of the tabs that share a stream, and sends the signals to all of them.
+ * SharedSignals combines the SignalRequests of the tabs that share a stream,
+ * and sends the signals to all these tabs.
  *
- * Each tab holds a Web Lock whose name contains its request. So each tab that gets the connection can read all requests, and
- * the browser removes the request of a tab that crashes.
+ * Any tab can get the connection, and any tab can crash. So each tab holds a
+ * Web Lock whose name contains its request. The tab with the connection reads
+ * all requests from the names of the locks, and the browser removes the lock of
+ * a tab that crashes.
  */
 export class SharedSignals {
-  #prefix: string; // of the names of the locks
+  #prefix: string; // of the locks' names
   #own: SignalRequest;
   #channel: BroadcastChannel;
-  #onChange = () => {}; // has an effect while this tab has the connection
+
+  /** This function has an effect only while this tab has the connection. */
+  #onChange = () => {};
 
   constructor(name: string, own: SignalRequest) {
     this.#prefix = `${name} signals `;
@@ -34,12 +51,18 @@ export class SharedSignals {
       data === changed ? this.#onChange() : own.deliver(data.signals, data.isNewStream);
   }
 
-  /** close must be called after the signals of the other methods have aborted. */
+  /**
+   * close must be called after the AbortSignals that were passed to the other
+   * methods have aborted.
+   */
   close() {
     this.#channel.close();
   }
 
-  /** publishRequest shows the request of this tab to the other tabs, until signal aborts. */
+  /**
+   * publishRequest shows the request of this tab to the other tabs, until
+   * signal aborts.
+   */
   async publishRequest(signal: AbortSignal) {
     while (!signal.aborted) {
       const outdated = AbortSignal.any([signal, this.#own.changed]);
@@ -52,9 +75,14 @@ export class SharedSignals {
     }
   }
 
-  /** combineRequests returns the request for the stream of all tabs, and keeps it current until signal aborts. */
+  /**
+   * combineRequests returns the request for the stream of all tabs, and keeps
+   * it current until signal aborts.
+   */
   async combineRequests(signal: AbortSignal): Promise<SignalRequest> {
-    const presences = new Map<string, Signal>(); // for a tab that begins to watch a user whom the stream already reports
+    // The stream reports a current presence only once. A tab that begins to
+    // watch the same user later gets the presence from this map.
+    const presences = new Map<string, Signal>();
     const combined = new SignalRequest((signals, isNewStream) => {
       if (signal.aborted) return;
       for (const s of signals) if (s.kind.case === "presence") presences.set(s.kind.value.user, s);
@@ -72,11 +100,17 @@ export class SharedSignals {
     return combined;
   }
 
-  /** #queryFields returns the fields for all tabs. If they watch too many users together, visible tabs have priority. */
+  /**
+   * #queryFields returns the fields that cover the requests of all tabs. If the
+   * tabs together watch too many users, the visible tabs have priority.
+   */
   async #queryFields(): Promise<SignalFields> {
     const { held = [] } = await navigator.locks.query();
     const names = held.map((lock) => lock.name!).filter((name) => name.startsWith(this.#prefix));
-    const tabs: SignalFields[] = [this.#own.fields, ...names.sort().map((name) => JSON.parse(name.slice(this.#prefix.length)))];
+    const tabs: SignalFields[] = [
+      this.#own.fields,
+      ...names.sort().map((name) => JSON.parse(name.slice(this.#prefix.length))),
+    ];
     const users = new Set(tabs.sort((a, b) => +a.away - +b.away).flatMap((tab) => tab.presenceUsers));
     return {
       presenceUsers: [...users].slice(0, maxPresenceUsers).sort(),

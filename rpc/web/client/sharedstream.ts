@@ -9,28 +9,44 @@ import { answerTimeout } from "./transport.ts";
 
 /** Post is what the tab with the connection sends to the other tabs. */
 interface Post {
-  after: string; // cursor before the frame
-  frame?: SubscribeResponse; // without one, the connection is lost
+  /** The cursor before the frame. */
+  after: string;
+
+  /** A post without a frame says that the connection is lost. */
+  frame?: SubscribeResponse;
 }
 
-const ping = "ping"; // asks the tab with the connection for a post
+/** With this message, a tab asks the tab with the connection for a post. */
+const ping = "ping";
 
-/** Number of frames that a tab stores. A tab that is slower reads the missing ones from a node later. */
+/**
+ * The number of posts that a tab stores. A tab that falls further behind drops
+ * posts, and later reads the missing frames from a node.
+ */
 const maxQueueLength = 1_000;
 
 type Subscribe = (o: SubscriptionOptions) => AsyncGenerator<SubscribeResponse>;
 
-/** canShare reports whether the browser supports SharedStream. Web Locks need HTTPS or localhost. */
-export const canShare = () => !!globalThis.navigator?.locks && !!globalThis.BroadcastChannel && globalThis.origin !== "null";
+/**
+ * canShare reports whether the browser supports SharedStream. Web Locks need
+ * HTTPS or localhost.
+ */
+export const canShare = () =>
+  !!globalThis.navigator?.locks && !!globalThis.BroadcastChannel && globalThis.origin !== "null";
 
 /**
- * subscribeShared yields the frames of a SharedStream like subscribe. If the shared stream is ahead of this subscription, it
- * reads the missing frames over a connection of its own.
+ * subscribeShared yields the frames of a SharedStream, with the same guarantees
+ * as subscribe. If the shared stream is ahead of this subscription,
+ * subscribeShared reads the missing frames over a connection of its own.
  */
-export async function* subscribeShared(stream: SharedStream, subscribe: Subscribe, o: SubscriptionOptions): AsyncGenerator<SubscribeResponse> {
+export async function* subscribeShared(
+  stream: SharedStream,
+  subscribe: Subscribe,
+  o: SubscriptionOptions,
+): AsyncGenerator<SubscribeResponse> {
   let position = o.cursor ?? "";
   try {
-    for (let post; (post = await stream.next()); ) {
+    for (let post; (post = await stream.next());) {
       const { after, frame } = post;
       if (!frame) {
         o.onLost();
@@ -54,9 +70,13 @@ export async function* subscribeShared(stream: SharedStream, subscribe: Subscrib
 }
 
 /**
- * SharedStream is a subscription that the tabs of a session share, because a browser opens only six connections to a server
- * with HTTP/1.1. The tab that holds a Web Lock has the connection, and sends the frames to the other tabs. If it closes, the
- * next tab gets the lock, and continues at the same cursor. If it does not answer, another tab takes the lock from it.
+ * SharedStream is a subscription that the tabs of a session share.
+ *
+ * With HTTP/1.1, a browser opens only six connections to a server, so a stream
+ * for each tab would soon block all calls. Therefore only the tab that holds a
+ * Web Lock has a connection, and it sends the frames to the other tabs. If that
+ * tab closes, the next tab gets the lock, and continues at the same cursor. If
+ * that tab does not answer, another tab takes the lock from it.
  */
 export class SharedStream {
   #name: string;
@@ -65,17 +85,42 @@ export class SharedStream {
   #channel: BroadcastChannel;
   #signals: SharedSignals;
   #closed = new AbortController();
-  #left = new AbortController(); // aborted when the user leaves the page, which the browser may keep
-  #lockRequest = new AbortController(); // aborted to take the lock from another tab
-  #connection?: AbortSignal; // of this tab; aborted when another tab has the lock
-  #live = false; // a node serves the connection of this tab
-  #lastActive = 0; // time of the last bytes or attempt of the connection of this tab
-  #received: string; // cursor of the last frame
-  #queue: Post[] = [];
-  #error?: unknown; // why the cluster has refused the connection
-  #notify = () => {}; // called after a change of #queue or #error
 
-  /** onFrame receives the frames of other tabs when they arrive. */
+  /**
+   * #left aborts when the user leaves the page. The browser may keep the page
+   * and show it again.
+   */
+  #left = new AbortController();
+
+  /** Aborting #lockRequest makes this tab take the lock from another tab. */
+  #lockRequest = new AbortController();
+
+  /**
+   * #connection aborts when the connection of this tab ends, for example
+   * because another tab has taken the lock.
+   */
+  #connection?: AbortSignal;
+
+  /** Whether a node serves the connection of this tab. */
+  #live = false;
+
+  /**
+   * The time at which the connection of this tab last received bytes or began
+   * an attempt.
+   */
+  #lastActive = 0;
+
+  /** The cursor of the last frame. */
+  #received: string;
+  #queue: Post[] = [];
+
+  /** The reason why the cluster has refused the connection. */
+  #error?: unknown;
+
+  /** #notify is called after a change of #queue or #error. */
+  #notify = () => {};
+
+  /** onFrame receives each frame from another tab as soon as it arrives. */
   constructor(name: string, subscribe: Subscribe, o: SubscriptionOptions, onFrame: (frame: SubscribeResponse) => void) {
     this.#name = name;
     this.#subscribe = subscribe;
@@ -100,9 +145,15 @@ export class SharedStream {
     this.#signals.close();
   }
 
-  /** next returns the next post. It returns undefined when the signal has aborted, and rejects if the cluster refuses the connection. */
+  /**
+   * next returns the next post. It returns undefined when the signal has
+   * aborted, and rejects if the cluster refuses the connection.
+   *
+   * If no post arrives in time, next pings the tab with the connection. If the
+   * ping gets no answer, this tab takes the lock.
+   */
   async next(): Promise<Post | undefined> {
-    let pinged = !this.#received; // by #start
+    let pinged = !this.#received; // #start has sent a ping
     while (!this.#signal.aborted) {
       const post = this.#queue.shift();
       if (post) return post;
@@ -119,11 +170,17 @@ export class SharedStream {
     }
   }
 
-  /** #waitForPost returns false if nothing arrives for ms, or if the page was suspended. */
+  /**
+   * #waitForPost returns false if nothing arrives within ms milliseconds, or if
+   * the page returns from a suspension.
+   */
   async #waitForPost(ms: number): Promise<boolean> {
     const arrived = new AbortController();
     this.#notify = () => arrived.abort();
-    return sleep(ms, AbortSignal.any([this.#signal, arrived.signal])).then(() => false, () => true);
+    return sleep(ms, AbortSignal.any([this.#signal, arrived.signal])).then(
+      () => false,
+      () => true,
+    );
   }
 
   #start() {
@@ -134,24 +191,34 @@ export class SharedStream {
     void this.#holdLock(signal);
   }
 
-  /** #holdLock has the lock whenever possible, until signal aborts. */
+  /**
+   * #holdLock requests the lock again and again until signal aborts. While this
+   * tab holds the lock, it has the connection.
+   */
   async #holdLock(signal: AbortSignal) {
-    for (let steal = false; !signal.aborted && !this.#error; ) {
+    for (let steal = false; !signal.aborted && !this.#error;) {
       this.#lockRequest = new AbortController();
       const lost = new AbortController();
       const options = steal ? { steal } : { signal: AbortSignal.any([signal, this.#lockRequest.signal]) };
       await navigator.locks
         .request(this.#name, options, () => this.#connect(AbortSignal.any([signal, lost.signal])))
-        .catch((err) => err.name === "AbortError" || this.#fail(err)); // aborted, or another tab has taken the lock
+        // An AbortError means that the request was aborted, or that another tab
+        // has taken the lock.
+        .catch((err) => err.name === "AbortError" || this.#fail(err));
       lost.abort();
       steal = this.#lockRequest.signal.aborted;
     }
   }
 
-  /** #connect reads frames from a node, for all tabs, until signal aborts. */
+  /**
+   * #connect reads frames from a node and posts them to all tabs, until signal
+   * aborts.
+   */
   async #connect(signal: AbortSignal) {
     this.#connection = signal;
-    let after = this.#received; // which may change at any time: the last frames of the previous tab can arrive late
+    // The last frames of the previous tab can arrive late and change #received.
+    // So this connection keeps its own cursor.
+    let after = this.#received;
     this.#lastActive = Date.now();
     const onProgress = () => void (this.#lastActive = Date.now());
     const onLost = () => {
@@ -176,9 +243,14 @@ export class SharedStream {
     return !!this.#connection && !this.#connection.aborted;
   }
 
-  /** #answerPing does not answer if the connection makes no progress. A suspended page may still receive pings. */
+  /**
+   * #answerPing tells the other tabs that this tab still has a working
+   * connection. A suspended page may receive pings while its connection stands
+   * still, so #answerPing does not answer if the connection makes no progress.
+   */
   #answerPing() {
-    const maxInactivity = this.#live ? heartbeatTimeout : 2 * heartbeatTimeout; // the latter for an attempt and the pause after it
+    // Without a node, the time has to cover an attempt and the pause after it.
+    const maxInactivity = this.#live ? heartbeatTimeout : 2 * heartbeatTimeout;
     if (!this.#isConnected || Date.now() - this.#lastActive > maxInactivity) return;
     const frame = this.#live ? create(SubscribeResponseSchema, { cursor: this.#received }) : undefined;
     this.#channel.postMessage({ after: this.#received, frame } satisfies Post);

@@ -1,6 +1,7 @@
 /**
- * sleep waits for ms. It ends early, with the result true, when the network or the page returns. It rejects with the reason
- * of signal when that aborts.
+ * sleep waits for ms milliseconds, and returns false. If the network or the
+ * page returns before that, sleep returns true at once. If signal aborts, sleep
+ * rejects with the reason of the signal.
  */
 export function sleep(ms: number, signal?: AbortSignal): Promise<boolean> {
   return new Promise((resolve, reject) => {
@@ -17,9 +18,13 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<boolean> {
   });
 }
 
-/** onReturn calls f when the network returns, and when the page becomes visible or continues after a suspension. */
+/**
+ * onReturn calls f when the network returns, when the page becomes visible, and
+ * when the page continues after a suspension. It stops when signal aborts.
+ */
 export function onReturn(f: () => void, signal: AbortSignal) {
-  globalThis.addEventListener?.("online", f, { signal }); // Node.js has no such events
+  // Node.js has none of these events.
+  globalThis.addEventListener?.("online", f, { signal });
   globalThis.addEventListener?.("pageshow", f, { signal });
   globalThis.document?.addEventListener("resume", f, { signal });
   globalThis.document?.addEventListener("visibilitychange", () => document.hidden || f(), { signal });

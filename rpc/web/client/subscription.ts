@@ -7,39 +7,66 @@ import { onReturn } from "./sleep.ts";
 import { answerTimeout, maxAnswerTimeout, type FailoverTransport } from "./transport.ts";
 import { Watchdog } from "./watchdog.ts";
 
-/** A node sends a heartbeat every 5 s. A stream that is silent for longer than this time, in ms, continues on another node. */
-export const heartbeatTimeout = 7_000;
 /**
- * Some proxies hold a response back until it is complete. So after a stream
- * without any frame, the client asks the node to end the next stream after this
- * time, in ms. It continues to poll while the frames arrive only at the end.
+ * A node sends a heartbeat every 5 seconds. If a stream is silent for more than
+ * this many milliseconds, the subscription continues on another node.
+ */
+export const heartbeatTimeout = 7_000;
+
+/**
+ * Some proxies hold a response back until it is complete, so the frames of an
+ * endless stream never arrive. After a stream without any frame, the client
+ * therefore asks the node to end the next stream after this many milliseconds.
+ * The client continues to poll in this way as long as the frames arrive only at
+ * the end of a stream.
  */
 const pollTime = 1_000;
-/** After a suspension of the page, the stream has most likely failed. */
+
+/**
+ * After a suspension of the page, the stream has most likely failed. When the
+ * page returns, a stream ends at once if it has been silent for this many
+ * milliseconds.
+ */
 const returnTimeout = 6_000;
-/** Longest time in ms that a subscription continues while all nodes refuse it with LIMIT. */
+
+/**
+ * The milliseconds for which a subscription keeps trying while all nodes refuse
+ * it with LIMIT.
+ */
 const maxLimitedTime = 60_000;
 
 export interface SubscriptionOptions {
   cursor?: string;
   signal: AbortSignal;
   request: SignalRequest;
-  /** Receives false when the connection is lost. */
+
+  /** onLost is called when the connection is lost. */
   onLost: () => void;
-  /** Is called when bytes arrive, also within a large frame. */
+
+  /** onProgress is called when bytes arrive, also within a large frame. */
   onProgress?: () => void;
 }
 
 /**
- * subscribe yields the frames of a subscription, from one node after another, without a gap or a repetition. It throws a
- * ChatError only for a reason that chat has named, or if a proxy denies access from the start. It ends when signal aborts.
+ * subscribe yields the frames of a subscription without a gap or a repetition.
+ * If a node fails, it continues on another node. It ends when o.signal aborts.
+ *
+ * subscribe throws a ChatError only if a node refuses the subscription with a
+ * reason, or if a proxy denies access from the start.
  */
-export async function* subscribe(t: FailoverTransport, token: string, o: SubscriptionOptions): AsyncGenerator<SubscribeResponse> {
+export async function* subscribe(
+  t: FailoverTransport,
+  token: string,
+  o: SubscriptionOptions,
+): AsyncGenerator<SubscribeResponse> {
   let cursor = o.cursor ?? "";
   let accepted = false; // by any node
-  let timeout = answerTimeout; // for the first frame of the next stream
+  // This is the time that the next stream has for its first frame.
+  let timeout = answerTimeout;
   let polls = false; // see pollTime
-  let leaderless: Endpoint | undefined; // has ended the last working stream with NO_LEADER, and has not been tried again
+  // This is the node that has ended the last working stream with NO_LEADER,
+  // until the client tries that node again.
+  let leaderless: Endpoint | undefined;
   const limited = new Streak();
   const denied = new Streak();
   while (!o.signal.aborted) {
@@ -53,7 +80,10 @@ export async function* subscribe(t: FailoverTransport, token: string, o: Subscri
     let firstFrameTime = 0;
     try {
       const options = { signal: AbortSignal.any([o.signal, watchdog.signal, changed]), headers };
-      for await (const frame of createClient(EventService, createTransport(endpoint, watchdog)).subscribe({ cursor, ...fields }, options)) {
+      for await (const frame of createClient(EventService, createTransport(endpoint, watchdog)).subscribe(
+        { cursor, ...fields },
+        options,
+      )) {
         t.endpoints.markWorking(endpoint);
         t.session.updateFromFrame(frame);
         accepted = true;
@@ -68,17 +98,21 @@ export async function* subscribe(t: FailoverTransport, token: string, o: Subscri
         yield frame;
         watchdog.resume();
       }
-      t.endpoints.markFailed(endpoint, false); // nodes end a stream only with an error
+      // A healthy node ends a stream only with an error.
+      t.endpoints.markFailed(endpoint, false);
     } catch (err) {
       if (o.signal.aborted) return;
       if (changed.aborted) continue;
       const failure = toFailure(err);
       const { error, errorClass } = failure;
       if (polls && error.reason === "DEADLINE_EXCEEDED" && !watchdog.timedOut) {
-        polls = Date.now() - firstFrameTime < pollTime / 2; // false without a frame: the node needs more time
+        // Polling continues if the frames have arrived only at the end. It also
+        // stops if no frame has arrived, because the node needs more time.
+        polls = Date.now() - firstFrameTime < pollTime / 2;
         if (firstFrameTime) continue;
       }
-      // After a failure, a node may count the former streams of the session until it notices the broken connections.
+      // After a failure, a node may count the former streams of the session
+      // until it notices their broken connections. So LIMIT can be temporary.
       const isLimited = error.reason === "LIMIT";
       const limitIsTemporary = limited.update(isLimited) < maxLimitedTime && isLimited && accepted;
       const isDenied = denied.update(failure.denied) >= maxDeniedTime && !accepted;
@@ -93,7 +127,8 @@ export async function* subscribe(t: FailoverTransport, token: string, o: Subscri
       endpoint.watchdogs.delete(watchdog);
       watchdog.stop();
     }
-    // A node without a leader still answers, so the subscription remains live while it tries each other node once.
+    // A node without a leader still answers, so the subscription remains live
+    // while it tries each other node once.
     if (leaderless) t.endpoints.moveToBack(endpoint);
     else o.onLost();
     await t.endpoints.waitForRetry(o.signal, 20).catch(() => {}); // aborted

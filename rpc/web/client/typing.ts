@@ -2,12 +2,20 @@ import type { Client } from "./client.ts";
 import { retryable } from "./errors.ts";
 import { toRoom } from "./target.ts";
 
-// The schema specifies the first two times, see SendSignalRequest. All are in ms.
+// These times are in milliseconds. SendSignalRequest in the schema specifies
+// the first two of them.
 const sendInterval = 3_000;
 const showTime = 6_000;
-const refusalPause = 60_000; // for example because the room is too large for signals
 
-/** TypingTracker knows who is typing in each room, and sends the signal for this user. */
+/**
+ * The pause after a refused signal, as in a room that is too large for signals.
+ */
+const refusalPause = 60_000;
+
+/**
+ * TypingTracker knows who is typing in each room, and sends the signal "typing"
+ * for the mirror's own user.
+ */
 export class TypingTracker {
   #client: Client;
   #onChange: (roomId: string, users: string[]) => void;
@@ -23,7 +31,10 @@ export class TypingTracker {
     const timers = this.#timers.get(roomId) ?? new Map();
     const old = timers.get(user);
     clearTimeout(old);
-    timers.set(user, setTimeout(() => this.removeUser(roomId, user), showTime));
+    timers.set(
+      user,
+      setTimeout(() => this.removeUser(roomId, user), showTime),
+    );
     this.#timers.set(roomId, timers);
     if (!old) this.#onChange(roomId, [...timers.keys()]);
   }
@@ -36,7 +47,10 @@ export class TypingTracker {
     this.#onChange(roomId, [...timers.keys()]);
   }
 
-  /** sendSignal does nothing if the last signal to the room is recent. */
+  /**
+   * sendSignal sends the signal "typing", unless the last signal went to the
+   * same room a short time ago.
+   */
   sendSignal(roomId: string) {
     if (this.#lastSignal?.roomId === roomId && Date.now() < this.#lastSignal.nextTime) return;
     const sent = (this.#lastSignal = { roomId, nextTime: Date.now() + sendInterval, call: new AbortController() });
@@ -45,7 +59,10 @@ export class TypingTracker {
       .catch((err) => retryable(err) || (sent.nextTime += refusalPause));
   }
 
-  /** cancelSignal ends the retries of the last signal, which must not arrive after the message. */
+  /**
+   * cancelSignal ends the retries of the last signal. If the signal arrived
+   * after the message, the other members would see the user typing again.
+   */
   cancelSignal() {
     this.#lastSignal?.call.abort();
     this.#lastSignal = undefined;

@@ -1,8 +1,9 @@
 /**
- * Watchdog aborts a call or a stream that makes no progress. Each byte of the
- * response counts, because a large response can take long on a slow link. The
- * watchdog uses the time of day, because other clocks may stop during a
- * suspension. All times are in milliseconds.
+ * Watchdog aborts a call or a stream that makes no progress.
+ *
+ * A large response can take long on a slow link, so each byte of the response
+ * counts as progress. Other clocks may stop while the device is suspended, so
+ * the watchdog uses the time of day. All times are in milliseconds.
  */
 export class Watchdog {
   /** Whether the watchdog has aborted the call because of its silence. */
@@ -13,8 +14,14 @@ export class Watchdog {
   #paused = false;
   #timer: ReturnType<typeof setInterval>;
 
-  /** timeout is the longest silence. It can be changed later. onProgress is called when bytes arrive. */
-  constructor(public timeout: number, readonly onProgress?: () => void) {
+  /**
+   * timeout is the longest allowed silence, and can be changed later.
+   * onProgress is called when bytes arrive.
+   */
+  constructor(
+    public timeout: number,
+    readonly onProgress?: () => void,
+  ) {
     this.#timer = setInterval(() => this.cancelAfter(this.timeout), 250);
   }
 
@@ -22,7 +29,10 @@ export class Watchdog {
     return this.#call.signal;
   }
 
-  /** fetch is the global function of this name, and reports to the watchdog. */
+  /**
+   * fetch works like the global function of this name, and reports the progress
+   * of the response to the watchdog.
+   */
   readonly fetch: typeof fetch = async (input, init) => {
     const response = await fetch(input, init);
     this.#lastProgress = Date.now();
@@ -35,7 +45,9 @@ export class Watchdog {
     return new Response(response.body.pipeThrough(new TransformStream({ transform })), response);
   };
 
-  /** cancelAfter aborts the call if it has been silent for so long. */
+  /**
+   * cancelAfter aborts the call now if it has been silent for the given time.
+   */
   cancelAfter(silence: number) {
     if (this.#paused || Date.now() - this.#lastProgress < silence) return;
     this.timedOut = true;
@@ -52,7 +64,7 @@ export class Watchdog {
     this.#lastProgress = Date.now();
   }
 
-  /** stop also ends the call. */
+  /** stop ends the watchdog, and aborts the call if it still runs. */
   stop() {
     clearInterval(this.#timer);
     this.#call.abort();
