@@ -8,18 +8,25 @@ import { downloadData, editProfile, showBlocked } from "./privacy.js";
 import { pushItem, stopPush } from "./push.js";
 import { describeDevice, showSessions } from "./sessions.js";
 
-// Each tab has its own session, so two people can chat in two tabs.
+// The session is in sessionStorage, so each tab has its own session, and two
+// users can chat in two tabs.
 const key = "chat session";
 export const remembered = () => JSON.parse(sessionStorage.getItem(key) ?? "{}");
 
-/** endSession loads the page again, which then shows the form to log in. */
+/**
+ * endSession forgets the session and loads the page again. The page then shows
+ * the form to log in, with the notice.
+ */
 export function endSession(notice = "") {
   sessionStorage.setItem(key, JSON.stringify({ notice }));
   history.replaceState(null, "", location.pathname + location.search);
   location.reload();
 }
 
-/** logIn shows the form for people with a password. After the login, the page is loaded again. */
+/**
+ * logIn shows the form for users with a password. After the login, the page is
+ * loaded again.
+ */
 export function logIn(endpoints) {
   $("#login").hidden = false;
   const form = $("#login form");
@@ -41,13 +48,18 @@ export function logIn(endpoints) {
   };
 }
 
-/** drawLoginChoices offers the kinds of new accounts that the settings of the cluster allow. */
+/**
+ * drawLoginChoices offers the kinds of new accounts that the settings of the
+ * cluster allow.
+ */
 async function drawLoginChoices(chat) {
-  const { settings } = await chat.cluster.getSettings({}).catch(() => ({})); // the form works without them
+  // The form also works without the settings.
+  const { settings } = await chat.cluster.getSettings({}).catch(() => ({}));
   $("#login [value=register]").hidden = !!settings?.registrationClosed;
   if (settings?.registrationClosed) setText($("#login .intro"), "Log in. Only operators create new accounts.");
   $("#guest").hidden = !settings?.guestsAllowed;
-  const text = "Guests need no password, and join only rooms that allow guests or invite them. You lose the account when you close this tab.";
+  const text =
+    "Guests need no password, and join only rooms that allow guests or invite them. You lose the account when you close this tab.";
   const fields = [{ name: "displayName", label: "Your name", maxLength: 64, hint: "Optional." }];
   $("#guest").onclick = () =>
     ask({ title: "Continue as guest", text, fields, action: "Continue" }, async ({ displayName }) =>
@@ -57,20 +69,28 @@ async function drawLoginChoices(chat) {
 
 async function startSession(chat, account) {
   sessionStorage.setItem(key, JSON.stringify({ user: account.name, token: chat.token, kind: account.kind }));
-  await chat.accounts.updateSession({ label: describeDevice() }).catch(() => {}); // the session works without a label
+  // The session also works without a label.
+  await chat.accounts.updateSession({ label: describeDevice() }).catch(() => {});
   location.reload();
 }
 
-/** accountItems returns the menu of the user. The host program manages the accounts of its own users. */
+/**
+ * accountItems returns the items of the user's menu. hasOwnSession is false for
+ * a user of the host program, because the host program manages that account.
+ */
 export function accountItems(app, hasOwnSession) {
-  const hasPassword = hasOwnSession && remembered().kind !== AccountKind.GUEST; // the mirror may not have loaded yet
+  // The kind comes from the storage, because the mirror may still be loading.
+  const hasPassword = hasOwnSession && remembered().kind !== AccountKind.GUEST;
   return [
     { label: "Saved messages", run: () => showSaved(app) },
     pushItem(app),
     app.mirror.profile(app.me) && { label: "Profile and privacy…", run: () => editProfile(app) },
     { label: "Blocked users", run: () => showBlocked(app) },
     { label: "Download my data…", run: () => downloadData(app) },
-    app.mirror.profile(app.me)?.operator && { label: "Administration", run: () => location.assign(`admin/${location.search}`) },
+    app.mirror.profile(app.me)?.operator && {
+      label: "Administration",
+      run: () => location.assign(`admin/${location.search}`),
+    },
     hasPassword && { label: "Sessions", run: () => showSessions(app) },
     hasPassword && { label: "Change password…", run: () => changePassword(app) },
     hasOwnSession && { label: "Delete account…", run: () => deleteAccount(app), danger: true },
@@ -121,6 +141,7 @@ function confirmGuestLogout(app) {
 
 async function logOut({ chat, mirror }) {
   mirror.close();
-  await chat.logout().catch(() => {}); // the session expires
+  // If the call fails, the session expires by itself.
+  await chat.logout().catch(() => {});
   endSession();
 }

@@ -9,7 +9,10 @@ import { may } from "./room.js";
 
 const emoji = ["👍", "❤️", "😂", "🎉", "👀", "✅"];
 
-/** Actions offers what the user may do with a message: buttons beside it, and a menu. */
+/**
+ * Actions offers what the user may do with a message, in buttons beside the
+ * message and in a menu.
+ */
 export class Actions {
   #time = h("time");
   #react = iconButton("smile", "React", () => this.#openEmoji());
@@ -61,12 +64,14 @@ export class Actions {
     else if (target.closest(".resend")) mirror.resend(outgoing);
     else if (target.closest(".discard")) mirror.discard(outgoing);
     else if (target.closest(".bubble") && !target.closest("a, button") && isTouch()) {
-      this.#show(li); // a phone has no pointer that could stay over a message
+      // A phone has no pointer that could hover over a message, so a tap shows
+      // the actions.
+      this.#show(li);
       if (li.contains(this.#bar)) this.#openMenu(li);
     }
   }
 
-  /** #key moves between the messages. */
+  /** #key moves the focus between the messages with the keyboard. */
   #key(e) {
     const li = e.target.closest(".messages > li");
     const to = {
@@ -85,7 +90,10 @@ export class Actions {
     openMenu(this.#react, [], this.#emojiRow(li));
   }
 
-  /** #emojiRow returns the buttons for reactions. The last one asks for any other emoji or short text. */
+  /**
+   * #emojiRow returns the buttons for reactions. The last button asks for any
+   * other emoji or short text.
+   */
   #emojiRow(li) {
     const react = (key) => () => {
       row.parentElement.hidePopover();
@@ -148,7 +156,9 @@ export class Actions {
 
   #delete(m) {
     const text = m.text.length > 200 ? `${m.text.slice(0, 200)}…` : m.text;
-    ask({ title: "Delete message for everybody?", text, action: "Delete", danger: true }, () => this.#call("deleteMessages", m));
+    ask({ title: "Delete message for everybody?", text, action: "Delete", danger: true }, () =>
+      this.#call("deleteMessages", m),
+    );
   }
 
   /** #nameUsers shows in the tooltip of a reaction who has reacted. */
@@ -164,7 +174,8 @@ export class Actions {
   /** #toggle adds a reaction of this user, or removes it. */
   #toggle(li, key) {
     const { m } = li.item;
-    const remove = m.ownReactions.includes(key.replace("\ufe0f", "")); // the cluster stores keys without variation selectors
+    // The cluster stores keys without variation selectors.
+    const remove = m.ownReactions.includes(key.replace("\ufe0f", ""));
     this.#attempt(li, this.#call("react", m, { key, remove }));
   }
 
@@ -185,5 +196,9 @@ export class Actions {
 export const lastOwn = ({ messages }, { me, settings }) =>
   messages.findLast((m) => m.sender === me && !m.deleteTime && isWithin(m, settings.editWindow));
 
-/** isWithin reports whether a message is younger than a time of the settings. 0 means no limit. */
-const isWithin = (m, limit) => !limit?.seconds || Date.now() - timestampDate(m.createTime) < Number(limit.seconds) * 1000;
+/**
+ * isWithin reports whether a message is younger than a duration from the
+ * settings. A duration of 0 means no limit.
+ */
+const isWithin = (m, limit) =>
+  !limit?.seconds || Date.now() - timestampDate(m.createTime) < Number(limit.seconds) * 1000;

@@ -12,14 +12,18 @@ import { describePlace, title } from "./room.js";
 import { Rooms } from "./rooms.js";
 import { View } from "./view.js";
 
-// The host program says who is logged in, see page.go. Otherwise, the page has its own form.
+// A host program with its own users says in session.json who is logged in; see
+// page.go. Otherwise the page shows its own form to log in.
 const response = await fetch(`session.json${location.search}`).catch(() => null);
 const session = response?.ok ? await response.json() : {};
 const { user, token } = session.user ? session : remembered();
 if (user) show(new Client({ endpoints: session.endpoints, token, user }), user);
 else logIn(session.endpoints);
 
-/** show opens the chat of a user. It lasts until the page is loaded again. */
+/**
+ * show opens the chat of a user. The chat stays open until the page is loaded
+ * again.
+ */
 function show(chat, me) {
   $("#app").hidden = false;
   const mirror = new Mirror(chat, { user: me, storage: sessionStorage });
@@ -28,7 +32,11 @@ function show(chat, me) {
   app.thread = new View(app, $("#thread"));
   const parts = [new Rooms(app), new ViewHeaders(app), app.main, app.thread];
 
-  /** open shows a room or a thread, and optionally one of its messages. The address of the page names it, so that "back" works. */
+  /**
+   * open shows a room or a thread. If seq is set, it also jumps to that
+   * message. The address of the page names the conversation, so that the
+   * browser's back button works.
+   */
   function open(id, seq) {
     const key = mirror.get(id)?.key ?? id;
     const [roomId, rootSeq] = key.split("/");
@@ -38,20 +46,26 @@ function show(chat, me) {
     if ([id, key].includes(location.hash.slice(1))) history.replaceState(null, "", address);
     else history.pushState(null, "", address);
     document.body.classList.toggle("reading", key !== "");
-    if (isOther || rootSeq || (seq && matchMedia("(max-width: 68rem)").matches)) closePanel(); // it covers the messages
+    // The panel would cover the messages.
+    if (isOther || rootSeq || (seq && matchMedia("(max-width: 68rem)").matches)) closePanel();
     app.roomId = roomId;
     app.main.open(roomId);
     app.thread.open(rootSeq ? key : "");
     clearUnreadMark(app);
     draw();
-    if (isOther && !isTouch() && document.hasFocus()) view.composer.focus(); // on a phone, the keyboard would cover the messages
+    // On a phone, the keyboard would cover the messages.
+    if (isOther && !isTouch() && document.hasFocus()) view.composer.focus();
     if (roomId && !mirror.get(roomId)) openIfThread(roomId, seq);
     else if (seq) view.messages.jump(seq);
   }
 
-  /** openIfThread is for the ID of a thread that the user does not follow, as in a saved message. */
+  /**
+   * openIfThread opens a thread by its ID. The mirror does not know the ID of a
+   * thread that the user does not follow, but a saved message can name it.
+   */
   async function openIfThread(roomId, seq) {
-    const { room } = await chat.rooms.getRoom({ roomId }).catch(() => ({})); // the page shows no room
+    // If the call fails, the page shows no room.
+    const { room } = await chat.rooms.getRoom({ roomId }).catch(() => ({}));
     if (!room?.threadRoot || app.roomId !== roomId) return;
     history.replaceState(null, "", `#${threadKey(room.threadRoot)}`);
     open(threadKey(room.threadRoot), seq);
@@ -59,11 +73,14 @@ function show(chat, me) {
   addEventListener("popstate", () => open(location.hash.slice(1)));
   startPush(app, session.pushKey);
   loadSettings(app);
-  document.addEventListener("visibilitychange", () => document.hidden || loadSettings(app)); // settings have no events
+  // No event reports a change of the settings, so the page reads them again
+  // whenever it becomes visible.
+  document.addEventListener("visibilitychange", () => document.hidden || loadSettings(app));
 
   drawAccount(app);
   $("#account").onclick = (e) => openMenu(e.currentTarget, accountItems(app, !session.user));
-  $("#panel").onclose = planDraw; // a thread behind it is now read
+  // A thread behind the panel becomes visible, and has to be marked as read.
+  $("#panel").onclose = planDraw;
   addEventListener("keydown", (e) => {
     if (e.key !== "k" || !(e.ctrlKey || e.metaKey)) return;
     e.preventDefault();
@@ -76,7 +93,8 @@ function show(chat, me) {
     planDraw();
   });
 
-  // Many events can arrive within a frame of the screen. They cause one change of the document.
+  // Many events can arrive within one frame of the screen. planDraw combines
+  // them into one change of the document.
   let isPlanned = false;
   function planDraw() {
     if (isPlanned) return;
@@ -84,7 +102,8 @@ function show(chat, me) {
     if (document.hidden) setTimeout(draw);
     else requestAnimationFrame(draw);
   }
-  document.addEventListener("visibilitychange", () => isPlanned && draw()); // a hidden page gets no frame
+  // A hidden page gets no frames, so a draw that is still planned runs at once.
+  document.addEventListener("visibilitychange", () => isPlanned && draw());
 
   let isFirst = true;
   let muteTimer = 0;
@@ -92,7 +111,8 @@ function show(chat, me) {
     isPlanned = false;
     drawAccount(app);
     if (mirror.state === "ended") return end(mirror.error);
-    // With #app:has() in chat.css instead, the browser would compute the styles of all messages for each new one.
+    // chat.css could use #app:has() instead of this class. But the browser
+    // would then compute the styles of all messages again for each new message.
     document.body.classList.toggle("with-thread", !!app.thread.mirrored);
     for (const part of parts) part.draw();
     $("#none").hidden = !!app.main.room || mirror.state === "loading";
@@ -108,21 +128,28 @@ function show(chat, me) {
   }
 
   function end(err) {
-    if (session.user)
-      setText($("#state"), explain(err)); // the host program logs in its users
+    // The host program logs in its own users, so the page shows them no form.
+    if (session.user) setText($("#state"), explain(err));
     else endSession(explain(err));
   }
 }
 
 async function loadSettings(app) {
-  const response = await app.chat.cluster.getSettings({}).catch(() => null); // the cluster checks its limits in any case
+  // The page works without the settings, because the cluster checks its limits
+  // in any case.
+  const response = await app.chat.cluster.getSettings({}).catch(() => null);
   if (response) app.settings = response.settings;
 }
 
-/** firstRoom returns the room with the newest message, or "" on a phone, which shows the conversations first. */
+/**
+ * firstRoom returns the room with the newest message. It returns "" on a phone,
+ * which shows the list of conversations first.
+ */
 function firstRoom({ rooms }) {
   const isPhone = matchMedia("(max-width: 35.99rem)").matches;
-  return (!isPhone && rooms.find((r) => r.messages.length && !r.room.notificationSettings?.markedUnread)?.room.id) || "";
+  return (
+    (!isPhone && rooms.find((r) => r.messages.length && !r.room.notificationSettings?.markedUnread)?.room.id) || ""
+  );
 }
 
 function drawAccount({ mirror, me }) {
@@ -139,7 +166,7 @@ function documentTitle({ mirror, roomId }) {
   return `${unread ? `(${unread}) ` : ""}${room ? `${title(room, mirror)} – ` : ""}chat`;
 }
 
-/** announce lets screen readers read a new message of another person. */
+/** announce lets screen readers read a new message of another user. */
 function announce({ mirror, me, roomId }, message) {
   const room = mirror.get(message.roomId)?.room;
   if (!room || message.sender === me) return;

@@ -11,7 +11,10 @@ const filters = {
   MENTIONS: ["Mentions of you", "Nobody has mentioned you here."],
 };
 
-/** showFiltered lists the pinned messages, the files or the mentions of a room in the panel. */
+/**
+ * showFiltered lists the pinned messages, the files or the mentions of a room
+ * in the panel.
+ */
 export function showFiltered(app, filter, goBack) {
   const [heading, empty] = filters[filter];
   const read = (pageToken) =>
@@ -19,7 +22,10 @@ export function showFiltered(app, filter, goBack) {
   showCollection(app, heading, empty, read, { goBack });
 }
 
-/** showFrom lists the messages of a room from a number on, for a message that is too old for the main list. */
+/**
+ * showFrom lists the messages of a room from a sequence number on. The page
+ * uses it to show a message that is too old for the main list.
+ */
 export function showFrom(app, roomId, seq) {
   const range = { target: toRoom(roomId), afterSeq: seq - 1n, order: Order.OLDEST_FIRST };
   showCollection(
@@ -61,13 +67,20 @@ function showCollection(app, heading, empty, read, { remove, goBack }) {
   load();
 }
 
-/** entry returns an item of a list that leads to a message. content replaces its text. */
+/**
+ * entry returns an item of a list that leads to a message. The item shows
+ * content, which by default is the text of the message.
+ */
 export function entry(app, m, { remove, content = [m.text], withPlace = m.roomId !== app.roomId }) {
   const place = withPlace ? describeDestination(app, m) : "";
   const text = h(
     "button",
     { type: "button", className: "jump", onclick: () => app.open(m.roomId, m.seq) },
-    h("span", { className: "by" }, `${m.sender || "deleted account"}${place}, ${dayAndTime.format(timestampDate(m.createTime))}`),
+    h(
+      "span",
+      { className: "by" },
+      `${m.sender || "deleted account"}${place}, ${dayAndTime.format(timestampDate(m.createTime))}`,
+    ),
     h("span", { dir: "auto" }, ...content),
   );
   const e = h("li", {}, text, ...m.attachments.map((a) => h("p", {}, fileLink(a))));
@@ -85,5 +98,6 @@ export function entry(app, m, { remove, content = [m.text], withPlace = m.roomId
 function describeDestination({ mirror, me }, { roomId, sender }) {
   const peer = mirror.get(roomId)?.room.peer;
   if (peer) return ` to ${sender === me ? peer : "you"}`;
-  return describePlace(mirror, roomId) || " in a thread"; // the mirror has only followed threads
+  // The mirror has only the threads that the user follows.
+  return describePlace(mirror, roomId) || " in a thread";
 }

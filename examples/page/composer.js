@@ -6,16 +6,28 @@ import { typingText } from "./person.js";
 import { isDirect, may, title } from "./room.js";
 import { mentionsIn } from "./text.js";
 
-const maxNames = 6; // in the list of people to mention
+/** The largest number of names that are suggested for a mention. */
+const maxNames = 6;
 
-/** Composer is the field for new messages. It also holds replies and edits, and completes names after "@". */
+/**
+ * Composer is the field for new messages. It also holds replies and edits, and
+ * completes names after "@".
+ */
 export class Composer {
   #form;
   #input;
   #drafts = new Map(); // unsent texts by room
   #draftKey = "";
-  #subject = null; // { message, isEdit }: the message that the text replaces or replies to
-  #members = null; // names of the members of the room, once they are necessary
+
+  /**
+   * The message that the text replaces or replies to, as { message, isEdit }.
+   */
+  #subject = null;
+
+  /**
+   * The names of the room's members. They are loaded when a mention needs them.
+   */
+  #members = null;
   #timer = 0; // of the next #drawPause
 
   constructor(app, view) {
@@ -26,7 +38,9 @@ export class Composer {
     view.$(".names").id = `${view.element.id}-names`;
     this.#input.setAttribute("aria-controls", view.$(".names").id);
     this.view.$(".subject").append(iconButton("close", "Cancel", () => this.#setSubject(null)));
-    this.view.$(".hint").before(Object.assign(iconButton("send", "Send"), { type: "submit", className: "icon primary" }));
+    this.view
+      .$(".hint")
+      .before(Object.assign(iconButton("send", "Send"), { type: "submit", className: "icon primary" }));
     this.#form.onsubmit = (e) => {
       e.preventDefault();
       this.#submit();
@@ -69,13 +83,19 @@ export class Composer {
     return `Your role in this room does not allow you to ${isThread ? "reply" : "send messages"}.`;
   }
 
-  /** #drawPause says how long the user has to wait in a room with a slow mode. */
+  /**
+   * #drawPause says how long the user has to wait in a room with a slow mode.
+   */
   #drawPause(room, messages) {
-    const last = room.role < MemberRole.MODERATOR && room.rules?.slowMode && messages.findLast((m) => m.sender === this.app.me);
-    const rest = last ? Math.ceil((timestampDate(last.createTime) - Date.now()) / 1000) + Number(room.rules.slowMode.seconds) : 0;
+    const last =
+      room.role < MemberRole.MODERATOR && room.rules?.slowMode && messages.findLast((m) => m.sender === this.app.me);
+    const rest = last
+      ? Math.ceil((timestampDate(last.createTime) - Date.now()) / 1000) + Number(room.rules.slowMode.seconds)
+      : 0;
     this.#form.classList.toggle("paused", rest > 0);
     $("button.primary", this.#form).disabled = rest > 0 && !this.#subject?.isEdit;
-    this.view.$(".hint").ariaLive = rest > 0 ? "off" : "assertive"; // screen readers do not read each second
+    // Screen readers must not read the countdown each second.
+    this.view.$(".hint").ariaLive = rest > 0 ? "off" : "assertive";
     if (rest > 0) setText(this.view.$(".hint"), `Slow mode: you can send again in ${rest} s.`);
     else if (this.view.$(".hint").textContent.startsWith("Slow mode")) setText(this.view.$(".hint"), "");
     clearTimeout(this.#timer);
@@ -99,7 +119,9 @@ export class Composer {
     if (!subject) return;
     setText(
       this.view.$(".subject p"),
-      subject.isEdit ? "Edit message" : `Reply to ${subject.message.sender || "deleted account"}: ${subject.message.text}`,
+      subject.isEdit
+        ? "Edit message"
+        : `Reply to ${subject.message.sender || "deleted account"}: ${subject.message.text}`,
     );
     this.focus();
   }
@@ -129,7 +151,8 @@ export class Composer {
         if (this.#subject === subject) setText(this.view.$(".hint"), explain(err));
         return;
       }
-      if (this.#subject !== subject) return; // the user has opened another room, or cancelled the edit
+      // Meanwhile, the user may have opened another room or cancelled the edit.
+      if (this.#subject !== subject) return;
     }
     this.#setSubject(null);
     this.#input.value = "";
@@ -154,7 +177,10 @@ export class Composer {
     if (message) this.edit(message);
   }
 
-  /** #suggest lists the members whose names begin with the text between "@" and the cursor. */
+  /**
+   * #suggest lists the members whose names begin with the text between "@" and
+   * the cursor.
+   */
   async #suggest() {
     const start = /(?:^|\s)@([^\s@]*)$/.exec(this.#input.value.slice(0, this.#input.selectionStart))?.[1].toLowerCase();
     if (start === undefined) return this.#showNames([]);
@@ -166,7 +192,8 @@ export class Composer {
     );
     const members = await this.#members;
     const all = may(room, "mentionEveryone") ? [...members, "everyone"] : members;
-    const isComplete = all.includes(start); // Enter then sends the message
+    // A complete name gets no suggestions, so that Enter sends the message.
+    const isComplete = all.includes(start);
     this.#showNames(isComplete ? [] : all.filter((n) => n !== app.me && n.startsWith(start)).slice(0, maxNames));
   }
 

@@ -10,7 +10,10 @@ import { changeRules } from "./rules.js";
 
 const { OWNER } = MemberRole;
 
-/** showDetails shows the topic, the settings and the members of the open room in the panel. */
+/**
+ * showDetails shows the topic, the settings and the members of the open room in
+ * the panel.
+ */
 export function showDetails(app) {
   const { mirror, roomId } = app;
   const about = h("p", { className: "about" });
@@ -38,7 +41,7 @@ export function showDetails(app) {
   members.load();
 }
 
-/** rows returns what this user may do with a room. */
+/** rows returns a row for each thing that the user may do with a room. */
 function rows(app, room) {
   const goBack = () => showDetails(app);
   const all = [
@@ -69,10 +72,13 @@ function leave({ chat, open }, room) {
     room.role === OWNER && "A moderator or the oldest member becomes the owner.",
     room.kind === RoomKind.PRIVATE ? "To return, you need a new invitation." : "You can join again at any time.",
   ];
-  ask({ title: `Leave ${title(room)}?`, text: text.filter(Boolean).join(" "), action: "Leave", danger: true }, async () => {
-    await chat.rooms.leaveRoom({ roomId: room.id });
-    open("");
-  });
+  ask(
+    { title: `Leave ${title(room)}?`, text: text.filter(Boolean).join(" "), action: "Leave", danger: true },
+    async () => {
+      await chat.rooms.leaveRoom({ roomId: room.id });
+      open("");
+    },
+  );
 }
 
 function deleteRoom({ chat, open }, room) {

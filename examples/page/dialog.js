@@ -2,11 +2,14 @@ import { explain } from "./errors.js";
 import { h, setText } from "./dom.js";
 
 /**
- * ask shows a dialog with a form. After the submission, it calls run with the values by name. If run fails, the dialog
- * says why and stays open. ask returns the form.
+ * ask shows a dialog with a form, and returns the form. When the user submits
+ * the form, ask calls run with the values by the names of their fields. If run
+ * fails, the dialog says why and stays open.
  *
- * A field is { name, label, type, value, hint, options, suggest, required, maxLength }. type is that of an input, "textarea"
- * or "select", whose options are [value, label] pairs. suggest returns names for a text.
+ * A field is { name, label, type, value, hint, options, suggest, required,
+ * maxLength }. type is the type of an input element, "textarea" or "select".
+ * The options of a select are [value, label] pairs. suggest is a function that
+ * returns names for the typed text.
  */
 export function ask({ title, text = "", fields = [], action = "", danger = false }, run) {
   const error = h("p", { className: "error", role: "alert" });
@@ -18,7 +21,12 @@ export function ask({ title, text = "", fields = [], action = "", danger = false
     h("p", {}, text),
     ...fields.map(label),
     error,
-    h("div", { className: "buttons" }, cancel, action && h("button", { className: danger ? "danger" : "primary" }, action)),
+    h(
+      "div",
+      { className: "buttons" },
+      cancel,
+      action && h("button", { className: danger ? "danger" : "primary" }, action),
+    ),
   );
   const dialog = h("dialog", { onclose: () => dialog.remove() }, form);
   dialog.setAttribute("aria-labelledby", "dialog-title");

@@ -1,6 +1,6 @@
 import { reason, retryable } from "/chat/client.js";
 
-/** texts has the explanations by reason. */
+/** texts has the explanation for each reason of an error. */
 export const texts = {
   ACCOUNT_DISABLED: "An operator has disabled this account.",
   BAD_CREDENTIALS: "The name or the password is wrong.",
@@ -22,7 +22,8 @@ export const texts = {
 
 /** explain says in plain words why a call has failed. */
 export function explain(err) {
-  const hasDetails = err.message.startsWith("not allowed: "); // such as the text of the host program
+  // Details, such as a text of the host program, say more than a fixed text.
+  const hasDetails = err.message.startsWith("not allowed: ");
   if (texts[reason(err)] && !hasDetails) return texts[reason(err)];
   if (retryable(err)) return "The chat cannot be reached at the moment. Try again.";
   const text = err.message.replace(/^(invalid argument|not allowed): (?=.)/, "");

@@ -10,7 +10,9 @@ export const units = [
 export const toSeconds = (duration) => Number(duration?.seconds ?? 0);
 export const largestUnit = (seconds) => units.find(([size]) => seconds % size === 0);
 
-/** formatLimit returns a duration in the largest unit that needs no rounding. */
+/**
+ * formatLimit returns a duration in the largest unit that needs no rounding.
+ */
 export function formatLimit(duration) {
   const seconds = toSeconds(duration);
   const [size, noun] = largestUnit(seconds);

@@ -8,9 +8,14 @@ import { presenceText } from "./person.js";
 import { drawLabel, isDirect, title } from "./room.js";
 import { showSearch } from "./search.js";
 
-/** ViewHeaders shows the names and the buttons above the open room and the open thread. */
+/**
+ * ViewHeaders shows the names and the buttons above the open room and the open
+ * thread.
+ */
 export class ViewHeaders {
-  #bell = iconButton("bell", "Notifications", () => openMenu(this.#bell, notificationItems(this.app, this.app.main.room)));
+  #bell = iconButton("bell", "Notifications", () =>
+    openMenu(this.#bell, notificationItems(this.app, this.app.main.room)),
+  );
 
   constructor(app) {
     this.app = app;
@@ -44,7 +49,8 @@ export class ViewHeaders {
     setIcon(this.#bell, isMuted(room) ? "muted" : "bell");
     if (!thread.mirrored) return;
     setText($("#thread > header p"), `${isDirect(room) ? "with" : "in"} ${title(room, mirror)}`);
-    $("#follow").hidden = !thread.mirrored.room.id; // the first reply creates the thread
+    // A thread cannot be followed before the first reply has created it.
+    $("#follow").hidden = !thread.mirrored.room.id;
     setText($("#follow"), isFollowed(thread.mirrored.room) ? "Unfollow" : "Follow");
   }
 }

@@ -17,7 +17,10 @@ const roleNames = {
   [OWNER]: "owner",
 };
 
-/** MemberList shows the members of a room with their roles, the invited and the banned people. */
+/**
+ * MemberList shows the members of a room with their roles, and the invited and
+ * the banned users.
+ */
 export class MemberList {
   element = h("section", { className: "members" });
   #heading = h("h3");
@@ -34,7 +37,8 @@ export class MemberList {
   }
 
   async load() {
-    const read = async (role) => (await this.app.chat.rooms.listMembers({ roomId: this.roomId, role, pageSize: 500 })).members;
+    const read = async (role) =>
+      (await this.app.chat.rooms.listMembers({ roomId: this.roomId, role, pageSize: 500 })).members;
     try {
       this.#members = (await Promise.all([read(0), read(INVITED), read(BANNED)])).flat();
       this.draw(this.app.mirror.get(this.roomId)?.room);
@@ -78,10 +82,11 @@ export class MemberList {
     );
   }
 
-  /** #actions returns the changes of a member that the role of this user allows. */
+  /** #actions returns the changes that the user's role allows for a member. */
   #actions(room, { name, role }) {
     const isOwner = room.role === OWNER;
-    if (isDirect(room) || name === this.app.me || !(isOwner || (room.role === MODERATOR && role < MODERATOR))) return [];
+    if (isDirect(room) || name === this.app.me || !(isOwner || (room.role === MODERATOR && role < MODERATOR)))
+      return [];
     const set = (label, to, danger) => ({ label, danger, run: () => this.#setRole(name, to) });
     if (role === BANNED) return [set("End the ban", NONE)];
     if (role === INVITED) return [set("Withdraw the invitation", NONE)];
@@ -97,12 +102,15 @@ export class MemberList {
 
   async #setRole(user, role) {
     setText(this.#error, "");
-    await this.app.chat.rooms.setRole({ roomId: this.roomId, user, role }).catch((err) => setText(this.#error, explain(err)));
+    await this.app.chat.rooms
+      .setRole({ roomId: this.roomId, user, role })
+      .catch((err) => setText(this.#error, explain(err)));
   }
 
   #transfer(user) {
-    ask({ title: `Make ${user} the owner?`, text: "You become a moderator.", action: "Make the owner", danger: true }, () =>
-      this.app.chat.rooms.setRole({ roomId: this.roomId, user, role: OWNER }),
+    ask(
+      { title: `Make ${user} the owner?`, text: "You become a moderator.", action: "Make the owner", danger: true },
+      () => this.app.chat.rooms.setRole({ roomId: this.roomId, user, role: OWNER }),
     );
   }
 

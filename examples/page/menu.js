@@ -4,26 +4,31 @@ import { h, icon } from "./dom.js";
 export const separator = {};
 
 /**
- * openMenu shows a menu beside an element. An item is { label, run, danger, checked }, and falsy items are left out. top
- * is an optional element above the items.
+ * openMenu shows a menu beside an element. An item is { label, run, danger,
+ * checked }, and falsy items are left out. top is an optional element above the
+ * items.
  */
 export function openMenu(anchor, items, top = "") {
   const buttons = items.filter(Boolean).map((item) => (item === separator ? h("hr") : createItem(item)));
   const menu = h("div", { className: "menu", role: "menu", popover: "auto" }, top, ...buttons);
   menu.addEventListener("toggle", (e) => {
     if (e.newState === "open") return;
-    if (menu.contains(document.activeElement) || document.activeElement === document.body) anchor.focus({ preventScroll: true });
+    if (menu.contains(document.activeElement) || document.activeElement === document.body)
+      anchor.focus({ preventScroll: true });
     menu.remove();
   });
   menu.onkeydown = (e) => {
-    e.stopPropagation(); // the column around the menu has keys, too
+    // The column around the menu handles keys, too.
+    e.stopPropagation();
     const step = { ArrowDown: 1, ArrowUp: -1, ArrowRight: 1, ArrowLeft: -1 }[e.key];
     if (!step) return;
     const all = [...menu.querySelectorAll("button")];
     all.at((all.indexOf(document.activeElement) + step) % all.length).focus();
     e.preventDefault();
   };
-  anchor.closest("nav, main, aside").append(menu); // so that screen readers know where it belongs
+  // The menu is a child of its column, so that screen readers know where it
+  // belongs.
+  anchor.closest("nav, main, aside").append(menu);
   menu.showPopover();
   place(menu, anchor.getBoundingClientRect());
   menu.querySelector("button").focus({ preventScroll: true });

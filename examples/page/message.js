@@ -7,14 +7,22 @@ import { attachmentName, fileLink, render } from "./text.js";
 export const time = new Intl.DateTimeFormat(undefined, { hour: "numeric", minute: "2-digit" });
 const onlyEmoji = /^[\p{Extended_Pictographic}\p{Emoji_Modifier}\u200d\ufe0f ]{1,12}$/u;
 
-/** createMessage creates the elements of a message. updateMessage shows an item of Messages in them. */
+/**
+ * createMessage creates the empty elements of a message. updateMessage fills
+ * them from an item of the class Messages.
+ */
 export function createMessage() {
   const parts = {
     line: h("div", { className: "line" }),
     avatar: h("span", { className: "avatar", ariaHidden: "true" }),
     by: h("span", { className: "by" }),
     time: h("time"),
-    quote: h("button", { type: "button", className: "quote" }, h("span", { className: "by" }), h("span", { dir: "auto" })),
+    quote: h(
+      "button",
+      { type: "button", className: "quote" },
+      h("span", { className: "by" }),
+      h("span", { dir: "auto" }),
+    ),
     text: h("p", { className: "text", dir: "auto" }),
     edited: h("small", { className: "edited" }),
     files: h("ul", { className: "files" }),
@@ -47,7 +55,16 @@ export function updateMessage(e, item, { mirror, me }) {
     drawAvatar(parts.avatar, mirror, m.sender);
     drawName(parts.by, mirror, m.sender);
   }
-  const inputs = [outgoing ? "outgoing" : "m", "quoted", "quotedProfile", "day", "isNew", "starts", "isLate", "unreadReplies"];
+  const inputs = [
+    outgoing ? "outgoing" : "m",
+    "quoted",
+    "quotedProfile",
+    "day",
+    "isNew",
+    "starts",
+    "isLate",
+    "unreadReplies",
+  ];
   if (!inputs.some(hasChanged)) return;
   const isDeleted = !!m.deleteTime;
   const classes = {
@@ -89,7 +106,11 @@ function drawQuote(e, { m, quoted, quotedProfile, isRoot }) {
   setText(e.firstChild, nameText(quoted?.sender ?? "", quotedProfile));
   setText(
     e.lastChild,
-    !quoted ? "An earlier message" : quoted.deleteTime ? "Message deleted" : quoted.text || attachmentName(quoted.attachments[0]),
+    !quoted
+      ? "An earlier message"
+      : quoted.deleteTime
+        ? "Message deleted"
+        : quoted.text || attachmentName(quoted.attachments[0]),
   );
 }
 

@@ -7,15 +7,33 @@ import { listNames } from "./person.js";
 import { isDirect, title } from "./room.js";
 
 const day = new Intl.DateTimeFormat(undefined, { weekday: "long", day: "numeric", month: "long" });
-const groupTime = 300_000; // ms between two messages of a group
-const maxJump = 1000n; // messages to load in order to show an old one
-const lateTime = 1000; // ms after which a message that is being sent says so
 
-/** Messages shows the messages of a View. The list grows upwards, so scrollTop is 0 at its end and negative above. */
+/** The longest time in milliseconds between two messages of one group. */
+const groupTime = 300_000;
+
+/**
+ * The largest number of messages that the page loads to show an old message.
+ */
+const maxJump = 1000n;
+
+/** The milliseconds after which an outgoing message shows that it is unsent. */
+const lateTime = 1000;
+
+/**
+ * Messages shows the messages of a View. The list grows upwards, so scrollTop
+ * is 0 at the end of the list, and negative above the end.
+ */
 export class Messages {
-  #firstNew = 0n; // number of the first message that was unread when the room was opened
-  #timer = 0; // of the next draw while messages are being sent
-  #loading = ""; // key of the room whose earlier messages are being loaded
+  /**
+   * The number of the first message that was unread when the room was opened.
+   */
+  #firstNew = 0n;
+
+  /** The timer of the next draw while messages are being sent. */
+  #timer = 0;
+
+  /** The key of the room whose earlier messages are being loaded. */
+  #loading = "";
 
   constructor(app, view) {
     this.app = app;
@@ -63,17 +81,25 @@ export class Messages {
     if (r.outgoing.some((o) => !o.error)) this.#timer = setTimeout(() => this.view.draw(), lateTime);
   }
 
-  /** #keepPosition changes the list. The messages in view stay where they are, unless the reader is at the end. */
+  /**
+   * #keepPosition calls change, which changes the list. The messages in view
+   * stay where they are, unless the reader is at the end of the list.
+   */
   #keepPosition(isAtEnd, change) {
     if (isAtEnd) return change();
     const top = this.scroll.getBoundingClientRect().top;
-    const first = [...this.view.$(".messages").children].find((e) => e.getBoundingClientRect().bottom > top)?.parts.bubble;
+    const items = [...this.view.$(".messages").children];
+    const first = items.find((e) => e.getBoundingClientRect().bottom > top)?.parts.bubble;
     const before = first?.getBoundingClientRect().top;
     change();
     if (first?.isConnected) this.scroll.scrollTop += first.getBoundingClientRect().top - before;
   }
 
-  /** #drawReceipt says who has read the last message, if it is from this user. The line always has the same height. */
+  /**
+   * #drawReceipt says who has read the last message, if the user has sent that
+   * message. The line always has the same height, so that the list does not
+   * move.
+   */
   #drawReceipt({ room, messages, outgoing, readMarkers }) {
     const last = messages.at(-1);
     const isOwn = last?.sender === this.app.me && !last.deleteTime && !outgoing.length;
@@ -94,11 +120,16 @@ export class Messages {
     );
   }
 
-  /** #items returns the messages with what depends on the message before: groups, days and the line above new messages. */
+  /**
+   * #items returns the messages together with everything that depends on the
+   * previous message: the start of a group, the start of a day, and the line
+   * above the new messages.
+   */
   #items({ root, complete, messages, quoted, outgoing }) {
     const { mirror, me } = this.app;
     let before = null;
-    const first = root && complete ? [{ key: "root", m: root, date: timestampDate(root.createTime), isRoot: true }] : [];
+    const first =
+      root && complete ? [{ key: "root", m: root, date: timestampDate(root.createTime), isRoot: true }] : [];
     const sent = messages.map((m) => ({ key: m.seq, m, date: timestampDate(m.createTime) }));
     const unsent = outgoing.map((o) => ({
       key: o.request.operationId,
@@ -132,7 +163,10 @@ export class Messages {
     return this.scroll.scrollTop > -40;
   }
 
-  /** #follow marks visible messages as read, and loads earlier ones before the reader arrives at them. */
+  /**
+   * #follow marks visible messages as read, and loads earlier messages before
+   * the reader arrives at them.
+   */
   #follow() {
     const { mirror } = this.app;
     const { key } = this.view;
@@ -143,7 +177,10 @@ export class Messages {
     if (isAtEnd && this.view.isVisible) mirror.markRead(key);
     const unread = isAtEnd ? 0n : r.room.unread;
     this.view.$(".newest").hidden = !unread && scrollTop > -2 * clientHeight;
-    setText(this.view.$(".newest"), unread ? `${unread} new ${unread === 1n ? "message" : "messages"}` : "Newest messages");
+    setText(
+      this.view.$(".newest"),
+      unread ? `${unread} new ${unread === 1n ? "message" : "messages"}` : "Newest messages",
+    );
     if (!r.complete && scrollHeight + scrollTop - clientHeight < 800) this.#loadEarlier();
   }
 
@@ -155,20 +192,21 @@ export class Messages {
     try {
       await mirror.loadEarlier(key);
     } catch {
-      return; // the button remains
+      return; // the user can try the button
     } finally {
       if (this.#loading === key) this.#loading = "";
     }
     this.view.draw();
   }
 
-  /** jump shows a message, which may be much earlier. */
+  /** jump shows a message, and loads earlier messages if that is necessary. */
   async jump(seq) {
     const { mirror } = this.app;
     const { key } = this.view;
     const messages = mirror.get(key)?.messages ?? [];
     if (messages.length && messages[0].seq - seq > maxJump) return showFrom(this.app, messages[0].roomId, seq);
-    await mirror.loadEarlier(key, seq).catch(() => {}); // the message is then not found
+    // If the call fails, the message is not found below.
+    await mirror.loadEarlier(key, seq).catch(() => {});
     this.view.draw();
     const e = this.view.$(`.messages [data-key="${seq}"]`);
     if (!e) return;

@@ -6,18 +6,26 @@ import { separator } from "./menu.js";
 const { ALL, MENTIONS, NONE } = NotificationLevel;
 const hour = 3600_000; // ms
 
-/** levelOf returns the level that is in effect. It depends on the size of the room, see NotificationLevel in the schema. */
+/**
+ * levelOf returns the notification level that is in effect. The level depends
+ * on the size of the room, as NotificationLevel in the schema describes.
+ */
 function levelOf({ notificationSettings, members }) {
   const level = notificationSettings?.level || (members > 100 ? MENTIONS : ALL);
   return level === ALL && members > 1000 ? MENTIONS : level;
 }
 
-/** muteTimeLeft returns the time in ms until the mute of a room ends, or 0. */
+/**
+ * muteTimeLeft returns the milliseconds until the mute of a room ends, or 0.
+ */
 function muteTimeLeft({ notificationSettings: s }) {
   return s?.muteEndTime ? Math.max(0, timestampDate(s.muteEndTime) - Date.now()) : 0;
 }
 
-/** nextUnmute returns the time in ms after which the page must check the mutes again. */
+/**
+ * nextUnmute returns the milliseconds after which the page must check again
+ * which rooms are muted.
+ */
 export const nextUnmute = ({ rooms }) => rooms.reduce((ms, r) => Math.min(ms, muteTimeLeft(r.room) || ms), 24 * hour);
 
 export const isMuted = (room) => levelOf(room) === NONE || muteTimeLeft(room) > 0;
@@ -26,14 +34,24 @@ export const isMuted = (room) => levelOf(room) === NONE || muteTimeLeft(room) > 
 export const notifies = (room, m, me) =>
   !isMuted(room) && !m.silent && (levelOf(room) === ALL || m.mentionsEveryone || m.mentions.includes(me));
 
-/** countNotifying returns the number of unread messages about which the user wants to be told. */
-export const countNotifying = (room) => (isMuted(room) ? 0n : levelOf(room) === ALL ? room.unread : room.unreadMentions);
+/**
+ * countNotifying returns the number of unread messages about which the user
+ * wants to be told.
+ */
+export const countNotifying = (room) =>
+  isMuted(room) ? 0n : levelOf(room) === ALL ? room.unread : room.unreadMentions;
 
-/** notificationItems returns the menu with the settings of the user for a room. */
+/**
+ * notificationItems returns the menu with the user's notification settings for
+ * a room.
+ */
 export function notificationItems({ mirror, open }, room) {
   const update = (change) => mirror.updateSettings(room.id, change).catch(showError);
   const level = (label, level) => ({ label, checked: levelOf(room) === level, run: () => update({ level }) });
-  const mute = (label, ms) => ({ label, run: () => update({ muteEndTime: ms && timestampFromDate(new Date(Date.now() + ms)) }) });
+  const mute = (label, ms) => ({
+    label,
+    run: () => update({ muteEndTime: ms && timestampFromDate(new Date(Date.now() + ms)) }),
+  });
   const { favorite, muteEndTime } = room.notificationSettings ?? {};
   return [
     room.members <= 1000 && level("Notify of all messages", ALL),
@@ -49,7 +67,8 @@ export function notificationItems({ mirror, open }, room) {
   ];
 }
 
-/** clearUnreadMark is for a room that the user opens. */
+/** clearUnreadMark removes the mark "unread" from the room that is open. */
 export function clearUnreadMark({ mirror, main: { room } }) {
-  if (room?.notificationSettings?.markedUnread) mirror.updateSettings(room.id, { markedUnread: false }).catch(() => {}); // it stays
+  // If the call fails, the mark stays.
+  if (room?.notificationSettings?.markedUnread) mirror.updateSettings(room.id, { markedUnread: false }).catch(() => {});
 }

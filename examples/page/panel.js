@@ -3,7 +3,10 @@ import { $, iconButton, setText } from "./dom.js";
 let onClose = () => {};
 const back = iconButton("back", "Back");
 
-/** openPanel shows elements in the column on the right, until it is closed or shows something else. */
+/**
+ * openPanel shows elements in the column on the right, until the panel is
+ * closed or shows something else.
+ */
 export function openPanel(title, elements, { goBack, whenClosed = () => {} }) {
   closePanel();
   onClose = whenClosed;

@@ -4,8 +4,9 @@ import { avatar, dayAndTime, h } from "./dom.js";
 const maxWatched = 500; // the limit of Mirror.watchPresence
 const states = { [PresenceState.ONLINE]: "online", [PresenceState.AWAY]: "away", [PresenceState.OFFLINE]: "offline" };
 
-// Users choose the address of their picture. A foreign server would learn who reads, and another path of this server would
-// receive requests with the cookies of each reader.
+// Users choose the address of their picture. A foreign server would learn who
+// reads the chat, and another path of this server would receive requests with
+// the cookies of each reader. So the page loads pictures only from this path.
 const picturePath = /^avatars\/[\w-]+\.\w+$/;
 
 /** kindLabels has the labels beside the names of guests and bots. */
@@ -14,7 +15,10 @@ export const kindLabels = { [AccountKind.GUEST]: "guest", [AccountKind.BOT]: "bo
 /** isGuest reports whether the user of the page is a guest. */
 export const isGuest = (mirror) => mirror.profile(mirror.user)?.kind === AccountKind.GUEST;
 
-/** drawName shows the name of a user. Anybody can choose any display name, so the unique name always follows it. */
+/**
+ * drawName shows the name of a user. Anybody can choose any display name, so
+ * the unique name always follows it.
+ */
 export function drawName(e, mirror, user) {
   const chosen = displayName(mirror.profile(user));
   const unique = chosen ? ` @${user}` : user || "deleted account";
@@ -25,19 +29,30 @@ export function drawName(e, mirror, user) {
   if (label) e.firstChild.append(h("span", { className: "tag" }, label));
 }
 
-/** nameText is drawName for plain text. It shortens the display name, so that the unique name remains visible. */
+/**
+ * nameText returns the name that drawName shows, as plain text. It shortens the
+ * display name, so that the unique name remains visible.
+ */
 export function nameText(user, account) {
   const letters = [...displayName(account)];
   if (!letters.length) return user;
-  return `\u2068${letters.slice(0, 24).join("")}${letters.length > 24 ? "…" : ""}\u2069 @${user}`; // isolated as with <bdi>
+  // The two control characters isolate the name's direction, as <bdi> does.
+  return `\u2068${letters.slice(0, 24).join("")}${letters.length > 24 ? "…" : ""}\u2069 @${user}`;
 }
 
 export const displayName = (account) => cleanName(account?.displayName ?? "");
 
-/** cleanName removes the characters with which a display name could imitate the unique name, reverse it or move it far away. */
-const cleanName = (name) => name.replace(/[@＠﹫\s\p{Cc}\p{Bidi_Control}\u115f\u1160\u2800\u3164\uffa0]+/gu, " ").trim();
+/**
+ * cleanName removes the characters with which a display name could imitate the
+ * unique name, reverse the unique name, or push it out of view.
+ */
+const cleanName = (name) =>
+  name.replace(/[@＠﹫\s\p{Cc}\p{Bidi_Control}\u115f\u1160\u2800\u3164\uffa0]+/gu, " ").trim();
 
-/** drawAvatar shows the picture or the letter of a user, and a dot for the presence. */
+/**
+ * drawAvatar shows the picture or the letter of a user, and a dot for the
+ * presence.
+ */
 export function drawAvatar(e, mirror, user) {
   const uri = mirror.profile(user)?.avatarUri ?? "";
   const src = picturePath.test(uri) ? uri : "";
@@ -51,7 +66,10 @@ export function drawAvatar(e, mirror, user) {
   if (src) e.append(h("img", { src, alt: "", onerror: ({ target }) => target.remove() }));
 }
 
-/** presenceState returns "online", "away" or "offline", or "" if the presence is unknown or hidden. */
+/**
+ * presenceState returns "online", "away" or "offline", or "" if the presence is
+ * unknown or hidden.
+ */
 export const presenceState = (mirror, user) => states[mirror.presence(user)?.state] ?? "";
 
 export function presenceText(mirror, user) {
@@ -62,9 +80,17 @@ export function presenceText(mirror, user) {
 
 let watched = new Set();
 
-/** watchPeople asks for the presence of the people on the page. Earlier ones remain, because each change needs a new stream. */
+/**
+ * watchPeople asks for the presence of the users on the page. Each change of
+ * the watched users needs a new stream, so users who are gone from the page
+ * stay in the set.
+ */
 export function watchPeople({ mirror, main }) {
-  const shown = [main.room?.peer, ...(main.mirrored?.readMarkers.keys() ?? []), ...mirror.rooms.map((r) => r.room.peer)];
+  const shown = [
+    main.room?.peer,
+    ...(main.mirrored?.readMarkers.keys() ?? []),
+    ...mirror.rooms.map((r) => r.room.peer),
+  ];
   const users = shown.filter(Boolean).slice(0, maxWatched);
   if (users.every((user) => watched.has(user))) return;
   watched = new Set([...new Set([...users, ...watched])].slice(0, maxWatched));
@@ -79,4 +105,5 @@ export function listNames(mirror, users) {
   return list.format(users.length > 3 ? [...names.slice(0, 2), `${users.length - 2} others`] : names);
 }
 
-export const typingText = (mirror, users) => (users.length ? `${listNames(mirror, users)} ${users.length > 1 ? "are" : "is"} typing…` : "");
+export const typingText = (mirror, users) =>
+  users.length ? `${listNames(mirror, users)} ${users.length > 1 ? "are" : "is"} typing…` : "";

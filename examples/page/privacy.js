@@ -8,7 +8,13 @@ export function editProfile({ chat, mirror, me }) {
   const old = { displayName: account.displayName, ...account.privacy };
   const checkbox = (name, label, hint) => ({ name, label, hint, type: "checkbox", value: !!old[name] });
   const fields = [
-    { name: "displayName", label: "Display name", value: old.displayName, maxLength: 64, hint: `Others also see @${me}.` },
+    {
+      name: "displayName",
+      label: "Display name",
+      value: old.displayName,
+      maxLength: 64,
+      hint: `Others also see @${me}.`,
+    },
     checkbox("hidePresence", "Hide when I am online", "You then do not see when others are."),
     checkbox("hideReadMarkers", "Hide what I have read", "You then do not see what others have read."),
     checkbox(
@@ -22,15 +28,18 @@ export function editProfile({ chat, mirror, me }) {
 
 /** downloadData saves the data of the user in a file. */
 export function downloadData({ chat, me }) {
-  const text = "The file has your profile, your rooms, and your own messages and reactions. In large rooms, this takes some time.";
+  const text =
+    "The file has your profile, your rooms, and your own messages and reactions. In large rooms, this takes some time.";
   ask({ title: "Download my data", text, action: "Download" }, async () => {
     const href = URL.createObjectURL(await chat.export());
     h("a", { href, download: `chat-${me}.jsonl` }).click();
-    setTimeout(() => URL.revokeObjectURL(href), 60_000); // the browser may ask the user first
+    // The address stays valid for a while, because the browser may ask the user
+    // before the download.
+    setTimeout(() => URL.revokeObjectURL(href), 60_000);
   });
 }
 
-/** blockItem returns the item of a menu that blocks another user or ends the block. */
+/** blockItem returns the menu item that blocks or unblocks another user. */
 export function blockItem({ chat, mirror, me }, user) {
   if (!user || user === me) return undefined;
   if (mirror.blocked.includes(user)) return { icon: "block", label: `Unblock ${user}`, run: () => unblock(chat, user) };
@@ -42,17 +51,24 @@ export function blockItem({ chat, mirror, me }, user) {
 
 const unblock = (chat, user) => chat.accounts.blockAccount({ user, remove: true }).catch(showError);
 
-/** reportMessage asks for a complaint about a message, and sends it to the host program. */
+/**
+ * reportMessage asks for a complaint about a message, and sends it to the host
+ * program.
+ */
 export function reportMessage({ chat }, { roomId, seq, sender }) {
-  const text = "The operators of this chat receive your name, this message and those around it. The sender is not informed.";
+  const text =
+    "The operators of this chat receive your name, this message and those around it. The sender is not informed.";
   const fields = [{ name: "complaint", type: "textarea", label: "What is wrong?", maxLength: 300 }];
   if (sender) fields.push({ name: "block", type: "checkbox", label: `Also block ${sender}` });
   ask({ title: "Report message", text, fields, action: "Report", danger: true }, async ({ complaint, block }) => {
-    if (block) await chat.accounts.blockAccount({ user: sender }); // first, so that a second attempt does not report twice
+    // The block comes first. If it came second and failed, the next attempt
+    // would report the message twice.
+    if (block) await chat.accounts.blockAccount({ user: sender });
     await chat.messages.reportMessage({ roomId, seq, reason: complaint }).catch((err) => {
       throw reason(err) === "LIMIT" ? new Error("You have sent too many reports today. Try again tomorrow.") : err;
     });
-    setTimeout(() => ask({ title: "Your report is sent" })); // after this dialog has closed
+    // The next dialog opens after this dialog has closed.
+    setTimeout(() => ask({ title: "Your report is sent" }));
   });
 }
 

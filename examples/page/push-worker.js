@@ -1,4 +1,5 @@
-// The service worker of push.js. It handles no requests of the page.
+// This is the service worker that push.js registers. It shows notifications,
+// and handles no requests of the page.
 
 addEventListener("push", (e) => {
   const { title, body, tag, roomId, badge } = e.data.json();

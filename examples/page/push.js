@@ -1,13 +1,20 @@
-// Notifications while the page is closed. push-worker.js shows them, and examples/webpush sends them.
+// This module turns on the notifications that appear while the page is closed.
+// examples/webpush sends them, and push-worker.js shows them.
 import { ask } from "./dialog.js";
 
-// A browser has one subscription for all tabs. localStorage names its user and the key of the server.
+// A browser has one push subscription for all tabs. So localStorage holds the
+// user of that subscription, and the key of the server.
 const storageKey = "chat push";
 const stored = () => JSON.parse(localStorage.getItem(storageKey) ?? "{}");
 const isOn = ({ me }) => serverKey && stored().user === me && Notification.permission === "granted";
-let serverKey; // undefined if the server or the browser has no Web Push
 
-/** startPush continues the notifications in this session, if the user has turned them on before. */
+/** serverKey is undefined if the server or the browser has no Web Push. */
+let serverKey;
+
+/**
+ * startPush continues the notifications in this session, if the user has turned
+ * them on before.
+ */
 export function startPush(app, key) {
   if (!key || !navigator.serviceWorker || !globalThis.PushManager) return;
   serverKey = key;
@@ -17,7 +24,10 @@ export function startPush(app, key) {
   subscribe(app).catch((err) => console.warn("cannot continue the notifications:", err));
 }
 
-/** pushItem returns the item for the menu of the user, or nothing without Web Push. */
+/**
+ * pushItem returns the item for the menu of the user, or nothing without Web
+ * Push.
+ */
 export function pushItem(app) {
   if (isOn(app)) return { label: "Turn off notifications", run: () => stopPush(app) };
   const text = "This browser shows new messages while the chat is closed, until you log out.";
@@ -25,7 +35,11 @@ export function pushItem(app) {
   return serverKey && { label: "Turn on notifications…", run };
 }
 
-/** stopPush ends the subscription itself, because the sessions of closed tabs have it, too. */
+/**
+ * stopPush turns the notifications off. The sessions of closed tabs have the
+ * same push token, so clearing the token of this session is not enough.
+ * stopPush also ends the subscription in the browser.
+ */
 export async function stopPush(app) {
   if (!isOn(app)) return;
   localStorage.removeItem(storageKey);
@@ -49,6 +63,7 @@ async function subscribe({ chat, me }) {
 
 async function unsubscribe() {
   const registration = await navigator.serviceWorker.getRegistration();
-  if (registration?.scope !== new URL(".", location).href) return; // none, or one of the host program
+  // The registration may be missing, or belong to the host program.
+  if (registration?.scope !== new URL(".", location).href) return;
   await (await registration.pushManager.getSubscription())?.unsubscribe();
 }

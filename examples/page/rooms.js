@@ -9,12 +9,19 @@ import { drawLabel, isDirect, names, title } from "./room.js";
 import { showSearch } from "./search.js";
 import { attachmentName } from "./text.js";
 
-const recentThreads = 3; // that the list has although they are read
+/** The number of recent threads that the list shows even if they are read. */
+const recentThreads = 3;
 const guestHint = "Search for the exact name of a room that allows guests, or wait for an invitation.";
 
-/** Rooms shows the conversations with their unread counts and the invitations. It also finds and creates conversations. */
+/**
+ * Rooms shows the conversations with their unread counts and the invitations.
+ * It also finds and creates conversations.
+ */
 export class Rooms {
-  #search = 0; // number of the last search, whose results are shown
+  /**
+   * The number of the last search. Only the results of that search are shown.
+   */
+  #search = 0;
   #showsAllThreads = false;
 
   constructor(app) {
@@ -146,7 +153,10 @@ export class Rooms {
     return e;
   }
 
-  /** #find lists people and rooms whose names contain the text, and offers to search messages and to create a room. */
+  /**
+   * #find lists the users and rooms whose names contain the text. It also
+   * offers to search messages and to create a room.
+   */
   async #find(text) {
     const number = ++this.#search;
     const { chat, mirror, me } = this.app;
@@ -155,7 +165,8 @@ export class Rooms {
       search(chat.rooms.searchRooms, text).catch(() => ({ rooms: [] })),
     ]);
     if (number !== this.#search) return;
-    const matches = (r) => [title(r), displayName(mirror.profile(r.peer))].some((name) => name.toLowerCase().includes(text.toLowerCase()));
+    const matches = (r) =>
+      [title(r), displayName(mirror.profile(r.peer))].some((name) => name.toLowerCase().includes(text.toLowerCase()));
     const own = mirror.rooms.map((r) => r.room).filter((r) => r.role !== MemberRole.INVITED && matches(r));
     const found = [
       ...own.map((room) => ({ room, open: async () => ({ room }) })),
@@ -182,7 +193,8 @@ export class Rooms {
     );
     const [list, asGuest] = [$("#found ul"), isGuest(this.app.mirror)];
     if (asGuest && !found.length) list.append(h("li", { className: "empty" }, guestHint));
-    if (text) list.append(offer("search", `Search messages for “${text}”`, () => (this.#clear(), showSearch(this.app, text))));
+    if (text)
+      list.append(offer("search", `Search messages for “${text}”`, () => (this.#clear(), showSearch(this.app, text))));
     if (text && !asGuest) list.append(offer("plus", `Create room “${text}”…`, () => this.#create(text)));
   }
 
@@ -192,7 +204,10 @@ export class Rooms {
       this.#clear();
       this.app.open(room.id);
     } catch (err) {
-      const text = isGuest(this.app.mirror) && reason(err) === "NOT_ALLOWED" ? "You need an invitation to this room." : explain(err);
+      const text =
+        isGuest(this.app.mirror) && reason(err) === "NOT_ALLOWED"
+          ? "You need an invitation to this room."
+          : explain(err);
       $("#found ul").append(h("li", { className: "error", role: "alert" }, text));
     }
   }
@@ -222,7 +237,11 @@ export class Rooms {
   }
 }
 
-/** search calls a method that finds names with a text. Without a public directory, only the whole name has a result. */
+/**
+ * search finds the names that contain a text. list is the method that lists
+ * accounts or rooms. Without a public directory, only a whole name has a
+ * result, so search also tries the text as a whole name.
+ */
 export async function search(list, text) {
   if (!text) return list({ pageSize: 100 });
   const page = await list({ pattern: `*${text}*`, pageSize: 8 });

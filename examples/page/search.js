@@ -8,17 +8,27 @@ import { title } from "./room.js";
 const pageSize = 30;
 const maxExcerpt = 200; // characters of a result
 const unspaced = /[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Thai}\p{sc=Laoo}\p{sc=Khmr}\p{sc=Mymr}\p{So}]/u.source;
-const word = new RegExp(`${unspaced}|(?:(?!${unspaced})[\\p{L}\\p{N}\\p{M}])+`, "gu"); // as in SearchMessagesRequest.words
 
-let lastWords = ""; // on a phone, the jump to a result closes the panel
+/** word matches a word as SearchMessagesRequest.words defines it. */
+const word = new RegExp(`${unspaced}|(?:(?!${unspaced})[\\p{L}\\p{N}\\p{M}])+`, "gu");
 
-/** showSearch opens the search for messages in the panel. Without words, it repeats the last search. */
+// On a phone, the jump to a result closes the panel. So the page remembers the
+// words for the next search.
+let lastWords = "";
+
+/**
+ * showSearch opens the search for messages in the panel. Without words, it
+ * repeats the last search.
+ */
 export function showSearch(app, words = lastWords) {
   const { room } = app.main;
   const input = h("input", { type: "search", value: words, placeholder: "Words", ariaLabel: "Words", maxLength: 80 });
   const onlyHere = h("input", { type: "checkbox", onchange: start });
   const form = h("form", { className: "search", role: "search", onsubmit: start }, input);
-  if (room) form.append(h("label", { className: "checkbox" }, h("span", { className: "name" }, `Only in ${title(room)}`), onlyHere));
+  if (room)
+    form.append(
+      h("label", { className: "checkbox" }, h("span", { className: "name" }, `Only in ${title(room)}`), onlyHere),
+    );
   const list = h("ul", { className: "collection" });
   const note = h("p", { className: "empty", role: "status" });
   const more = h("button", { type: "button" }, "Show more");
@@ -33,7 +43,13 @@ export function showSearch(app, words = lastWords) {
     more.hidden = true;
     if (!lastWords) return setText(note, "Type whole words and press Enter. Quotes find a phrase.");
     const { signal } = running;
-    load(app.chat.search({ words: lastWords, target: onlyHere.checked ? toRoom(room.id) : undefined, pageSize }, { signal }), signal);
+    load(
+      app.chat.search(
+        { words: lastWords, target: onlyHere.checked ? toRoom(room.id) : undefined, pageSize },
+        { signal },
+      ),
+      signal,
+    );
   }
 
   async function load(results, signal) {
@@ -60,7 +76,10 @@ export function showSearch(app, words = lastWords) {
   input.select();
 }
 
-/** markWords returns the part of a text around the first of the words, as nodes in which the words are marked. */
+/**
+ * markWords returns the part of a text around the first match of the words. The
+ * result is a list of nodes in which the words are marked.
+ */
 function markWords(text, words) {
   const wanted = new Set(words.toLowerCase().match(word));
   const matches = [...text.matchAll(word)].filter(([found]) => wanted.has(found.toLowerCase()));

@@ -6,15 +6,28 @@ import { openPanel } from "./panel.js";
 
 // The first match counts, because browsers also name their predecessors.
 const browsers = { Edge: /Edg/, Firefox: /Firefox|FxiOS/, Chrome: /Chrom|CriOS/, Safari: /Safari/, Browser: /^/ };
-const systems = { Android: /Android/, iOS: /iPhone|iPad/, Windows: /Windows/, macOS: /Mac/, ChromeOS: /CrOS/, Linux: /Linux/ };
+const systems = {
+  Android: /Android/,
+  iOS: /iPhone|iPad/,
+  Windows: /Windows/,
+  macOS: /Mac/,
+  ChromeOS: /CrOS/,
+  Linux: /Linux/,
+};
 
-/** describeDevice returns the label for a new session, such as "Firefox on Linux". */
+/**
+ * describeDevice returns the label for a new session, such as "Firefox on
+ * Linux".
+ */
 export function describeDevice() {
   const find = (patterns) => Object.keys(patterns).find((name) => patterns[name].test(navigator.userAgent));
   return [find(browsers), find(systems)].filter(Boolean).join(" on ");
 }
 
-/** showSessions lists the sessions of the user in the panel: this one, and then the newest one first. */
+/**
+ * showSessions lists the sessions of the user in the panel. The current session
+ * is first, and the other sessions follow, newest first.
+ */
 export function showSessions({ chat }) {
   const list = h("ul", { className: "entries" });
   const note = h("p", { className: "empty" }, "Loading…");

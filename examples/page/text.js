@@ -4,7 +4,10 @@ const link = /https?:\/\/[^\s<>"\p{Bidi_Control}]+/u;
 const name = /(?<![\p{L}\p{N}@._-])@[\p{L}\p{N}][\p{L}\p{N}._-]*/u;
 const tokens = new RegExp(`${link.source}|${name.source}`, "gu");
 
-/** render returns the text of a message as nodes, with links and marked mentions. The text itself stays the same. */
+/**
+ * render returns the text of a message as nodes, with links and marked
+ * mentions. The text itself stays the same.
+ */
 export function render(text, mentions, me) {
   const nodes = [];
   let end = 0;
@@ -21,7 +24,8 @@ export function render(text, mentions, me) {
 /** trim removes the punctuation after a link or a name. */
 function trim(token) {
   let end = token.length;
-  while (end > 0 && `.,;:!?'"`.includes(token[end - 1])) end--; // a regular expression would take quadratic time
+  // A regular expression would take quadratic time here.
+  while (end > 0 && `.,;:!?'"`.includes(token[end - 1])) end--;
   token = token.slice(0, end);
   return token.endsWith(")") && !token.includes("(") ? token.slice(0, -1) : token;
 }
@@ -33,7 +37,8 @@ function anchor(href) {
 function mention(token, mentions, me) {
   const name = token.slice(1).toLowerCase();
   return (
-    mentions.includes(name) && h("span", { className: name === me || name === "everyone" ? "mention own" : "mention" }, token)
+    mentions.includes(name) &&
+    h("span", { className: name === me || name === "everyone" ? "mention own" : "mention" }, token)
   );
 }
 
@@ -42,13 +47,21 @@ export const mentionsIn = (text) => [
   ...new Set([...text.matchAll(new RegExp(name, "gu"))].map(([found]) => trim(found).slice(1).toLowerCase())),
 ];
 
-/** fileLink returns a link to an attachment. An address that could run a script is only text. */
+/**
+ * fileLink returns a link to an attachment. If the address could run a script,
+ * the result is only text.
+ */
 export function fileLink({ uri, name }) {
   const url = URL.canParse(uri, location.href) && new URL(uri, location.href);
   const isSafe = url && ["http:", "https:"].includes(url.protocol);
   const text = attachmentName({ uri, name });
-  return isSafe ? h("a", { href: url.href, dir: "ltr", target: "_blank", rel: "noopener noreferrer" }, text) : h("bdi", {}, text);
+  return isSafe
+    ? h("a", { href: url.href, dir: "ltr", target: "_blank", rel: "noopener noreferrer" }, text)
+    : h("bdi", {}, text);
 }
 
-/** attachmentName omits the characters that reverse text, with which "fdp.exe" could look like "exe.pdf". */
+/**
+ * attachmentName returns the name of an attachment without the characters that
+ * reverse text. With those, "fdp.exe" could look like "exe.pdf".
+ */
 export const attachmentName = (a) => (a?.name || a?.uri || "").replace(/\p{Bidi_Control}/gu, "");

@@ -3,9 +3,13 @@ import { $ } from "./dom.js";
 import { Messages } from "./messages.js";
 import { may } from "./room.js";
 
-/** View shows a conversation with the field for new messages. The page has one for the open room, and one for the open thread. */
+/**
+ * View shows a conversation with the field for new messages. The page has one
+ * View for the open room, and one View for the open thread.
+ */
 export class View {
-  key = ""; // of the conversation in the mirror
+  /** The key of the conversation in the mirror. */
+  key = "";
   #unwatch;
 
   constructor(app, element) {
@@ -31,7 +35,10 @@ export class View {
     return may(this.room, this.isThread ? "threadReply" : "send") && !this.app.mirror.blocked.includes(this.room.peer);
   }
 
-  /** On a small screen, another view or the panel may cover this one. */
+  /**
+   * Whether the user can see this view. On a small screen, another view or the
+   * panel may cover it.
+   */
   get isVisible() {
     return !document.hidden && getComputedStyle(this.element).visibility === "visible";
   }

@@ -6,17 +6,29 @@ import { button, createPagedList, formatTime, heading, menuButton, row, searchFi
 
 const { PERSON, GUEST, BOT } = AccountKind;
 const nameField = { name: "name", label: "Name", required: true, maxLength: 64, autocapitalize: "none" };
-const passwordField = { name: "password", type: "password", label: "Password", autocomplete: "new-password", minLength: 8 };
+const passwordField = {
+  name: "password",
+  type: "password",
+  label: "Password",
+  autocomplete: "new-password",
+  minLength: 8,
+};
 
 export function accountsSection(app, { pattern = "" }) {
-  const search = Object.assign(searchField("Find an account", () => accounts.restart()), { value: pattern });
+  const search = Object.assign(
+    searchField("Find an account", () => accounts.restart()),
+    { value: pattern },
+  );
   const accounts = createPagedList({
     read: (page, options) => app.admin.listAccounts({ ...page, pattern: search.value.trim() }, options),
     field: "accounts",
     createRow: (a) => createRow(app, a, accounts.reload),
     emptyText: "No account has such a name.",
   });
-  const actions = [button("Create bot…", () => createBot(app)), button("Create account…", () => createPerson(app), "primary")];
+  const actions = [
+    button("Create bot…", () => createBot(app)),
+    button("Create account…", () => createPerson(app), "primary"),
+  ];
   return [heading("Accounts", ...actions), search, accounts.element];
 }
 
@@ -42,8 +54,9 @@ function accountItems(app, { account: { name: user, kind, operator }, disabled }
       ),
   });
   const endText =
-    { [BOT]: "All its tokens become invalid.", [GUEST]: "The guest is logged out, and can never log in again." }[kind] ??
-    "All its sessions end.";
+    { [BOT]: "All its tokens become invalid.", [GUEST]: "The guest is logged out, and can never log in again." }[
+      kind
+    ] ?? "All its sessions end.";
   const fields = [{ ...passwordField, label: "New password", required: true, hint: "At least 8 characters." }];
   const danger = true;
   return [
@@ -52,12 +65,18 @@ function accountItems(app, { account: { name: user, kind, operator }, disabled }
     kind === PERSON && item("Reset password", endText, {}, { fields }),
     operator
       ? item("Remove operator rights", "The account can no longer use this page.", { operator: false })
-      : kind !== GUEST && item("Make operator", "Operators manage all accounts, rooms and settings, also yours.", { operator: true }),
+      : kind !== GUEST &&
+        item("Make operator", "Operators manage all accounts, rooms and settings, also yours.", { operator: true }),
     separator,
     item("End sessions", endText, { endSessions: true }, { danger }),
     disabled
       ? item("Enable account", "Its earlier sessions and tokens remain invalid.", { disabled: false })
-      : item("Disable account", `The account keeps its data, but cannot be used. ${endText}`, { disabled: true }, { danger }),
+      : item(
+          "Disable account",
+          `The account keeps its data, but cannot be used. ${endText}`,
+          { disabled: true },
+          { danger },
+        ),
     { label: "Delete account…", run: () => deleteAccount(app, user, warning, reload), danger },
   ];
 }
@@ -86,18 +105,35 @@ async function createAccount({ admin, open }, request) {
 }
 
 function createToken({ admin }, user) {
-  const fields = [{ name: "label", label: "Label", maxLength: 64, hint: "Optional, such as the machine that uses the token." }];
+  const fields = [
+    { name: "label", label: "Label", maxLength: 64, hint: "Optional, such as the machine that uses the token." },
+  ];
   ask({ title: `Create token: ${user}`, fields, action: "Create token" }, async ({ label }) => {
     const { token } = await admin.createToken({ user, label });
     const text = "Copy the token now, and keep it secret. It does not expire, and it cannot be shown again.";
-    const field = { name: "token", type: "textarea", label: "Token", value: token, readOnly: true, onfocus: (e) => e.target.select() };
-    setTimeout(() => ask({ title: `Token of ${user}`, text, fields: [field] })); // after this dialog has closed
+    const field = {
+      name: "token",
+      type: "textarea",
+      label: "Token",
+      value: token,
+      readOnly: true,
+      onfocus: (e) => e.target.select(),
+    };
+    // The next dialog opens after this dialog has closed.
+    setTimeout(() => ask({ title: `Token of ${user}`, text, fields: [field] }));
   });
 }
 
 function deleteAccount({ admin }, user, warning, reload) {
   const text = `The name becomes available to others. The messages remain without the name. This cannot be undone.${warning}`;
-  const fields = [{ name: "erase", type: "checkbox", label: "Also erase all its messages and reactions", hint: "This takes some minutes." }];
+  const fields = [
+    {
+      name: "erase",
+      type: "checkbox",
+      label: "Also erase all its messages and reactions",
+      hint: "This takes some minutes.",
+    },
+  ];
   ask({ title: `Delete account: ${user}`, text, fields, action: "Delete account", danger: true }, ({ erase }) =>
     admin.deleteAccount({ user, erase }).then(reload),
   );

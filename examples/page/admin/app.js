@@ -14,19 +14,24 @@ Object.assign(texts, {
   NO_SUCH_MESSAGE: "There is no message with this ID.",
   NO_SUCH_REPORT: "This report has expired.",
   NO_SUCH_USER: "There is no account with this name.",
-  UNAUTHENTICATED: "You are not logged in. Log in to the chat as an operator, and choose Administration in the menu of your name.",
+  UNAUTHENTICATED:
+    "You are not logged in. Log in to the chat as an operator, and choose Administration in the menu of your name.",
   UNIMPLEMENTED: "This server does not offer the administration. Its program has to set web.Options.RegisterAdmin.",
   UNKNOWN_OUTCOME: "The cluster has not answered, and may have made the change. Load the page again to check it.",
 });
 
-// The session is that of the chat in this tab, see ../app.js and ../account.js.
+// This page uses the session that the chat has in the same tab. See ../app.js
+// and ../account.js.
 const response = await fetch(`../session.json${location.search}`).catch(() => null);
 const session = response?.ok ? await response.json() : {};
 const { user, token } = session.user ? session : JSON.parse(sessionStorage.getItem("chat session") ?? "{}");
 const chat = new Client({ endpoints: session.endpoints, token, user });
 const app = { admin: createAdminClient(chat), chat, me: user, open };
 
-/** A section is a function of app and history.state that returns the content of the page. */
+/**
+ * A section is a function of app and history.state that returns the content of
+ * the page.
+ */
 const sections = {
   "#reports": reportsSection,
   "#accounts": accountsSection,
@@ -45,7 +50,11 @@ addEventListener("popstate", draw);
 draw();
 readClusterClock();
 
-/** open shows a section. Its state is not in the address, because a link could then show a room with the name of another one. */
+/**
+ * open shows a section. The state of the section is kept in the history and not
+ * in the address. Otherwise a forged link could show one room under the name of
+ * another room.
+ */
 function open(hash, state) {
   history.pushState(state, "", hash);
   draw();
@@ -59,9 +68,14 @@ function draw() {
   $("main").replaceChildren(...sections[hash](app, history.state ?? {}));
 }
 
-/** readClusterClock waits for the first frame of events. Operation IDs need its time if the clock of this device is wrong. */
+/**
+ * readClusterClock waits for the first frame of events, which contains the time
+ * of the cluster. Operation IDs need that time if the clock of this device is
+ * wrong.
+ */
 async function readClusterClock() {
   const live = new AbortController();
   const events = chat.events({ signal: live.signal, onLive: () => live.abort() });
-  await events.next().catch(() => {}); // the section shows the same error
+  // If this fails, the section shows the same error.
+  await events.next().catch(() => {});
 }

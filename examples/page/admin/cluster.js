@@ -2,7 +2,10 @@ import { h } from "../dom.js";
 import { formatCount, formatLimit, toSeconds } from "../format.js";
 import { button, heading, list, Loader, notice, row, tag } from "./elements.js";
 
-/** clusterSection shows the findings, the servers and the sinks. Only the sinks need a leader. */
+/**
+ * clusterSection shows the findings, the servers and the sinks. Only the sinks
+ * need a leader.
+ */
 export function clusterSection({ admin }) {
   const loader = new Loader(async (options) => {
     const cluster = await admin.getCluster({}, options);
@@ -21,9 +24,16 @@ export function clusterSection({ admin }) {
 
 function createSummary({ clusterId, leaderId, failuresTolerated: n }) {
   const tolerance = n ? `It tolerates the failure of ${formatCount(n, "voter")}.` : "It stops if a voter fails.";
-  const text = leaderId ? `The cluster has a leader. ${tolerance}` : "The cluster has no leader, and accepts no messages or changes.";
+  const text = leaderId
+    ? `The cluster has a leader. ${tolerance}`
+    : "The cluster has no leader, and accepts no messages or changes.";
   const detail = `Checked at ${new Date().toLocaleTimeString()} · cluster ${clusterId}`;
-  return h("div", { className: `health ${!leaderId ? "bad" : n ? "" : "warn"}` }, h("p", {}, text), h("small", {}, detail));
+  return h(
+    "div",
+    { className: `health ${!leaderId ? "bad" : n ? "" : "warn"}` },
+    h("p", {}, text),
+    h("small", {}, detail),
+  );
 }
 
 function createFinding({ code, nodeId, critical, text, fix }) {
@@ -33,17 +43,29 @@ function createFinding({ code, nodeId, critical, text, fix }) {
 }
 
 function createServer({ id, address, role, alive, leaving, lag }, leaderId) {
-  const tags = [id === leaderId && tag("leader"), !alive && tag("does not answer", "bad"), leaving && tag("leaving", "warn")];
+  const tags = [
+    id === leaderId && tag("leader"),
+    !alive && tag("does not answer", "bad"),
+    leaving && tag("leaving", "warn"),
+  ];
   return row(id, tags, [role, address, lag && `log entries to apply: ${lag}`]);
 }
 
 async function readSinks(admin, options) {
   const { sinks } = await admin.listSinks({}, options);
-  return [sinks.length ? list(sinks.map(createSink)) : notice("The host program has no sinks, which would receive all events.")];
+  return [
+    sinks.length
+      ? list(sinks.map(createSink))
+      : notice("The host program has no sinks, which would receive all events."),
+  ];
 }
 
 function createSink({ name, lag, maxLag }) {
   const seconds = toSeconds(lag);
   const delay = seconds < 120 ? formatCount(seconds, "second") : formatCount(Math.round(seconds / 60), "minute");
-  return row(name, [], [seconds > 1 ? `${delay} behind` : "up to date", toSeconds(maxLag) && `skips events after ${formatLimit(maxLag)}`]);
+  return row(
+    name,
+    [],
+    [seconds > 1 ? `${delay} behind` : "up to date", toSeconds(maxLag) && `skips events after ${formatLimit(maxLag)}`],
+  );
 }

@@ -1,4 +1,5 @@
-// Elements that several sections use. Names and texts of users are always text nodes, never markup or links.
+// This module has the elements that several sections use. Names and texts of
+// users always become text nodes, never markup or links.
 import { reason, retryable, timestampDate } from "/chat/client.js";
 import { $, h, iconButton } from "../dom.js";
 import { explain } from "../errors.js";
@@ -16,7 +17,9 @@ export const notice = (...content) => h("p", { className: "notice", role: "statu
 export const tag = (text, className = "") => h("span", { className: `tag ${className}` }, text);
 export const list = (rows) => h("ul", { className: "list" }, ...rows);
 
-/** row returns an item of a list. Falsy tags, details and controls are left out. */
+/**
+ * row returns an item of a list. Falsy tags, details and controls are left out.
+ */
 export function row(name, tags, details, ...controls) {
   const title = h("p", {}, h("bdi", {}, name), ...tags.filter(Boolean));
   const small = h("small", {}, ...details.filter(Boolean).map((text) => h("span", {}, h("bdi", {}, text))));
@@ -31,11 +34,21 @@ export function menuButton(name, items) {
 export const searchField = (label, oninput) =>
   h("input", { type: "search", className: "filter", placeholder: label, ariaLabel: label, spellcheck: false, oninput });
 
-/** selectField returns a filter for a list. options are [value, label] pairs. */
+/**
+ * selectField returns a filter for a list. options are [value, label] pairs.
+ */
 export const selectField = (label, options, onchange) =>
-  h("select", { className: "filter", ariaLabel: label, onchange }, ...options.map(([value, text]) => h("option", { value }, text)));
+  h(
+    "select",
+    { className: "filter", ariaLabel: label, onchange },
+    ...options.map(([value, text]) => h("option", { value }, text)),
+  );
 
-/** Loader shows the elements that an asynchronous function returns, or why it has failed. The function receives call options. */
+/**
+ * Loader shows the elements that an asynchronous function returns, or the
+ * reason why the function has failed. The function receives the options for its
+ * calls.
+ */
 export class Loader {
   element = h("div", { className: "loader" });
   #read;
@@ -50,9 +63,12 @@ export class Loader {
   load = async () => {
     this.#calls.abort();
     const { signal } = (this.#calls = new AbortController());
-    // The client repeats a call for 30 s if there is no leader. admin.css delays this notice.
+    // Without a leader, the client repeats a call for 30 seconds, so the page
+    // says that it is waiting. admin.css delays this notice.
     $(".waiting", this.element)?.remove();
-    this.element.prepend(h("div", { className: "waiting" }, notice("The cluster has not answered yet. ", clusterLink())));
+    this.element.prepend(
+      h("div", { className: "waiting" }, notice("The cluster has not answered yet. ", clusterLink())),
+    );
     const content = await this.#read({ signal }).catch((err) => this.#describeFailure(err));
     if (!signal.aborted) this.element.replaceChildren(...content);
   };
@@ -68,12 +84,18 @@ export class Loader {
 const clusterLink = () => (location.hash === "#cluster" ? "" : h("a", { href: "#cluster" }, "Show its state"));
 
 /**
- * createPagedList shows one page of a list, with buttons for the next and the previous one. read calls a method with the fields
- * for a page and with call options; field names the items in its response. reload reads the same page again, and restart the
- * first one.
+ * createPagedList shows one page of a list, with buttons for the next and the
+ * previous page.
+ *
+ * read makes the call. It receives the fields of the request that select a
+ * page, and the call options. field is the name of the items in the response.
+ *
+ * In the result, reload reads the same page again, and restart reads the first
+ * page.
  */
 export function createPagedList({ read, field, createRow, emptyText }) {
-  let tokens = [""]; // of the pages up to the one that is shown
+  // These are the tokens of all pages up to the page that is shown.
+  let tokens = [""];
   const showPage = (newTokens) => {
     tokens = newTokens;
     scrollTo(0, 0);
@@ -83,14 +105,17 @@ export function createPagedList({ read, field, createRow, emptyText }) {
     const shown = tokens;
     const items = [];
     let pageToken = shown.at(-1);
-    // A node examines a limited number of records for each call, so a response can be empty before the end.
+    // A node examines a limited number of records for each call, so a response
+    // can be empty before the end.
     do {
       const response = await read({ pageSize, pageToken }, options);
       items.push(...response[field]);
       pageToken = response.nextPageToken;
     } while (pageToken && !items.length);
     return [
-      items.length ? list(items.map(createRow)) : notice(shown.length > 1 ? "The list has no further entries." : emptyText),
+      items.length
+        ? list(items.map(createRow))
+        : notice(shown.length > 1 ? "The list has no further entries." : emptyText),
       buttons(
         shown.length > 1 && button("Previous page", () => showPage(shown.slice(0, -1))),
         pageToken && button("Next page", () => showPage([...shown, pageToken])),

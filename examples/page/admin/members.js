@@ -3,7 +3,13 @@ import { ask } from "../dialog.js";
 import { button, createPagedList, heading, menuButton, row, selectField, tag } from "./elements.js";
 
 const { UNSPECIFIED, BANNED, NONE, INVITED, READER, MEMBER, MODERATOR, OWNER } = MemberRole;
-const roleNames = { [BANNED]: "banned", [INVITED]: "invited", [READER]: "reader", [MODERATOR]: "moderator", [OWNER]: "owner" };
+const roleNames = {
+  [BANNED]: "banned",
+  [INVITED]: "invited",
+  [READER]: "reader",
+  [MODERATOR]: "moderator",
+  [OWNER]: "owner",
+};
 const filters = [
   [UNSPECIFIED, "Members"],
   [INVITED, "Invited users"],
@@ -46,11 +52,13 @@ function memberItems(room, { name: user, role }, setRole) {
   const item = (action, dialog, newRole) => ({
     label: `${action}…`,
     danger: dialog.danger,
-    run: () => ask({ title: `${action}: ${user}`, action, ...dialog }, (values) => setRole({ user, role: newRole, ...values })),
+    run: () =>
+      ask({ title: `${action}: ${user}`, action, ...dialog }, (values) => setRole({ user, role: newRole, ...values })),
   });
   if (role === BANNED) return [item("End the ban", {}, NONE)];
   if (role === INVITED) return [item("Withdraw the invitation", {}, NONE)];
-  const text = room.kind === RoomKind.PRIVATE ? "If this is its last member, the room is deleted with all messages." : "";
+  const text =
+    room.kind === RoomKind.PRIVATE ? "If this is its last member, the room is deleted with all messages." : "";
   return [
     role !== OWNER && item("Change role", { fields: [{ ...roleField, value: role }] }),
     item("Remove from the room", { text, danger: true }, NONE),

@@ -10,7 +10,8 @@ const filters = [
   ["resolved", "Resolved reports"],
 ];
 
-const accounts = new Map(); // of reporters and reported users, by name
+/** The accounts of the reporters and of the reported users, by name. */
+const accounts = new Map();
 
 export function reportsSection(app) {
   const filter = selectField("State", filters, () => reports.restart());
@@ -25,8 +26,11 @@ export function reportsSection(app) {
 
 async function readReports({ admin, chat }, request, options) {
   const page = await admin.listReports(request, options);
-  const names = [...new Set(page.reports.flatMap(({ report }) => [report.reporter, report.message.sender]))].filter(Boolean);
-  const found = names.length ? await chat.accounts.batchGetAccounts({ names }, options).catch(() => null) : null; // names are enough
+  const names = [...new Set(page.reports.flatMap(({ report }) => [report.reporter, report.message.sender]))].filter(
+    Boolean,
+  );
+  // If the call fails, the page shows only the names.
+  const found = names.length ? await chat.accounts.batchGetAccounts({ names }, options).catch(() => null) : null;
   for (const account of found?.accounts ?? []) accounts.set(account.name, account);
   return page;
 }
@@ -37,11 +41,22 @@ function createReport(app, { report, room, createTime, messageDeleted, resolveTi
   const around = [...context, message].sort((a, b) => Number(a.seq - b.seq)).map((m) => createCopy(m, m === message));
   const parts = [
     h("h2", {}, userName(report.reporter), " has reported a message in ", place),
-    h("small", {}, `${formatTime(createTime)} · message ${messageId(message)} `, messageDeleted ? tag("message deleted") : ""),
+    h(
+      "small",
+      {},
+      `${formatTime(createTime)} · message ${messageId(message)} `,
+      messageDeleted ? tag("message deleted") : "",
+    ),
     report.reason && h("div", { className: "reason" }, h("small", {}, "Reason"), userText(report.reason)),
     createCopy(message, true),
     context.length && h("details", {}, h("summary", {}, "Messages around it"), ...around),
-    resolveTime && h("div", {}, h("small", {}, `Resolved ${formatTime(resolveTime)}${resolver && ` by ${resolver}`}`), userText(resolution)),
+    resolveTime &&
+      h(
+        "div",
+        {},
+        h("small", {}, `Resolved ${formatTime(resolveTime)}${resolver && ` by ${resolver}`}`),
+        userText(resolution),
+      ),
     buttons(
       message.sender && button("Find sender", () => app.open("#accounts", { pattern: message.sender })),
       !messageDeleted && button("Delete message…", () => deleteMessage(app, message, reload)),
@@ -51,9 +66,14 @@ function createReport(app, { report, room, createTime, messageDeleted, resolveTi
   return h("li", { className: "report" }, ...parts.filter(Boolean));
 }
 
-/** createCopy shows a message of a report. Addresses are no links, because their servers would learn of the report. */
+/**
+ * createCopy shows a message of a report. It shows addresses as text and not as
+ * links, because their servers would learn of the report.
+ */
 function createCopy(m, isReported) {
-  const other = [...m.attachments.map((a) => ["Attachment", `${a.name}\n${a.uri}`.trim()]), ["Data", m.data]].filter(([, text]) => text);
+  const other = [...m.attachments.map((a) => ["Attachment", `${a.name}\n${a.uri}`.trim()]), ["Data", m.data]].filter(
+    ([, text]) => text,
+  );
   return h(
     "blockquote",
     { className: isReported ? "reported" : "" },
@@ -66,9 +86,15 @@ function createCopy(m, isReported) {
 const messageId = (m) => `${m.roomId}:${m.seq}`;
 const userName = (name) => h("bdi", {}, nameText(name, accounts.get(name)) || "deleted account");
 
-/** userText shows a text in a box that it cannot leave. Characters that change the order of the text become visible. */
+/**
+ * userText shows the text of a user in a box that the text cannot leave.
+ * Characters that change the order of the text become visible.
+ */
 function userText(text) {
-  const visible = text.replace(/[\u202a-\u202e\u2066-\u2069]/g, (c) => `[U+${c.codePointAt(0).toString(16).toUpperCase()}]`);
+  const visible = text.replace(
+    /[\u202a-\u202e\u2066-\u2069]/g,
+    (c) => `[U+${c.codePointAt(0).toString(16).toUpperCase()}]`,
+  );
   return h("p", { className: "text", dir: "auto" }, visible);
 }
 
@@ -87,11 +113,17 @@ function deleteMessage({ admin }, m, reload) {
 }
 
 export function deleteMessageById({ admin }) {
-  const fields = [{ name: "id", label: "ID", required: true, hint: "In the chat, the menu of a message has “Copy ID”." }];
-  ask({ title: "Delete message by ID", text: deletionText, fields, action: "Delete message", danger: true }, async ({ id }) => {
-    const [, roomId, seq] = /^(\w+):(\d+)$/.exec(id) ?? [];
-    if (!seq) throw new Error("The ID of a message has the form r12:34.");
-    await admin.deleteMessages({ roomId, seqs: [BigInt(seq)] });
-    setTimeout(() => ask({ title: `The message ${id} is deleted` })); // after this dialog has closed
-  });
+  const fields = [
+    { name: "id", label: "ID", required: true, hint: "In the chat, the menu of a message has “Copy ID”." },
+  ];
+  ask(
+    { title: "Delete message by ID", text: deletionText, fields, action: "Delete message", danger: true },
+    async ({ id }) => {
+      const [, roomId, seq] = /^(\w+):(\d+)$/.exec(id) ?? [];
+      if (!seq) throw new Error("The ID of a message has the form r12:34.");
+      await admin.deleteMessages({ roomId, seqs: [BigInt(seq)] });
+      // The next dialog opens after this dialog has closed.
+      setTimeout(() => ask({ title: `The message ${id} is deleted` }));
+    },
+  );
 }

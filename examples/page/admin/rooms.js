@@ -6,7 +6,9 @@ import { button, createPagedList, heading, menuButton, row, searchField, tag } f
 import { roleTag } from "./members.js";
 import { deleteMessageById } from "./reports.js";
 
-/** roomsSection lists all public and private rooms, or the rooms of one user. */
+/**
+ * roomsSection lists all public and private rooms, or the rooms of one user.
+ */
 export function roomsSection(app, { user }) {
   const search = searchField("Find a room", () => rooms.restart());
   const rooms = createPagedList({
@@ -23,7 +25,11 @@ function createRow(app, room, reload) {
   if (isDirect(room)) return row(room.peer || "deleted account", [tag("direct")], [room.id]);
   return row(
     room.name,
-    [room.kind === RoomKind.PRIVATE && tag("private"), room.rules?.guestsAllowed && tag("allows guests"), roleTag(room.role)],
+    [
+      room.kind === RoomKind.PRIVATE && tag("private"),
+      room.rules?.guestsAllowed && tag("allows guests"),
+      roleTag(room.role),
+    ],
     [room.id, room.displayName, room.topic],
     button(formatCount(room.members, "member"), () => app.open("#rooms", { room }), "link"),
     menuButton(room.name, [{ label: "Delete room…", run: () => deleteRoom(app, room, reload), danger: true }]),

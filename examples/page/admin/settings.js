@@ -1,10 +1,14 @@
-// Each dialog sends one setting, so that it does not undo the changes of other operators.
+// Each dialog sends one setting, so that it does not undo the changes of other
+// operators.
 import { ask } from "../dialog.js";
 import { h } from "../dom.js";
 import { formatLimit, largestUnit, toSeconds, units } from "../format.js";
 import { button, heading, list, Loader, row } from "./elements.js";
 
-/** labels are those of false and true. A setting without them is a duration. */
+/**
+ * allSettings describes the settings. labels has the texts for false and for
+ * true. A setting without labels is a duration.
+ */
 const allSettings = [
   {
     name: "registrationClosed",
@@ -19,8 +23,16 @@ const allSettings = [
     labels: ["Not allowed", "Allowed"],
   },
   { name: "editWindow", title: "Time to edit", text: "Authors can edit a message for this time." },
-  { name: "deleteWindow", title: "Time to delete", text: "Authors can delete a message for this time. Moderators have no limit." },
-  { name: "retention", title: "Retention", text: "Messages are removed after this time, unless their room has its own rule." },
+  {
+    name: "deleteWindow",
+    title: "Time to delete",
+    text: "Authors can delete a message for this time. Moderators have no limit.",
+  },
+  {
+    name: "retention",
+    title: "Retention",
+    text: "Messages are removed after this time, unless their room has its own rule.",
+  },
 ];
 
 export function settingsSection({ admin }) {
@@ -61,15 +73,20 @@ function askForDuration({ name, title, text }, value, save) {
   const { elements } = ask({ title, text, fields, action: "Save" }, async ({ unit, amount }) => {
     if (unit * amount !== old) await save({ [name]: { seconds: BigInt(unit * amount) } });
   });
-  elements.unit.onchange = () => void (elements.amount.disabled = elements.amount.parentElement.hidden = !+elements.unit.value);
+  elements.unit.onchange = () =>
+    void (elements.amount.disabled = elements.amount.parentElement.hidden = !+elements.unit.value);
   elements.unit.onchange();
 }
 
-/** describeLoss returns a warning if a change can remove messages, and otherwise "". */
+/**
+ * describeLoss returns a warning if a change can remove messages, and otherwise
+ * "".
+ */
 async function describeLoss(admin, { retention }) {
   const effect = "are removed from all rooms without their own rule. This cannot be undone.";
   if (!toSeconds(retention)) return "";
-  const { settings } = await admin.getSettings({}); // another operator may have changed them
+  // Another operator may have changed the settings meanwhile.
+  const { settings } = await admin.getSettings({});
   const isShorter = toSeconds(retention) < (toSeconds(settings.retention) || Infinity);
   return isShorter ? `Messages older than ${formatLimit(retention)} ${effect}` : "";
 }
