@@ -46,7 +46,7 @@ systems:
 # a synctest bubble fire at the same time (golang/go#78156).
 RACE = $(GO) run ./internal/dev/retest $(GO) test -race -cpu 1 -timeout 30m
 race:
-	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/limit ./internal/grpcdial
+	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/guard ./internal/limit ./internal/grpcdial
 
 # long has the tests that seldom find a defect, or take too long for the gate. A workflow runs it every night.
 long: long-test long-race bench bench-peers fuzz

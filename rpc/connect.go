@@ -17,7 +17,7 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/guard"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -27,10 +27,8 @@ const (
 	// have.
 	maxConnectStreams = 8
 	// maxInFlight is the number of sends on a stream whose outcomes are not
-	// written yet.
-	maxInFlight = 1024
-	// maxFrameSends is the number of sends in one frame.
-	maxFrameSends = maxInFlight
+	// written yet. A full frame must fit.
+	maxInFlight = guard.MaxFrameSends
 	// maxFrameOutcomes is the number of outcomes in one frame.
 	maxFrameOutcomes = 512
 	// closeTimeout is the longest time that a stream waits for the outcomes of
@@ -85,7 +83,7 @@ func (s eventService) Connect(stream grpc.BidiStreamingServer[chatpb.ConnectRequ
 	defer s.closeStream(s.connectStreams, caller)
 	// further ones are slow calls, as each can hold an incomplete frame
 	if s.countConnectStreams(caller.Account) <= maxConnectStreams {
-		limit.UntrackCall(stream.Context())
+		guard.UntrackCall(stream.Context())
 	}
 	c := &connectStream{
 		Service: s.Service, caller: caller, stream: stream,

@@ -16,6 +16,7 @@ import (
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/guard"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -207,8 +208,8 @@ func TestConnect_Window(t *testing.T) {
 		for range maxInFlight + 10 {
 			sends = append(sends, newSendRequest(room, "x"))
 		}
-		c.writeSends(sends[:maxFrameSends]...)
-		c.writeSends(sends[maxFrameSends:]...)
+		c.writeSends(sends[:guard.MaxFrameSends]...)
+		c.writeSends(sends[guard.MaxFrameSends:]...)
 		start := time.Now()
 		if got := countReasons(c.mustReadOutcomes(maxInFlight+1, maxInFlight+10)); got["OVERLOADED"] != 10 || time.Since(start) != 0 {
 			t.Errorf("got %v after %v", got, time.Since(start))
@@ -324,7 +325,7 @@ func TestConnect_NoReader(t *testing.T) {
 		go func() {
 			defer close(writerDone)
 			sends := []*chatpb.SendRequest{newSendRequest(room, "x")}
-			for range maxFrameSends - 1 {
+			for range guard.MaxFrameSends - 1 {
 				sends = append(sends, &chatpb.SendRequest{})
 			}
 			for c.Send(&chatpb.ConnectRequest{Sends: sends}) == nil {

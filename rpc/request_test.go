@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"io"
 	"math"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -14,12 +13,10 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/guard"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -93,7 +90,7 @@ func TestRequest_ManySends(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		alice := h.newUser("alice")
 		room := h.createLobby(alice)
-		for n, want := range map[int]codes.Code{maxFrameSends: codes.OK, maxFrameSends + 1: codes.InvalidArgument} {
+		for n, want := range map[int]codes.Code{guard.MaxFrameSends: codes.OK, guard.MaxFrameSends + 1: codes.InvalidArgument} {
 			c, err := h.tryConnect(t.Context(), t, alice)
 			if err != nil {
 				t.Fatal(err)
@@ -108,7 +105,7 @@ func TestRequest_ManySends(t *testing.T) {
 			t.Fatal(err)
 		}
 		if allocs := testing.AllocsPerRun(1, func() {
-			if receiveRequest(func(r any) error { return proto.Unmarshal(frame, r.(proto.Message)) }, &chatpb.ConnectRequest{}) == nil {
+			if guard.ReceiveRequest(func(r any) error { return proto.Unmarshal(frame, r.(proto.Message)) }, &chatpb.ConnectRequest{}) == nil {
 				t.Error("a megabyte of empty sends is accepted")
 			}
 		}); allocs > 100 {
@@ -118,56 +115,7 @@ func TestRequest_ManySends(t *testing.T) {
 }
 
 func receiveBytes(data []byte, request proto.Message) error {
-	return receiveRequest(func(r any) error { return proto.Unmarshal(data, r.(proto.Message)) }, request)
-}
-
-// repeatedFields returns encoded messages in which one field, at any depth, has
-// very many values.
-func repeatedFields(d protoreflect.MessageDescriptor) (messages [][]byte) {
-	for i := range d.Fields().Len() {
-		f := d.Fields().Get(i)
-		encode := func(content []byte) []byte {
-			return protowire.AppendBytes(protowire.AppendTag(nil, f.Number(), protowire.BytesType), content)
-		}
-		if f.Cardinality() == protoreflect.Repeated || f.ContainingOneof() != nil {
-			number := append(protowire.AppendTag(nil, f.Number(), protowire.VarintType), 0)
-			for _, n := range []int{1000, 50_000} {
-				messages = append(messages, bytes.Repeat(encode(nil), n), bytes.Repeat(number, n), encode(make([]byte, n)))
-			}
-		}
-		if f.Message() != nil {
-			for _, inner := range repeatedFields(f.Message()) {
-				messages = append(messages, bytes.Repeat(encode(inner), 1+50_000/len(inner)))
-			}
-		}
-	}
-	return messages
-}
-
-// TestRequest_Memory: no request of the schema needs much more memory than its
-// encoding. Package web has this test for JSON.
-func TestRequest_Memory(t *testing.T) {
-	protoregistry.GlobalTypes.RangeMessages(func(m protoreflect.MessageType) bool {
-		name := string(m.Descriptor().FullName())
-		if !strings.HasPrefix(name, "chat.") || !strings.HasSuffix(name, "Request") {
-			return true
-		}
-		for _, data := range repeatedFields(m.Descriptor()) {
-			var before, after runtime.MemStats
-			used, allowed := ^uint64(0), uint64(2*len(data)+256<<10)
-			// the first use of a type allocates, as do other goroutines
-			for attempt := 0; attempt < 3 && used > allowed; attempt++ {
-				runtime.ReadMemStats(&before)
-				_ = receiveBytes(data, m.New().Interface()) // may refuse it
-				runtime.ReadMemStats(&after)
-				used = after.TotalAlloc - before.TotalAlloc
-			}
-			if used > allowed {
-				t.Errorf("%s %.8x: %d bytes need %d", name, data, len(data), used)
-			}
-		}
-		return true
-	})
+	return guard.ReceiveRequest(func(r any) error { return proto.Unmarshal(data, r.(proto.Message)) }, request)
 }
 
 // TestRequest_Largest: the valid requests with the most values are decoded

@@ -12,16 +12,12 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/encoding"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/reflection"
-	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
-	"google.golang.org/grpc/status"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/guard"
 	"example.com/chat/internal/limit"
-	"example.com/chat/internal/peer/peerpb"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -40,8 +36,8 @@ func beginRawCall(ctx context.Context, t *testing.T, conn *grpc.ClientConn, meth
 func TestResponse_Unread(t *testing.T) {
 	for _, method := range []string{chatpb.MessageService_BatchGetMessages_FullMethodName, chatpb.EventService_Subscribe_FullMethodName} {
 		synctest.Test(t, func(t *testing.T) {
-			h := newTestHost(t, zap.NewNop(), ServerOptions()...)
-			h.unread = limit.NewBudget[uint64](0, 32<<10)
+			h := newTestHost(t, zap.NewNop(), guard.ServerOptions()...)
+			h.responses = guard.NewResponses(0, 32<<10)
 			eve, alice := h.newUser("eve"), h.newUser("alice")
 			room := h.createLobby(eve, alice)
 			message := &state.SendMessage{Target: state.ToRoom(room), Text: strings.Repeat("x", state.MaxText)}
@@ -53,14 +49,14 @@ func TestResponse_Unread(t *testing.T) {
 				return err
 			}
 			var request any = batch
-			if !unaryMethods[method] {
+			if method == chatpb.EventService_Subscribe_FullMethodName {
 				request = &chatpb.SubscribeRequest{}
 			}
 			ctx, cancel := context.WithCancel(eve.withToken(t.Context()))
 			defer cancel()
 			wantStatus(t, "the request", beginRawCall(ctx, t, h.conn, method).SendMsg(request), codes.OK, "")
 			for range 10 {
-				time.Sleep(unaryTimeout / 5)
+				time.Sleep(guard.UnaryTimeout / 5)
 				h.mustPropose(alice.Actor, message)
 			}
 			wantStatus(t, "with an unread response", read(eve), codes.ResourceExhausted, "OVERLOADED")
@@ -79,7 +75,7 @@ func TestServerOptions_SlowCalls(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		h.server.Stop()
 		synctest.Wait()
-		server := grpc.NewServer(ServerOptions()...)
+		server := grpc.NewServer(guard.ServerOptions()...)
 		h.Register(server)
 		h.RegisterAdmin(server)
 		healthpb.RegisterHealthServer(server, h.Health())
@@ -112,49 +108,8 @@ func TestServerOptions_SlowCalls(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		// with Subscribe, Watch, and twice Connect
-		if got, want := open.Load(), int32(limit.MaxSlowCalls+4); got != want {
+		if got, want := open.Load(), int32(guard.MaxSlowCalls+4); got != want {
 			t.Errorf("%d calls are open, want %d", got, want)
-		}
-	})
-}
-
-// TestServerOptions_StandardStreams: health, reflection and tunnels refuse
-// groups, and reflection has a rate.
-func TestServerOptions_StandardStreams(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := newTestHost(t, zap.NewNop())
-		h.server.Stop()
-		synctest.Wait()
-		server := grpc.NewServer(ServerOptions()...)
-		healthpb.RegisterHealthServer(server, h.Health())
-		reflection.Register(server)
-		listener := h.network.Listen("host")
-		go func() { _ = server.Serve(listener) }() // ends with Stop
-		defer server.Stop()
-		call := func(method string, data ...byte) codes.Code {
-			request := &healthpb.HealthListRequest{} // a message without fields
-			request.ProtoReflect().SetUnknown(data)
-			stream := beginRawCall(t.Context(), t, h.conn, method)
-			_ = stream.SendMsg(request) // RecvMsg returns the error
-			return status.Code(stream.RecvMsg(&healthpb.HealthListRequest{}))
-		}
-		const info = reflectionpb.ServerReflection_ServerReflectionInfo_FullMethodName
-		const listServices, startGroup, endGroup = 0x3a, 0x7b, 0x7c
-		for _, method := range []string{healthpb.Health_Watch_FullMethodName, info} {
-			if got := call(method, listServices, 0, startGroup, endGroup); got != codes.InvalidArgument {
-				t.Errorf("%s with a group: %v", method, got)
-			}
-		}
-		for _, request := range []any{&healthpb.HealthCheckRequest{}, &healthpb.HealthListRequest{}, &peerpb.TunnelRequest{}} {
-			codec := serverCodec{encoding.GetCodecV2("proto")}
-			if codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer{startGroup, endGroup}}, request) == nil {
-				t.Errorf("%T with a group is accepted", request)
-			}
-		}
-		for i := range reflectionBurst + 1 {
-			if got := call(info, listServices, 0); (got == codes.OK) != (i < reflectionBurst) {
-				t.Fatalf("request %d: %v", i, got)
-			}
 		}
 	})
 }

@@ -32,6 +32,7 @@ import (
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/fanout"
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/guard"
 	"example.com/chat/internal/limit"
 	"example.com/chat/internal/search"
 	"example.com/chat/internal/signals"
@@ -154,7 +155,7 @@ type Service struct {
 	reads *limit.Turns[uint64] // lists and searches by account
 	// unary calls and sends on Connect streams, by account
 	failedCalls   *limit.Rates[uint64]
-	unread        *limit.Budget[uint64]       // responses by account
+	responses     *guard.Responses
 	responseBytes *limit.Rates[uint64]        // by account
 	userWaits     *limit.Shares[netip.Prefix] // see maxUserWaits; by client address
 	// calls of waitLinearizableAnonymous by client address
@@ -202,7 +203,7 @@ func New(o Options) *Service {
 		passwords: newPasswords(o), reads: limit.NewTurns[uint64](2*runtime.GOMAXPROCS(0), maxAccountReads, maxWaitingReads),
 		failedCalls:    limit.NewRates[uint64](failuresPerSecond, time.Second, failureBurst),
 		anonymousWaits: limit.NewShares[netip.Prefix](maxAnonymousWaits), health: newHealthReports(),
-		unread:        limit.NewBudget[uint64](maxUnreadBytes, maxAccountUnreadBytes),
+		responses:     guard.NewResponses(guard.MaxUnreadBytes, guard.MaxAccountUnreadBytes),
 		responseBytes: limit.NewRates[uint64](responseBytesPerSecond, time.Second, responseBurst),
 		userWaits:     limit.NewShares[netip.Prefix](maxUserWaits),
 		replays:       limit.NewTurns[uint64](math.MaxInt, 1, math.MaxInt),
@@ -395,8 +396,8 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 			}
 		}
 		return desc.Handler(srv, ctx, func(req any) error {
-			defer untrackSmallRequest(ctx, req)
-			return receiveRequest(decode, req)
+			defer guard.UntrackSmallRequest(ctx, req)
+			return guard.ReceiveRequest(decode, req)
 		}, chain)
 	}}
 }
@@ -446,7 +447,7 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc) grpc.StreamDe
 			if err != nil {
 				return err
 			}
-			err = handle(srv, requestStream{newCountedStream(ctx, stream, s.unread)})
+			err = handle(srv, requestStream{s.responses.CountStream(ctx, callerFromContext(ctx).Account, stream)})
 			if errors.Is(err, chaterr.ErrDraining) || errors.Is(err, chaterr.ErrNodeRemoved) {
 				s.setServersTrailer(stream)
 			}
@@ -469,15 +470,15 @@ func (s *Service) setServersTrailer(stream grpc.ServerStream) {
 	stream.SetTrailer(trailer)
 }
 
-// requestStream decodes the requests of a stream with receiveRequest.
+// requestStream decodes the requests of a stream with [guard.ReceiveRequest].
 type requestStream struct{ grpc.ServerStream }
 
 func (s requestStream) RecvMsg(req any) error {
 	if _, isFrame := req.(*chatpb.ConnectRequest); !isFrame {
 		// the number of streams of an account is limited from here on
-		defer limit.UntrackCall(s.Context())
+		defer guard.UntrackCall(s.Context())
 	}
-	return receiveRequest(s.ServerStream.RecvMsg, req)
+	return guard.ReceiveRequest(s.ServerStream.RecvMsg, req)
 }
 
 // handleCall runs the handler of a call and converts its error to a gRPC

@@ -11,20 +11,40 @@ import (
 	"sync"
 )
 
-// Shares bounds the number of requests that hold a resource or wait for it. If
-// there are too many, the caller with the most requests loses its newest one,
-// so that a caller with a thousand requests displaces only its own. It is safe
-// for concurrent use.
+// Shares bounds the number of requests that hold a resource or wait for it. A
+// plain limit would let one caller take all places. So if there are too many
+// requests, Shares evicts a request of the caller that has the most: a caller
+// with a thousand requests displaces only its own requests. Shares is safe for
+// concurrent use.
 type Shares[K comparable] struct {
-	max          int
-	evictsOldest bool // the caller loses its oldest request instead
-	admitsFirst  bool // if all callers have one request, a new caller displaces a random one
+	// Eviction selects the request that loses its place. Set it before the
+	// first call of [Shares.Add].
+	Eviction Eviction
+
+	max int
 
 	mu     sync.Mutex // guards the fields below
 	count  int
 	shares map[K]*share[K]
 	sorted shareHeap[K] // the largest share first
 }
+
+// Eviction selects the request that [Shares] evicts if there are too many.
+type Eviction int
+
+const (
+	// EvictNewest evicts the newest request of the caller with the most
+	// requests. If each caller has one request, a new caller is refused.
+	EvictNewest Eviction = iota
+
+	// EvictOldest evicts the oldest request of the caller with the most
+	// requests.
+	EvictOldest
+
+	// EvictNewestOrRandom is like EvictNewest, but never refuses a new caller:
+	// if each caller has one request, the new caller displaces a random caller.
+	EvictNewestOrRandom
+)
 
 // share contains the requests of one caller.
 type share[K comparable] struct {
@@ -81,13 +101,13 @@ func (s *Shares[K]) add(caller K, r *request) (own *share[K], evicted *request) 
 		return own, nil
 	}
 	largest := s.sorted[0]
-	if s.admitsFirst && largest.requests.Len() == 1 {
+	if s.Eviction == EvictNewestOrRandom && largest.requests.Len() == 1 {
 		largest = s.sorted[(own.position+1+rand.N(s.max))%len(s.sorted)]
 	} else if largest.requests.Len() == own.requests.Len() {
 		largest = own
 	}
 	evicted = largest.requests.Back().Value.(*request)
-	if s.evictsOldest {
+	if s.Eviction == EvictOldest {
 		evicted = largest.requests.Front().Value.(*request)
 	}
 	s.removeLocked(largest, evicted)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/guard"
 )
 
 // message is a request or a response. Only the gRPC method knows the type of
@@ -54,37 +55,7 @@ func newProtoCodec(turns codingTurns) codec {
 
 // newJSONCodec returns a format that omits unset fields.
 func newJSONCodec(name string, turns codingTurns) codec {
-	return codec{name, protojson.MarshalOptions{}.MarshalAppend, unmarshalJSON, turns}
-}
-
-// maxJSONValues and maxJSONObjects limit the number of values and of objects in
-// a JSON request. No valid request reaches them. The binary format has similar
-// limits.
-const maxJSONValues, maxJSONObjects = 1024, 32
-
-// unmarshalJSON decodes a JSON request. It refuses unknown fields and unknown
-// names of enum values, because a misspelled name could make a room public.
-//
-// Three bytes of JSON can become a struct of 150 bytes, so a small request
-// could take much memory. unmarshalJSON therefore counts the values first.
-func unmarshalJSON(data []byte, m proto.Message) error {
-	values, objects, inString := 0, 0, false
-	for i := 0; i < len(data); i++ {
-		switch c := data[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			inString = !inString
-		case c == ',' && !inString:
-			values++
-		case c == '{' && !inString:
-			objects++
-		}
-	}
-	if values > maxJSONValues || objects > maxJSONObjects {
-		return errors.New("a list is longer than the method allows")
-	}
-	return protojson.Unmarshal(data, m)
+	return codec{name, protojson.MarshalOptions{}.MarshalAppend, guard.UnmarshalJSON, turns}
 }
 
 func (c codec) Name() string                  { return c.name }

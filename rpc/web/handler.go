@@ -155,7 +155,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/guard"
 )
 
 // maxRequestSize is the maximum size of a request in bytes. It should be small,
@@ -203,7 +203,7 @@ func NewHandler(n Registrar, o Options) http.Handler {
 	turns := newCodingTurns()
 	s := &serviceMux{
 		options:        o,
-		slowCalls:      limit.NewSlowCalls(),
+		slowCalls:      guard.NewSlowCalls(),
 		turns:          turns,
 		handlerOptions: newHandlerOptions(turns),
 	}
@@ -222,7 +222,7 @@ func NewHandler(n Registrar, o Options) http.Handler {
 type serviceMux struct {
 	options        Options
 	mux            http.ServeMux
-	slowCalls      limit.SlowCalls
+	slowCalls      guard.SlowCalls
 	turns          codingTurns
 	handlerOptions connect.HandlerOption
 }
@@ -296,7 +296,7 @@ func (s *serviceMux) serveTracked(w http.ResponseWriter, r *http.Request, method
 		c.read.expire()
 		cancel()
 	})
-	defer limit.UntrackCall(ctx)
+	defer guard.UntrackCall(ctx)
 	method.ServeHTTP(w, r.WithContext(ctx))
 }
 

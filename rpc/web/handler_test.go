@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/guard"
 )
 
 // TestHandler_CanceledCall: a response counts until it is written. net/http
@@ -18,9 +18,9 @@ func TestHandler_CanceledCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.WithValue(t.Context(), connectionKey{}, &connection{}))
 		var released atomic.Bool
-		s := &serviceMux{slowCalls: limit.NewSlowCalls()}
+		s := &serviceMux{slowCalls: guard.NewSlowCalls()}
 		s.serveTracked(nil, httptest.NewRequestWithContext(ctx, "POST", "/", nil), http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			limit.AfterCall(r.Context(), func() { released.Store(true) })
+			guard.AfterCall(r.Context(), func() { released.Store(true) })
 			cancel()
 			if synctest.Wait(); released.Load() {
 				t.Error("the response is released before it is written")

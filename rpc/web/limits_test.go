@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/guard"
 )
 
 func TestHandler_CompressedRequest(t *testing.T) {
@@ -32,7 +32,7 @@ func TestHandler_SlowCalls(t *testing.T) {
 			var ended atomic.Int32
 			var calls sync.WaitGroup
 			defer calls.Wait()
-			for range limit.MaxSlowCalls + 3 {
+			for range guard.MaxSlowCalls + 3 {
 				body, w := io.Pipe()
 				defer w.Close()
 				calls.Go(func() {

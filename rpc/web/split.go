@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/guard"
 )
 
 const (
@@ -93,7 +93,7 @@ func (s *splitter) acceptConns() {
 
 // passConn passes a connection to the server for its protocol.
 func (s *splitter) passConn(conn net.Conn) {
-	limit.SetUserTimeout(conn, limit.UserTimeout)
+	guard.SetUserTimeout(conn, guard.UserTimeout)
 	_ = conn.SetReadDeadline(time.Now().Add(firstBytesTimeout)) // fails if the connection is closed
 	start, isGRPC, err := readProtocol(conn)
 	if err != nil {

@@ -23,17 +23,17 @@ var allowedImports = map[string][]string{
 	// The library, from the top layer down.
 	"": {
 		"rpc", "internal/peer", "membership", "internal/replica", "internal/datadir", "internal/fanout", "internal/signals", "internal/sink",
-		"internal/zaplog", "internal/node", "internal/limit", "internal/metrics", "internal/diagnosis", "fsm", "fsm/state", "rpc/client",
+		"internal/zaplog", "internal/node", "internal/guard", "internal/metrics", "internal/diagnosis", "fsm", "fsm/state", "rpc/client",
 		"internal/testenv", // for rpc/chattest
 		"rpc/chatpb",       // for the status of a node
 		"rpc/adminpb",
 	},
-	"rpc":                  {"rpc/chatpb", "rpc/adminpb", "fsm/state", "internal/fanout", "internal/search", "internal/signals", "internal/node", "internal/auth", "internal/limit", "internal/grpcerr", "internal/cursor"},
+	"rpc":                  {"rpc/chatpb", "rpc/adminpb", "fsm/state", "internal/fanout", "internal/search", "internal/signals", "internal/node", "internal/auth", "internal/guard", "internal/limit", "internal/grpcerr", "internal/cursor"},
 	"rpc/chatpb":           {},
 	"rpc/adminpb":          {"rpc/chatpb"},
-	"rpc/web":              {"rpc/chatpb", "internal/grpcerr", "internal/limit"},
+	"rpc/web":              {"rpc/chatpb", "internal/grpcerr", "internal/guard", "internal/limit"},
 	"rpc/client":           {"rpc/chatpb", "internal/grpcdial", "internal/grpcerr", "internal/cursor"},
-	"internal/peer":        {"internal/peer/peerpb", "internal/limit", "internal/grpcdial", "internal/grpcerr", "internal/node"},
+	"internal/peer":        {"internal/peer/peerpb", "internal/guard", "internal/limit", "internal/grpcdial", "internal/grpcerr", "internal/node"},
 	"internal/peer/peerpb": {},
 	"membership":           {"internal/clock", "internal/node"},
 	"membership/cluster":   {},
@@ -55,6 +55,7 @@ var allowedImports = map[string][]string{
 	"internal/auth":        {},
 	"internal/testenv":     {"internal/auth", "internal/memdisk"},
 	"internal/chaterr":     {},
+	"internal/guard":       {"internal/limit", "internal/grpcerr", "rpc/chatpb"},
 	"internal/limit":       {},
 	"internal/files":       {"internal/zaplog"},
 	"internal/memdisk":     {},

@@ -21,6 +21,7 @@ const (
 	readme     = "README.md"
 	standalone = "examples/standalone/README.md"
 	promises   = ".github/PROMISES.md"
+	guard      = "internal/guard/DESIGN.md"
 )
 
 // block is the text between two fences of a document.
@@ -77,14 +78,29 @@ func TestReadme_Short(t *testing.T) {
 }
 
 // TestReadme_Promises looks for each test that a promise names.
-func TestReadme_Promises(t *testing.T) {
-	names := regexp.MustCompile("`(Test[A-Za-z0-9_]+)`").FindAllStringSubmatch(readDocument(t, promises), -1)
-	if len(names) < 15 {
-		t.Errorf("%d tests are named", len(names))
+func TestReadme_Promises(t *testing.T) { checkNamedTests(t, promises) }
+
+// TestReadme_Attacks looks for each test that the tables of attacks name.
+func TestReadme_Attacks(t *testing.T) {
+	checkNamedTests(t, guard)
+	checkNamedTests(t, "internal/peer/DESIGN.md")
+}
+
+// checkNamedTests fails if a document names a test that does not exist, or
+// names suspiciously few tests.
+func checkNamedTests(t *testing.T, document string) {
+	t.Helper()
+	names := regexp.MustCompile("`(Test[A-Za-z0-9_]+)`").FindAllStringSubmatch(readDocument(t, document), -1)
+	if len(names) < 10 {
+		t.Errorf("%s names only %d tests", document, len(names))
+	}
+	tests, err := exec.Command("git", "-C", root, "grep", "-h", "^func Test", "--", "*_test.go").Output()
+	if err != nil {
+		t.Fatal(err)
 	}
 	for _, n := range names {
-		if out, err := exec.Command("git", "-C", root, "grep", "-q", "func "+n[1]+"(", "--", "*_test.go").CombinedOutput(); err != nil {
-			t.Errorf("%s: %v %s", n[1], err, out)
+		if !strings.Contains(string(tests), "func "+n[1]+"(") {
+			t.Errorf("%s names %s, which does not exist", document, n[1])
 		}
 	}
 }
@@ -104,7 +120,7 @@ func TestReadme_Formatted(t *testing.T) {
 
 // TestReadme_Links looks for each file that the documents link.
 func TestReadme_Links(t *testing.T) {
-	for _, document := range []string{readme, standalone, promises} {
+	for _, document := range []string{readme, standalone, promises, guard} {
 		for _, l := range regexp.MustCompile(`\]\(([^)#]+)\)`).FindAllStringSubmatch(readDocument(t, document), -1) {
 			if _, err := os.Stat(filepath.Join(root, filepath.Dir(document), l[1])); err != nil {
 				t.Errorf("%s: %v", document, err)

@@ -1,5 +1,5 @@
 //go:build !unix
 
-package limit
+package guard
 
 func maxDescriptors() int { return 0 }

@@ -1,4 +1,4 @@
-package limit
+package guard
 
 import (
 	"net/netip"
@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"example.com/chat/internal/limit"
 )
 
 // TestReadTurns: connections wait only while the scheduler is slow. Then
@@ -14,7 +16,7 @@ func TestReadTurns(t *testing.T) {
 	const slow = 4 * maxSchedulerDelay
 	for _, round := range []time.Duration{time.Millisecond, slow} {
 		synctest.Test(t, func(t *testing.T) {
-			turns := &readTurns{turns: NewTurns[netip.Prefix](2, 2, 100), yield: func() { time.Sleep(round) }}
+			turns := &readTurns{turns: limit.NewTurns[netip.Prefix](2, 2, 100), yield: func() { time.Sleep(round) }}
 			read := func(network string, isNode bool) time.Duration {
 				c, start := newCountedConn(&fakeConn{}, netip.MustParsePrefix(network), turns, func() {}), time.Now()
 				defer c.stopCounting()

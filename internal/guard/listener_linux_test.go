@@ -1,4 +1,4 @@
-package limit
+package guard
 
 import (
 	"net"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"example.com/chat/internal/limit"
 )
 
 // TestListener: a connection that takes the place of another one closes it. The
@@ -17,7 +19,7 @@ func TestListener(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = inner.Close() }() // nothing depends on it
-	conns := NewShares[netip.Prefix](2)
+	conns := limit.NewShares[netip.Prefix](2)
 	l := NewListener(inner, conns)
 	connect := func(from string) (client, server net.Conn) {
 		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
@@ -50,7 +52,9 @@ func TestListener(t *testing.T) {
 	for _, c := range []net.Conn{first, closed, other} {
 		_ = c.Close() // one is closed already
 	}
-	if conns.count != 0 {
-		t.Errorf("%d closed connections are counted", conns.count)
+	for range 2 {
+		if _, ok := conns.Add(netip.Prefix{}, func() { t.Error("a closed connection is counted") }); !ok {
+			t.Error("a closed connection is counted")
+		}
 	}
 }

@@ -1,4 +1,4 @@
-package limit
+package guard
 
 import (
 	"cmp"
@@ -17,55 +17,69 @@ import (
 )
 
 // gRPC and net/http keep received data where no handler can count or free it.
-// For example, gRPC buffers a whole window for each finished stream whose end
-// the client does not read. Only the end of the connection frees this memory.
+// For example, if a client does not read the end of a finished stream, gRPC
+// keeps a whole window of data for that stream. Only the end of the connection
+// frees such memory. So the memory guard measures the memory of the whole
+// process after each garbage collection, and closes connections if the process
+// is about to run out of memory.
 
 const (
-	// maxMemoryUse is the part of the available memory above which connections
-	// are closed.
+	// maxMemoryUse is the fraction of the available memory above which the
+	// guard closes connections.
 	maxMemoryUse = 0.75
-	// idleConnBytes is about the memory of a connection that has received
+
+	// idleConnBytes is roughly the memory of a connection that has received
 	// nothing.
 	idleConnBytes = 32 << 10
-	// closeTime is the time that a server gets to release a closed connection.
-	// It doubles with each step.
+
+	// closeTime is how long the guard waits until a server has released the
+	// memory of closed connections. The time doubles with each step of
+	// [memoryGuard.check].
 	closeTime = 50 * time.Millisecond
 )
 
-// Shortage describes a lack of memory for which connections were closed.
+// Shortage describes a lack of memory because of which connections were closed.
 type Shortage struct {
-	Time    time.Time
-	Closed  int          // number of connections
-	Network netip.Prefix // of the connection that was closed first
+	Time    time.Time    // when the last connection was closed
+	Closed  int          // number of closed connections
+	Network netip.Prefix // of the peer whose connection was closed first
 }
 
 var (
 	lastShortage atomic.Pointer[Shortage]
-	// readPause is not nil while counted connections must not read. The channel
-	// is closed at the end of this time.
+
+	// readPause is not nil while the guard closes connections. Counted
+	// connections stop reading until the guard closes the channel.
 	readPause atomic.Pointer[chan struct{}]
 )
 
-// LastShortage returns the last lack of memory in this process, or nil.
+// LastShortage returns the last lack of memory in this process, or nil if there
+// was none.
 func LastShortage() *Shortage { return lastShortage.Load() }
 
 // memoryGuard closes counted connections before the process runs out of memory.
 type memoryGuard struct {
-	// returns the part of the available memory that was needed at the last
-	// garbage collection
-	measure  func() float64
-	hostUse  float64   // the part that has remained without any connection
-	lastHigh time.Time // of the last use above maxMemoryUse
+	// measure returns the fraction of the available memory that the process
+	// needed at the last garbage collection.
+	measure func() float64
+
+	// hostUse is the fraction that remained in use after the guard had closed
+	// all connections. The host program itself needs this memory.
+	hostUse float64
+
+	// lastHigh is when the use was last above maxMemoryUse.
+	lastHigh time.Time
 }
 
+// watchMemory starts the memory guard, which runs until the process ends.
 func watchMemory() {
 	machine := readMachineMemory(os.DirFS("/"))
 	g := &memoryGuard{measure: func() float64 { return measureMemory(machine) }}
 	afterEachCollection(g.check)
 }
 
-// afterEachCollection calls f after each garbage collection, except for those
-// during f.
+// afterEachCollection calls f after each garbage collection, except for the
+// collections that happen while f runs.
 func afterEachCollection(f func()) {
 	runtime.AddCleanup(new(*byte), func(struct{}) {
 		go func() {
@@ -75,9 +89,13 @@ func afterEachCollection(f func()) {
 	}, struct{}{})
 }
 
-// check closes connections until there is enough memory. If the host program
-// itself needs the memory, all connections are closed once, and again only
-// after it has grown by an eighth, or has needed little for an hour.
+// check closes connections in steps, the heaviest connections first, until the
+// process has enough memory.
+//
+// If the host program itself needs the memory, closing does not help, and must
+// not be repeated after each collection. In that case check closes all
+// connections once. It closes connections again only after the use has grown by
+// an eighth, or after the use has been low for an hour.
 func (g *memoryGuard) check() {
 	if time.Since(g.lastHigh) > time.Hour {
 		g.hostUse = 0
@@ -96,8 +114,8 @@ func (g *memoryGuard) check() {
 
 	conns, total := rankConns()
 	closed, rest := 0, total
-	// The first step closes nothing, because a collection does not free what
-	// was allocated during it.
+	// The first step closes nothing and only measures again, because a
+	// collection counts all memory as live that was allocated while it ran.
 	for step, keep := range []int64{total, total / 2, total / 16, total / 256, 0} {
 		for ; rest > keep; closed++ {
 			rest -= conns[closed].weight
@@ -119,10 +137,10 @@ type rankedConn struct {
 	weight int64
 }
 
-// rankConns returns the counted connections by descending weight, and the sum
-// of their weights. The weight is the received data in KiB times the number of
-// connections from the same network, so that it does not help an attacker to
-// use many of them.
+// rankConns returns the counted connections, the heaviest first, and the sum of
+// their weights. The weight of a connection is the data that it has received,
+// in KiB, times the number of connections from the same network. An attacker
+// thus gains nothing by spreading its data over many connections.
 func rankConns() (conns []rankedConn, total int64) {
 	counts := map[netip.Prefix]int64{}
 	for _, value := range countedConns.Range {
@@ -138,9 +156,13 @@ func rankConns() (conns []rankedConn, total int64) {
 	return conns, total
 }
 
-// measureMemory returns the part of GOMEMLIMIT that is in use. Without this
-// limit, the garbage collector lets the heap grow to its goal, which is
-// compared with two thirds of the machine's memory. A flood allocates the rest
+// measureMemory returns the fraction of the available memory that is in use.
+// machine is the memory of the machine or the container, in bytes.
+//
+// With GOMEMLIMIT, the live heap and the stacks are compared with that limit.
+// Without GOMEMLIMIT, the garbage collector lets the heap grow to its goal, so
+// the goal counts instead of the live heap. The goal is compared with only two
+// thirds of the machine's memory, because a flood allocates the last third
 // before its connections are closed.
 func measureMemory(machine uint64) float64 {
 	read := func(name string) uint64 {
@@ -155,8 +177,8 @@ func measureMemory(machine uint64) float64 {
 	return float64(read("/gc/heap/goal:bytes")+stacks) / float64(machine/3*2)
 }
 
-// readMachineMemory returns the bytes that Linux and the control groups of the
-// process allow, or math.MaxInt64 on other systems.
+// readMachineMemory returns how many bytes of memory Linux and the control
+// groups of the process allow, or math.MaxInt64 on other systems.
 func readMachineMemory(root fs.FS) uint64 {
 	bytes := uint64(math.MaxInt64)
 	readLimit := func(name, format string, unit uint64) {

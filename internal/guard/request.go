@@ -1,10 +1,9 @@
-package rpc
+package guard
 
 import (
 	"errors"
 	"fmt"
 
-	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -14,19 +13,33 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Limits of the content of a request, and of each send in a frame. They are
-// checked before decoding, because two bytes can become a struct of 150. A
-// valid request has less: the longest list has maxPresenceUsers names, and a
-// send has about 130 values in 12 messages.
+// A small request can need much memory once it is decoded: two bytes for an
+// empty element of a list become a struct of 150 bytes. So the content of a
+// request is counted before the request is decoded.
+//
+// Valid requests stay below these limits. The longest list is that of the users
+// whose presence a stream watches, and the largest send has about 130 values in
+// 12 messages.
 const (
-	maxRequestValues, maxSendValues = 1024, 160
-	maxNestedMessages               = 16
+	maxRequestValues  = 1024 // in a request
+	maxSendValues     = 160  // in each send of a frame of EventService.Connect
+	maxNestedMessages = 16   // in a request or a send
+
+	// MaxFrameSends is the largest number of sends in one frame of
+	// EventService.Connect.
+	MaxFrameSends = 1024
 )
 
-// receiveRequest receives a request with a function of gRPC. If the request
-// cannot be decoded, it returns ErrInvalid. gRPC itself would end the call with
-// INTERNAL, and clients would try other nodes.
-func receiveRequest(receive func(any) error, request any) error {
+// ReceiveRequest decodes the next request of a call into request, which must be
+// an empty [proto.Message]. receive is the function with which gRPC receives a
+// message, such as RecvMsg of a stream.
+//
+// If the request is malformed or has too much content, the error is a status
+// with the reason INVALID. gRPC itself would end the call with the code
+// INTERNAL, after which clients would try other nodes. In a frame of
+// EventService.Connect, a send that cannot be decoded becomes nil instead, so
+// that only this send fails.
+func ReceiveRequest(receive func(any) error, request any) error {
 	r := &requestDecoder{Message: request.(proto.Message).ProtoReflect()}
 	if err := receive(r); err != nil {
 		return err
@@ -34,8 +47,9 @@ func receiveRequest(receive func(any) error, request any) error {
 	return r.err
 }
 
-// requestDecoder is a request for the decoder of gRPC. It keeps the error
-// instead of returning it to gRPC.
+// requestDecoder wraps a request, so that the codec of gRPC calls our decoder
+// instead of the generated decoder. It keeps the error of decoding in err,
+// where gRPC does not see it.
 type requestDecoder struct {
 	protoreflect.Message
 	err error
@@ -58,28 +72,14 @@ func (r *requestDecoder) ProtoMethods() *protoiface.Methods {
 	}}
 }
 
-// Unmarshal applies the limits of requests to the methods outside of this
-// package that strangers can call.
-func (c serverCodec) Unmarshal(data mem.BufferSlice, v any) error {
-	if m, ok := v.(generatedMessage); ok {
-		switch proto.MessageName(m) {
-		case "grpc.health.v1.HealthCheckRequest", "grpc.health.v1.HealthListRequest", "chat.peer.v1.TunnelRequest":
-			buffer := data.MaterializeToBuffer(mem.DefaultBufferPool())
-			defer buffer.Free()
-			return decodeRequest(buffer.ReadOnlyData(), m, maxRequestValues)
-		}
-	}
-	return c.CodecV2.Unmarshal(data, v)
-}
-
 // decodeSends decodes each send of a frame on its own. A send that cannot be
-// decoded becomes nil, which newSendCommand refuses.
+// decoded becomes nil, which the handler refuses.
 func decodeSends(data []byte, frame *chatpb.ConnectRequest) error {
 	const sendsField = 1
 	count := 0
 	if err := visitFields(data, func(protowire.Number, []byte) error {
-		if count++; count > maxFrameSends {
-			return fmt.Errorf("the frame has more than %d sends", maxFrameSends)
+		if count++; count > MaxFrameSends {
+			return fmt.Errorf("the frame has more than %d sends", MaxFrameSends)
 		}
 		return nil
 	}); err != nil {
@@ -114,7 +114,8 @@ type contentLimit struct{ values, messages int }
 
 var errTooManyValues = errors.New("a list is longer than the method allows")
 
-// subtract counts the content of an encoded message.
+// subtract deducts the content of an encoded message from the limit. It fails
+// if the message exceeds the limit.
 func (l *contentLimit) subtract(data []byte, fields protoreflect.FieldDescriptors) error {
 	return visitFields(data, func(number protowire.Number, content []byte) error {
 		l.values--
@@ -136,7 +137,7 @@ func (l *contentLimit) subtract(data []byte, fields protoreflect.FieldDescriptor
 }
 
 // visitFields calls visit for each field of an encoded message. content is nil
-// for a single number.
+// if the field is a single number.
 func visitFields(data []byte, visit func(number protowire.Number, content []byte) error) error {
 	for len(data) > 0 {
 		number, kind, n := protowire.ConsumeTag(data)
@@ -146,7 +147,8 @@ func visitFields(data []byte, visit func(number protowire.Number, content []byte
 		data = data[n:]
 		var content []byte
 		switch kind {
-		case protowire.StartGroupType: // each byte of nested groups would need a stack frame
+		case protowire.StartGroupType:
+			// To skip nested groups, each byte would need a stack frame.
 			return errors.New("proto3 has no groups")
 		case protowire.BytesType:
 			content, n = protowire.ConsumeBytes(data)

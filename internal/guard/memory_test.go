@@ -1,4 +1,4 @@
-package limit
+package guard
 
 import (
 	"math"
@@ -8,6 +8,8 @@ import (
 	"testing/fstest"
 	"testing/synctest"
 	"time"
+
+	"example.com/chat/internal/limit"
 )
 
 // fakeConn is a TCP connection that needs a part of the memory until it is
@@ -31,7 +33,7 @@ func TestMemoryGuard(t *testing.T) {
 		var conns []*fakeConn
 		connect := func(network byte, kib int, memory float64) *fakeConn {
 			conn := &fakeConn{memory: memory}
-			counted := newCountedConn(conn, NetworkOf(netip.AddrFrom4([4]byte{10, 0, 0, network})), newReadTurns(), func() {})
+			counted := newCountedConn(conn, limit.NetworkOf(netip.AddrFrom4([4]byte{10, 0, 0, network})), newReadTurns(), func() {})
 			t.Cleanup(counted.stopCounting)
 			_, _ = counted.Read(make([]byte, kib<<10)) // cannot fail
 			conns = append(conns, conn)

@@ -1,4 +1,4 @@
-package limit
+package guard
 
 import (
 	"context"
@@ -7,26 +7,34 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"example.com/chat/internal/limit"
 )
 
 const (
-	// maxSchedulerDelay is the time that a goroutine may wait for a processor.
-	// A heartbeat of raft passes about ten goroutines.
+	// maxSchedulerDelay is the longest time that a goroutine may wait for a
+	// processor before the process counts as overloaded. It is short, because a
+	// heartbeat of raft passes through about ten goroutines.
 	maxSchedulerDelay = 25 * time.Millisecond
-	// probeInterval is the minimum time between two measurements of this delay.
+
+	// probeInterval is the shortest time between two measurements of the
+	// scheduler's delay.
 	probeInterval = 5 * time.Millisecond
-	// overloadTime is the time for which connections take turns after a longer
-	// delay.
+
+	// overloadTime is how long connections take turns after a measurement has
+	// exceeded maxSchedulerDelay.
 	overloadTime = 2 * time.Second
 )
 
-// readTurns keeps the run queue of the process short. Go has no priorities, and
-// runs the goroutine of a connection that always has data for 10 ms at a time.
-// Behind 30 of them, a leader loses its leadership. While the processors are
-// overloaded, only a few connections therefore receive data in each round of
-// the scheduler. It is safe for concurrent use.
+// readTurns keeps a flood of requests from delaying the heartbeats of raft. Go
+// has no priorities, and lets the goroutine of a connection that always has
+// data run for 10 ms at a time. If its heartbeats wait behind 30 such
+// goroutines, a leader loses its leadership. So while the processors are
+// overloaded, only a few connections receive data in each round of the
+// scheduler, and the networks of the peers take turns. readTurns is safe for
+// concurrent use.
 type readTurns struct {
-	turns *Turns[netip.Prefix]
+	turns *limit.Turns[netip.Prefix]
 	yield func() // waits for one round of the scheduler
 
 	mu              sync.Mutex // guards the fields below
@@ -37,7 +45,7 @@ type readTurns struct {
 
 func newReadTurns() *readTurns {
 	slots := 2 * runtime.GOMAXPROCS(0)
-	return &readTurns{turns: NewTurns[netip.Prefix](slots, slots, math.MaxInt), yield: runtime.Gosched}
+	return &readTurns{turns: limit.NewTurns[netip.Prefix](slots, slots, math.MaxInt), yield: runtime.Gosched}
 }
 
 // wait returns when a connection may pass its data on.
@@ -50,6 +58,8 @@ func (t *readTurns) wait(from netip.Prefix) {
 	}
 }
 
+// isOverloaded reports whether the scheduler was slow within overloadTime. It
+// also starts the next measurement, if one is due.
 func (t *readTurns) isOverloaded() bool {
 	now := time.Now()
 	t.mu.Lock()
