@@ -11,11 +11,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"google.golang.org/protobuf/reflect/protoreflect"
-
-	"example.com/chat/membership/cluster"
-	"example.com/chat/rpc/chatpb"
 )
 
 // validOptions returns the options of a node that forms a cluster with another
@@ -176,31 +171,5 @@ func TestNew_CopiesOptions(t *testing.T) {
 	want := validOptions(o.DataDir)
 	if !slices.Equal(n.options.Seeds, want.Seeds) || !bytes.Equal(n.options.ClusterSecret, want.ClusterSecret) || n.options.PeerTLS.ServerName != "before" {
 		t.Errorf("the node's options have changed: %+v", n.options)
-	}
-}
-
-// TestStatus_ToProto: the status in the client API is complete, and Role has
-// the numbers and names of the schema.
-func TestStatus_ToProto(t *testing.T) {
-	status := cluster.Status{
-		NodeID: "n1", ClusterID: "c", Role: cluster.Leader, Term: 2, Leader: "n1", Applied: 3, Ready: true, Detail: "d",
-		Servers: []cluster.Server{{ID: "n1", Address: "n1:1", Role: cluster.Voter, Alive: true}},
-	}
-	response := toClientStatus(status)
-	for _, m := range []protoreflect.Message{response.ProtoReflect(), response.Servers[0].ProtoReflect()} {
-		fields := m.Descriptor().Fields()
-		for i := range fields.Len() {
-			if !m.Has(fields.Get(i)) {
-				t.Errorf("%s is not set", fields.Get(i).FullName())
-			}
-		}
-	}
-	for n, name := range chatpb.Role_name {
-		if got := "ROLE_" + strings.ToUpper(cluster.Role(n).String()); n != 0 && got != name {
-			t.Errorf("role %d is %q, in the schema %q", n, got, name)
-		}
-	}
-	if got := cluster.Role(len(chatpb.Role_name)).String(); got != "" {
-		t.Errorf("role %q is not in the schema", got)
 	}
 }

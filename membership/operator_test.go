@@ -32,7 +32,7 @@ func TestTransferLeadership_OtherWins(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		start := time.Now()
-		if err := m.TransferLeadership(ctx, "b", node.Request{}); !errors.Is(err, chaterr.ErrUnknownOutcome) || time.Since(start) > time.Minute {
+		if err := m.TransferLeadership(ctx, "b", node.Operator{}); !errors.Is(err, chaterr.ErrUnknownOutcome) || time.Since(start) > time.Minute {
 			t.Errorf("after %v: %v", time.Since(start), err)
 		}
 	})

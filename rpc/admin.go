@@ -242,7 +242,3 @@ func (s adminService) ListSinks(ctx context.Context, _ *adminpb.ListSinksRequest
 		return err
 	})
 }
-
-func (s adminService) GetCluster(ctx context.Context, _ *adminpb.GetClusterRequest) (*adminpb.GetClusterResponse, error) {
-	return s.options.Cluster(ctx)
-}

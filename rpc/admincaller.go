@@ -32,17 +32,23 @@ func adminCallerFromContext(ctx context.Context) adminCaller {
 	return ctx.Value(adminCallerKey{}).(adminCaller)
 }
 
-// RegisterAdmin registers chat.admin.v1 for the users who are operators.
+// RegisterAdmin registers AdminService for the users who are operators.
 func (s *Service) RegisterAdmin(r grpc.ServiceRegistrar) {
-	adminpb.RegisterAdminServiceServer(wrappingRegistrar{r, s, s.authorizeOperator}, adminService{Service: s})
+	adminpb.RegisterAdminServiceServer(s.ForOperators(r), adminService{Service: s})
 }
 
-// RegisterTrustedAdmin registers chat.admin.v1 for all callers, so the server
+// ForOperators returns a registrar that adds unary services to r, and admits
+// only the users who are operators to them.
+func (s *Service) ForOperators(r grpc.ServiceRegistrar) grpc.ServiceRegistrar {
+	return wrappingRegistrar{r, s, s.authorizeOperator}
+}
+
+// RegisterTrustedAdmin registers AdminService for all callers, so the server
 // must have authenticated them. identify describes a caller for the audit log.
 func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(context.Context) (name, address string)) {
-	authorize := func(ctx context.Context, method string) (context.Context, error) {
+	authorize := func(ctx context.Context, _ string) (context.Context, error) {
 		name, address := identify(ctx)
-		return context.WithValue(ctx, adminCallerKey{}, adminCaller{name, address, true}), s.waitAdminState(ctx, method)
+		return context.WithValue(ctx, adminCallerKey{}, adminCaller{name, address, true}), s.waitLinearizable(ctx)
 	}
 	adminpb.RegisterAdminServiceServer(wrappingRegistrar{r, s, authorize}, adminService{Service: s})
 }
@@ -51,10 +57,14 @@ var errNoOperator = fmt.Errorf("%w: only operators may do this; ask an operator 
 
 // authorizeOperator is authenticateCall for operators. The state checks the
 // caller of a change again when it applies the command.
+//
+// A node that lags behind could show data to a former operator, so the call
+// waits for the newest state. The methods that show the status of the cluster
+// do not wait, because operators need them most when there is no leader.
 func (s *Service) authorizeOperator(ctx context.Context, method string) (context.Context, error) {
 	ctx, err := s.authenticateCall(ctx, method)
-	if err == nil {
-		err = s.waitAdminState(ctx, method)
+	if err == nil && methodAccess[method] != accessRead {
+		err = s.waitLinearizable(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -74,16 +84,6 @@ func (s *Service) authorizeOperator(ctx context.Context, method string) (context
 		c.address = addr.Unmap().String()
 	}
 	return context.WithValue(ctx, adminCallerKey{}, c), err
-}
-
-// waitAdminState waits for the newest state, so that a former operator can read
-// nothing on a node that lags behind. GetCluster does not wait, because
-// operators need it most when there is no leader.
-func (s *Service) waitAdminState(ctx context.Context, method string) error {
-	if method == adminpb.AdminService_GetCluster_FullMethodName {
-		return nil
-	}
-	return s.waitLinearizable(ctx)
 }
 
 // logChange writes a change that was made or may have been made to the audit

@@ -39,5 +39,8 @@ var methodAccess = map[string]access{
 	"/chat.v1.MessageService/ListReactions":       accessRead,
 	"/chat.v1.MessageService/ListSavedMessages":   accessRead,
 	"/chat.v1.EventService/SendSignal":            accessRead,
-	"/chat.admin.v1.AdminService/GetCluster":      accessRead,
+
+	// These methods need no leader; see authorizeOperator.
+	"/chat.admin.v1.ClusterService/GetStatus": accessRead,
+	"/chat.admin.v1.ClusterService/Diagnose":  accessRead,
 }

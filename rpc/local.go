@@ -27,12 +27,14 @@ type LocalServer struct {
 	closeOnce  sync.Once
 }
 
-// NewLocalServer starts a server for clients within the process. Close ends its
-// goroutines.
-func (s *Service) NewLocalServer() *LocalServer {
+// NewLocalServer starts a server for clients within the process. It has the
+// services for clients, AdminService for the host program, and the services
+// that register adds. Close ends its goroutines.
+func (s *Service) NewLocalServer(register func(grpc.ServiceRegistrar)) *LocalServer {
 	l := &LocalServer{grpcServer: grpc.NewServer(grpc.Creds(localCreds{})), newConns: make(chan net.Conn), closed: make(chan struct{})}
 	s.Register(l.grpcServer)
 	s.RegisterTrustedAdmin(l.grpcServer, func(context.Context) (name, address string) { return "host program", localAddr{}.String() })
+	register(l.grpcServer)
 	go func() { _ = l.grpcServer.Serve(localListener{l}) }() // ends with Close
 	return l
 }

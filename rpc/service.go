@@ -36,7 +36,6 @@ import (
 	"example.com/chat/internal/limit"
 	"example.com/chat/internal/search"
 	"example.com/chat/internal/signals"
-	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -126,9 +125,7 @@ type Options struct {
 	// Status returns the status of the node with all fields, in a new message.
 	// It must not block.
 	Status func() *chatpb.GetStatusResponse
-	// Cluster returns the servers and the problems of the cluster.
-	Cluster func(context.Context) (*adminpb.GetClusterResponse, error)
-	Logger  *zap.Logger
+	Logger *zap.Logger
 	// ObserveRequest receives the time of each unary call, and CountError the
 	// reason of each failed call and message. They must be fast, and may be
 	// nil.

@@ -25,7 +25,6 @@ import (
 	"example.com/chat/internal/auth"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcerr"
-	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -66,7 +65,7 @@ func TestMethodAccess_Reads(t *testing.T) {
 		}
 	}
 	for name := range methodAccess {
-		if methods[name] == nil && name != adminpb.AdminService_GetCluster_FullMethodName {
+		if methods[name] == nil && !strings.HasPrefix(name, "/chat.admin.v1.ClusterService/") {
 			t.Errorf("%s is in methodAccess and not in the schema", name)
 		}
 	}

@@ -19,7 +19,7 @@ func isFraud(m client.Message) bool { return strings.Contains(strings.ToLower(m.
 // complaint. If the message no longer exists, it returns nil, because a sink
 // would otherwise repeat the call and receive no later event.
 func deleteMessage(ctx context.Context, node *chat.Node, m client.Message) error {
-	_, err := node.Cluster().Admin().DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{RoomId: m.RoomID, Seqs: []uint64{m.Seq}})
+	_, err := node.Admin().DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{RoomId: m.RoomID, Seqs: []uint64{m.Seq}})
 	if errors.Is(err, client.ErrNoSuchMessage) {
 		return nil
 	}

@@ -45,7 +45,7 @@ func (s *orderService) chatClient(ctx context.Context) (_ *client.Client, err er
 	defer s.mu.Unlock()
 	if s.sender == nil {
 		asBot := &adminpb.UpdateAccountRequest{User: "orders", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}
-		if _, err := s.node.Cluster().Admin().UpdateAccount(ctx, asBot); err != nil {
+		if _, err := s.node.Admin().UpdateAccount(ctx, asBot); err != nil {
 			return nil, err
 		}
 		s.sender, err = s.node.Client(ctx, "orders")

@@ -104,7 +104,7 @@ func (s *site) signOut(w http.ResponseWriter, r *http.Request) {
 	user, _ := userFromContext(r.Context())
 	cookie, _ := r.Cookie(sessionCookie)
 	s.sessions.signOut(cookie.Value)
-	_, err := s.node.Cluster().Admin().UpdateAccount(r.Context(), &adminpb.UpdateAccountRequest{User: user, EndSessions: true})
+	_, err := s.node.Admin().UpdateAccount(r.Context(), &adminpb.UpdateAccountRequest{User: user, EndSessions: true})
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return

@@ -18,10 +18,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/chat"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/internal/demo"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
 )
@@ -165,7 +165,7 @@ func TestRun_Full(t *testing.T) {
 		t.Fatal(err)
 	}
 	// has no rates
-	operator, err := chat.DialCluster(ctx, chat.DialOptions{Addresses: []string{addr}, ClusterSecret: secrets.Current})
+	operator, err := admin.Dial(ctx, admin.Options{Addresses: []string{addr}, ClusterSecret: secrets.Current})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +174,7 @@ func TestRun_Full(t *testing.T) {
 	// the raft log has reserved some space, and a refused command of 1 KB fills
 	// it, too
 	for ctx.Err() == nil {
-		_, _ = operator.Admin().DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{RoomId: "r1", Seqs: slices.Repeat([]uint64{1 << 63}, 100)})
+		_, _ = operator.DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{RoomId: "r1", Seqs: slices.Repeat([]uint64{1 << 63}, 100)})
 	}
 	_, last, _ := strings.Cut(output.String(), "standalone: ")
 	checkRefused(t, cmd.ProcessState.ExitCode(), "standalone: "+last, "no space left", advice)

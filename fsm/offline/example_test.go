@@ -29,7 +29,7 @@ func ExampleRestore() {
 
 	file, err := os.Create(filepath.Join(dir, "monday.backup"))
 	must(err)
-	must(nodes[0].Cluster().Backup(ctx, file))
+	must(nodes[0].Admin().Backup(ctx, file))
 	must(errors.Join(file.Sync(), file.Close()))
 	backup, err := offline.Verify(file.Name())
 	must(err)

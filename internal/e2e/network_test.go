@@ -20,6 +20,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -278,7 +279,7 @@ func TestCluster_SlowConnections(t *testing.T) {
 				t.Error("that is too long")
 			}
 			n := c.Nodes[0]
-			cluster := mustGet(chat.DialCluster(t.Context(), chat.DialOptions{
+			cluster := mustGet(admin.Dial(t.Context(), admin.Options{
 				Addresses: []string{n.Addr}, ClusterSecret: n.Options.ClusterSecret, Dial: f.wrap("tool", c.Dialer("tool")),
 			}))
 			must(cluster.Close())

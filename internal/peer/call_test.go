@@ -21,7 +21,6 @@ import (
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/node"
 	"example.com/chat/internal/peer/peerpb"
-	"example.com/chat/membership/cluster"
 )
 
 // fakeReplica and fakeMembership call their fields. A test must set those that
@@ -54,13 +53,10 @@ func (f fakeReplica) Backup(ctx context.Context, w io.Writer) error       { retu
 func (f fakeReplica) CurrentTerm() (uint64, error)                        { return f.term() }
 
 type fakeMembership struct {
-	remove   func(ids []string, planOnly bool, by node.Request) ([]cluster.Step, error)
-	keep     func(ids []string, by node.Request) error
-	transfer func(id string, by node.Request) error
-	promise  func(attempt string) (string, node.Cluster, error)
-	adopt    func(attempt string, c node.Cluster) error
-	join     func(ctx context.Context, n node.Info, forwarded bool) (string, error)
-	self     func() node.Info
+	promise func(attempt string) (string, node.Cluster, error)
+	adopt   func(attempt string, c node.Cluster) error
+	join    func(ctx context.Context, n node.Info, forwarded bool) (string, error)
+	self    func() node.Info
 }
 
 func (f fakeMembership) Promise(attempt string) (string, node.Cluster, error) {
@@ -71,15 +67,6 @@ func (f fakeMembership) Join(ctx context.Context, n node.Info, forwarded bool) (
 	return f.join(ctx, n, forwarded)
 }
 func (f fakeMembership) Self() node.Info { return f.self() }
-func (f fakeMembership) RemoveServers(_ context.Context, ids []string, planOnly bool, by node.Request) ([]cluster.Step, error) {
-	return f.remove(ids, planOnly, by)
-}
-func (f fakeMembership) KeepServers(_ context.Context, ids []string, by node.Request) error {
-	return f.keep(ids, by)
-}
-func (f fakeMembership) TransferLeadership(_ context.Context, id string, by node.Request) error {
-	return f.transfer(id, by)
-}
 
 // newCallPair starts the nodes a and b. Both answer calls with r and m.
 func newCallPair(t testing.TB, l fakeReplica, m Membership) (n *simnet.Net, a, b *Calls) {
@@ -100,10 +87,7 @@ func newCallPair(t testing.TB, l fakeReplica, m Membership) (n *simnet.Net, a, b
 			}
 			host.GracefulStop()
 		})
-		c.Serve(l, m, func(_ context.Context, forwarded bool) ([]byte, bool, error) { return []byte("status"), forwarded, nil },
-			func(_ context.Context, forwarded bool) []cluster.Finding {
-				return []cluster.Finding{{Code: "LOW_DISK", Node: "n", Critical: forwarded, Text: "t", Fix: "f"}}
-			}, l.signals)
+		c.Serve(l, m, l.signals)
 	}
 	return n, all[0], all[1]
 }
@@ -117,7 +101,6 @@ func withTimeout(t testing.TB, d time.Duration) context.Context {
 // Requests and responses arrive unchanged.
 func TestCalls_RoundTrip(t *testing.T) {
 	info := node.Info{ID: "n", Address: "n:1", Instance: "i", ServerID: "n/i", ClusterID: "c", Formed: true, Expect: 3, Level: 2, Applied: 7, ReadReplica: true, MaxVoters: 3, LowDisk: true, Options: "o"}
-	by, steps := node.Request{Operator: "o", Forwarded: true}, []cluster.Step{{Action: cluster.LeaveCluster, Server: "n", FailuresTolerated: -1}}
 	formed := node.Cluster{ID: "c", Servers: []node.Info{info, {ID: "m", ServerID: "m", Address: "m:1"}}}
 	same := func(got, want any) {
 		t.Helper()
@@ -147,18 +130,6 @@ func TestCalls_RoundTrip(t *testing.T) {
 				return "c", nil
 			},
 			self: func() node.Info { return info },
-			remove: func(ids []string, planOnly bool, from node.Request) ([]cluster.Step, error) {
-				same([]any{ids, planOnly, from}, []any{[]string{"n", "m"}, true, by})
-				return steps, nil
-			},
-			keep: func(ids []string, from node.Request) error {
-				same([]any{ids, from}, []any{[]string{"n"}, by})
-				return nil
-			},
-			transfer: func(id string, from node.Request) error {
-				same([]any{id, from}, []any{"n", by})
-				return nil
-			},
 		})
 		ctx := withTimeout(t, time.Second)
 		outcomes, index, err := a.Forward(ctx, "b", "b", []node.Command{{Data: []byte("one")}, {Exempt: true}, {Data: []byte("three")}})
@@ -182,14 +153,6 @@ func TestCalls_RoundTrip(t *testing.T) {
 		same([]any{id, err}, []any{"c", nil})
 		got, err := a.Probe(ctx, "b", "b")
 		same([]any{got, err}, []any{info, nil})
-		removal, err := a.RemoveServers(ctx, "b", "b", []string{"n", "m"}, true, by)
-		same([]any{removal, err}, []any{steps, nil})
-		same(a.KeepServers(ctx, "b", "b", []string{"n"}, by), nil)
-		same(a.TransferLeadership(ctx, "b", "b", "n", by), nil)
-		status, fromLeader, err := a.Status(ctx, "b", "b", true)
-		same([]any{status, fromLeader, err}, []any{[]byte("status"), true, nil})
-		findings, err := a.Diagnose(ctx, "b", "b", true)
-		same([]any{findings, err}, []any{[]cluster.Finding{{Code: "LOW_DISK", Node: "n", Critical: true, Text: "t", Fix: "f"}}, nil})
 	})
 }
 
@@ -300,14 +263,14 @@ func TestCalls_Errors(t *testing.T) {
 	}
 }
 
-// A node of an earlier version does not know all calls. Repeating them is
-// useless.
-func TestCalls_EarlierVersion(t *testing.T) {
+// During an upgrade, the other node may not know a method. Repeating the call
+// would be useless.
+func TestCalls_UnknownMethod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, a, _ := newCallPair(t, fakeReplica{}, fakeMembership{
-			keep: func([]string, node.Request) error { return status.Error(codes.Unimplemented, "unknown method") },
-		})
-		if err := a.KeepServers(withTimeout(t, time.Second), "b", "b", nil, node.Request{}); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
+		_, a, _ := newCallPair(t, fakeReplica{}, fakeMembership{})
+		err := a.Invoke(withTimeout(t, time.Second), "b", "b", "/chat.admin.v1.ClusterService/New",
+			&peerpb.ProbeRequest{}, &peerpb.ProbeResponse{})
+		if !errors.Is(err, chaterr.ErrUpgradeNeeded) {
 			t.Error(err)
 		}
 	})

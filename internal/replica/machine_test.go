@@ -290,7 +290,7 @@ func (m *machine) tryStart() error {
 	n.tunnels.Register(n.server)
 	lis, server := m.sim.net.Listen(m.addr), n.server
 	go func() { _ = server.Serve(lis) }()
-	n.calls.Serve(n.replica, noMembership{}, nil, nil, nil)
+	n.calls.Serve(n.replica, noMembership{}, nil)
 	m.mu.Lock()
 	m.runningNode = n
 	m.mu.Unlock()

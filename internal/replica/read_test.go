@@ -82,7 +82,7 @@ func startRealNode(b *testing.B, path string, c node.Cluster, self node.Info, li
 	server := grpc.NewServer()
 	tunnels.Register(server)
 	go func() { _ = server.Serve(lis) }()
-	calls.Serve(r, noMembership{}, nil, nil, nil)
+	calls.Serve(r, noMembership{}, nil)
 	if err := r.Start(); err != nil {
 		b.Fatal(err)
 	}

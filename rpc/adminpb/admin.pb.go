@@ -244,176 +244,6 @@ func (x *Sink) GetMaxLag() *durationpb.Duration {
 	return nil
 }
 
-// Server is a server of the cluster.
-type Server struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Id      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Address string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	// "voter", "standby" or "replica".
-	Role string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
-	// Whether the server answers.
-	Alive bool `protobuf:"varint,4,opt,name=alive,proto3" json:"alive,omitempty"`
-	// Whether the server is being removed.
-	Leaving bool `protobuf:"varint,5,opt,name=leaving,proto3" json:"leaving,omitempty"`
-	// The number of log entries that it has not applied yet.
-	Lag           uint64 `protobuf:"varint,6,opt,name=lag,proto3" json:"lag,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Server) Reset() {
-	*x = Server{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[3]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Server) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Server) ProtoMessage() {}
-
-func (x *Server) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[3]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Server.ProtoReflect.Descriptor instead.
-func (*Server) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{3}
-}
-
-func (x *Server) GetId() string {
-	if x != nil {
-		return x.Id
-	}
-	return ""
-}
-
-func (x *Server) GetAddress() string {
-	if x != nil {
-		return x.Address
-	}
-	return ""
-}
-
-func (x *Server) GetRole() string {
-	if x != nil {
-		return x.Role
-	}
-	return ""
-}
-
-func (x *Server) GetAlive() bool {
-	if x != nil {
-		return x.Alive
-	}
-	return false
-}
-
-func (x *Server) GetLeaving() bool {
-	if x != nil {
-		return x.Leaving
-	}
-	return false
-}
-
-func (x *Server) GetLag() uint64 {
-	if x != nil {
-		return x.Lag
-	}
-	return 0
-}
-
-// Finding is a problem of the cluster.
-type Finding struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The kind of the problem, such as DEAD_SERVER.
-	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
-	// Empty if the problem concerns the whole cluster.
-	NodeId string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// Whether clients are affected, or will be after the next failure.
-	Critical bool `protobuf:"varint,3,opt,name=critical,proto3" json:"critical,omitempty"`
-	// The problem and the next step, for people.
-	Text          string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
-	Fix           string `protobuf:"bytes,5,opt,name=fix,proto3" json:"fix,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Finding) Reset() {
-	*x = Finding{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[4]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Finding) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Finding) ProtoMessage() {}
-
-func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[4]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Finding.ProtoReflect.Descriptor instead.
-func (*Finding) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{4}
-}
-
-func (x *Finding) GetCode() string {
-	if x != nil {
-		return x.Code
-	}
-	return ""
-}
-
-func (x *Finding) GetNodeId() string {
-	if x != nil {
-		return x.NodeId
-	}
-	return ""
-}
-
-func (x *Finding) GetCritical() bool {
-	if x != nil {
-		return x.Critical
-	}
-	return false
-}
-
-func (x *Finding) GetText() string {
-	if x != nil {
-		return x.Text
-	}
-	return ""
-}
-
-func (x *Finding) GetFix() string {
-	if x != nil {
-		return x.Fix
-	}
-	return ""
-}
-
 type ListAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A part of the name, in which * matches any characters. Empty for all names.
@@ -426,7 +256,7 @@ type ListAccountsRequest struct {
 
 func (x *ListAccountsRequest) Reset() {
 	*x = ListAccountsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[5]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -438,7 +268,7 @@ func (x *ListAccountsRequest) String() string {
 func (*ListAccountsRequest) ProtoMessage() {}
 
 func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[5]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -451,7 +281,7 @@ func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsRequest.ProtoReflect.Descriptor instead.
 func (*ListAccountsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{5}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListAccountsRequest) GetPattern() string {
@@ -485,7 +315,7 @@ type ListAccountsResponse struct {
 
 func (x *ListAccountsResponse) Reset() {
 	*x = ListAccountsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[6]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -497,7 +327,7 @@ func (x *ListAccountsResponse) String() string {
 func (*ListAccountsResponse) ProtoMessage() {}
 
 func (x *ListAccountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[6]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -510,7 +340,7 @@ func (x *ListAccountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsResponse.ProtoReflect.Descriptor instead.
 func (*ListAccountsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{6}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ListAccountsResponse) GetAccounts() []*ManagedAccount {
@@ -543,7 +373,7 @@ type CreateAccountRequest struct {
 
 func (x *CreateAccountRequest) Reset() {
 	*x = CreateAccountRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[7]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -555,7 +385,7 @@ func (x *CreateAccountRequest) String() string {
 func (*CreateAccountRequest) ProtoMessage() {}
 
 func (x *CreateAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[7]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -568,7 +398,7 @@ func (x *CreateAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccountRequest.ProtoReflect.Descriptor instead.
 func (*CreateAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{7}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CreateAccountRequest) GetOperationId() string {
@@ -615,7 +445,7 @@ type CreateAccountResponse struct {
 
 func (x *CreateAccountResponse) Reset() {
 	*x = CreateAccountResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[8]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -627,7 +457,7 @@ func (x *CreateAccountResponse) String() string {
 func (*CreateAccountResponse) ProtoMessage() {}
 
 func (x *CreateAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[8]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -640,7 +470,7 @@ func (x *CreateAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccountResponse.ProtoReflect.Descriptor instead.
 func (*CreateAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{8}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *CreateAccountResponse) GetAccount() *ManagedAccount {
@@ -668,7 +498,7 @@ type UpdateAccountRequest struct {
 
 func (x *UpdateAccountRequest) Reset() {
 	*x = UpdateAccountRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[9]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +510,7 @@ func (x *UpdateAccountRequest) String() string {
 func (*UpdateAccountRequest) ProtoMessage() {}
 
 func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[9]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +523,7 @@ func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountRequest.ProtoReflect.Descriptor instead.
 func (*UpdateAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{9}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *UpdateAccountRequest) GetOperationId() string {
@@ -754,7 +584,7 @@ type UpdateAccountResponse struct {
 
 func (x *UpdateAccountResponse) Reset() {
 	*x = UpdateAccountResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[10]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -766,7 +596,7 @@ func (x *UpdateAccountResponse) String() string {
 func (*UpdateAccountResponse) ProtoMessage() {}
 
 func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[10]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -779,7 +609,7 @@ func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountResponse.ProtoReflect.Descriptor instead.
 func (*UpdateAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{10}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *UpdateAccountResponse) GetAccount() *ManagedAccount {
@@ -800,7 +630,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[11]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -812,7 +642,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[11]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -825,7 +655,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CreateTokenRequest) GetUser() string {
@@ -852,7 +682,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -864,7 +694,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -877,7 +707,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{12}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CreateTokenResponse) GetToken() string {
@@ -900,7 +730,7 @@ type DeleteAccountRequest struct {
 
 func (x *DeleteAccountRequest) Reset() {
 	*x = DeleteAccountRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -912,7 +742,7 @@ func (x *DeleteAccountRequest) String() string {
 func (*DeleteAccountRequest) ProtoMessage() {}
 
 func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -925,7 +755,7 @@ func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountRequest.ProtoReflect.Descriptor instead.
 func (*DeleteAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DeleteAccountRequest) GetOperationId() string {
@@ -957,7 +787,7 @@ type DeleteAccountResponse struct {
 
 func (x *DeleteAccountResponse) Reset() {
 	*x = DeleteAccountResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -969,7 +799,7 @@ func (x *DeleteAccountResponse) String() string {
 func (*DeleteAccountResponse) ProtoMessage() {}
 
 func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -982,7 +812,7 @@ func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountResponse.ProtoReflect.Descriptor instead.
 func (*DeleteAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{12}
 }
 
 type ListRoomsRequest struct {
@@ -999,7 +829,7 @@ type ListRoomsRequest struct {
 
 func (x *ListRoomsRequest) Reset() {
 	*x = ListRoomsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1011,7 +841,7 @@ func (x *ListRoomsRequest) String() string {
 func (*ListRoomsRequest) ProtoMessage() {}
 
 func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1024,7 +854,7 @@ func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsRequest.ProtoReflect.Descriptor instead.
 func (*ListRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListRoomsRequest) GetPattern() string {
@@ -1067,7 +897,7 @@ type ListRoomsResponse struct {
 
 func (x *ListRoomsResponse) Reset() {
 	*x = ListRoomsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1079,7 +909,7 @@ func (x *ListRoomsResponse) String() string {
 func (*ListRoomsResponse) ProtoMessage() {}
 
 func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1092,7 +922,7 @@ func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsResponse.ProtoReflect.Descriptor instead.
 func (*ListRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListRoomsResponse) GetRooms() []*chatpb.Room {
@@ -1122,7 +952,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1134,7 +964,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1147,7 +977,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListMembersRequest) GetRoomId() string {
@@ -1188,7 +1018,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1200,7 +1030,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1213,7 +1043,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListMembersResponse) GetMembers() []*chatpb.Member {
@@ -1243,7 +1073,7 @@ type SetRoleRequest struct {
 
 func (x *SetRoleRequest) Reset() {
 	*x = SetRoleRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1255,7 +1085,7 @@ func (x *SetRoleRequest) String() string {
 func (*SetRoleRequest) ProtoMessage() {}
 
 func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1268,7 +1098,7 @@ func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SetRoleRequest) GetOperationId() string {
@@ -1307,7 +1137,7 @@ type SetRoleResponse struct {
 
 func (x *SetRoleResponse) Reset() {
 	*x = SetRoleResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1319,7 +1149,7 @@ func (x *SetRoleResponse) String() string {
 func (*SetRoleResponse) ProtoMessage() {}
 
 func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1332,7 +1162,7 @@ func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{20}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 type DeleteRoomRequest struct {
@@ -1345,7 +1175,7 @@ type DeleteRoomRequest struct {
 
 func (x *DeleteRoomRequest) Reset() {
 	*x = DeleteRoomRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1187,7 @@ func (x *DeleteRoomRequest) String() string {
 func (*DeleteRoomRequest) ProtoMessage() {}
 
 func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1200,7 @@ func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{21}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DeleteRoomRequest) GetOperationId() string {
@@ -1395,7 +1225,7 @@ type DeleteRoomResponse struct {
 
 func (x *DeleteRoomResponse) Reset() {
 	*x = DeleteRoomResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1407,7 +1237,7 @@ func (x *DeleteRoomResponse) String() string {
 func (*DeleteRoomResponse) ProtoMessage() {}
 
 func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1420,7 +1250,7 @@ func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 type DeleteMessagesRequest struct {
@@ -1439,7 +1269,7 @@ type DeleteMessagesRequest struct {
 
 func (x *DeleteMessagesRequest) Reset() {
 	*x = DeleteMessagesRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1451,7 +1281,7 @@ func (x *DeleteMessagesRequest) String() string {
 func (*DeleteMessagesRequest) ProtoMessage() {}
 
 func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1464,7 +1294,7 @@ func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DeleteMessagesRequest) GetOperationId() string {
@@ -1503,7 +1333,7 @@ type DeleteMessagesResponse struct {
 
 func (x *DeleteMessagesResponse) Reset() {
 	*x = DeleteMessagesResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1515,7 +1345,7 @@ func (x *DeleteMessagesResponse) String() string {
 func (*DeleteMessagesResponse) ProtoMessage() {}
 
 func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1528,7 +1358,7 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
 type ListReportsRequest struct {
@@ -1543,7 +1373,7 @@ type ListReportsRequest struct {
 
 func (x *ListReportsRequest) Reset() {
 	*x = ListReportsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1555,7 +1385,7 @@ func (x *ListReportsRequest) String() string {
 func (*ListReportsRequest) ProtoMessage() {}
 
 func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1568,7 +1398,7 @@ func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsRequest.ProtoReflect.Descriptor instead.
 func (*ListReportsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListReportsRequest) GetPageSize() int32 {
@@ -1602,7 +1432,7 @@ type ListReportsResponse struct {
 
 func (x *ListReportsResponse) Reset() {
 	*x = ListReportsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1614,7 +1444,7 @@ func (x *ListReportsResponse) String() string {
 func (*ListReportsResponse) ProtoMessage() {}
 
 func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1627,7 +1457,7 @@ func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsResponse.ProtoReflect.Descriptor instead.
 func (*ListReportsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListReportsResponse) GetReports() []*ManagedReport {
@@ -1656,7 +1486,7 @@ type ResolveReportRequest struct {
 
 func (x *ResolveReportRequest) Reset() {
 	*x = ResolveReportRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1498,7 @@ func (x *ResolveReportRequest) String() string {
 func (*ResolveReportRequest) ProtoMessage() {}
 
 func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +1511,7 @@ func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportRequest.ProtoReflect.Descriptor instead.
 func (*ResolveReportRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ResolveReportRequest) GetOperationId() string {
@@ -1713,7 +1543,7 @@ type ResolveReportResponse struct {
 
 func (x *ResolveReportResponse) Reset() {
 	*x = ResolveReportResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1725,7 +1555,7 @@ func (x *ResolveReportResponse) String() string {
 func (*ResolveReportResponse) ProtoMessage() {}
 
 func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1738,7 +1568,7 @@ func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportResponse.ProtoReflect.Descriptor instead.
 func (*ResolveReportResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
 }
 
 type GetSettingsRequest struct {
@@ -1749,7 +1579,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1761,7 +1591,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1774,7 +1604,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
 }
 
 type GetSettingsResponse struct {
@@ -1786,7 +1616,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1798,7 +1628,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1811,7 +1641,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
@@ -1840,7 +1670,7 @@ type UpdateSettingsRequest struct {
 
 func (x *UpdateSettingsRequest) Reset() {
 	*x = UpdateSettingsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1852,7 +1682,7 @@ func (x *UpdateSettingsRequest) String() string {
 func (*UpdateSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1865,7 +1695,7 @@ func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *UpdateSettingsRequest) GetOperationId() string {
@@ -1919,7 +1749,7 @@ type UpdateSettingsResponse struct {
 
 func (x *UpdateSettingsResponse) Reset() {
 	*x = UpdateSettingsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1931,7 +1761,7 @@ func (x *UpdateSettingsResponse) String() string {
 func (*UpdateSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,7 +1774,7 @@ func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *UpdateSettingsResponse) GetSettings() *chatpb.Settings {
@@ -1965,7 +1795,7 @@ type ListAttachmentsRequest struct {
 
 func (x *ListAttachmentsRequest) Reset() {
 	*x = ListAttachmentsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1977,7 +1807,7 @@ func (x *ListAttachmentsRequest) String() string {
 func (*ListAttachmentsRequest) ProtoMessage() {}
 
 func (x *ListAttachmentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1990,7 +1820,7 @@ func (x *ListAttachmentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAttachmentsRequest.ProtoReflect.Descriptor instead.
 func (*ListAttachmentsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListAttachmentsRequest) GetPageSize() int32 {
@@ -2017,7 +1847,7 @@ type ListAttachmentsResponse struct {
 
 func (x *ListAttachmentsResponse) Reset() {
 	*x = ListAttachmentsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2029,7 +1859,7 @@ func (x *ListAttachmentsResponse) String() string {
 func (*ListAttachmentsResponse) ProtoMessage() {}
 
 func (x *ListAttachmentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2042,7 +1872,7 @@ func (x *ListAttachmentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAttachmentsResponse.ProtoReflect.Descriptor instead.
 func (*ListAttachmentsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListAttachmentsResponse) GetUris() []string {
@@ -2067,7 +1897,7 @@ type ListSinksRequest struct {
 
 func (x *ListSinksRequest) Reset() {
 	*x = ListSinksRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2079,7 +1909,7 @@ func (x *ListSinksRequest) String() string {
 func (*ListSinksRequest) ProtoMessage() {}
 
 func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2092,7 +1922,7 @@ func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksRequest.ProtoReflect.Descriptor instead.
 func (*ListSinksRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 type ListSinksResponse struct {
@@ -2104,7 +1934,7 @@ type ListSinksResponse struct {
 
 func (x *ListSinksResponse) Reset() {
 	*x = ListSinksResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2116,7 +1946,7 @@ func (x *ListSinksResponse) String() string {
 func (*ListSinksResponse) ProtoMessage() {}
 
 func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2129,128 +1959,12 @@ func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksResponse.ProtoReflect.Descriptor instead.
 func (*ListSinksResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListSinksResponse) GetSinks() []*Sink {
 	if x != nil {
 		return x.Sinks
-	}
-	return nil
-}
-
-type GetClusterRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *GetClusterRequest) Reset() {
-	*x = GetClusterRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[37]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *GetClusterRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*GetClusterRequest) ProtoMessage() {}
-
-func (x *GetClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[37]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use GetClusterRequest.ProtoReflect.Descriptor instead.
-func (*GetClusterRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{37}
-}
-
-type GetClusterResponse struct {
-	state     protoimpl.MessageState `protogen:"open.v1"`
-	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// Empty if no leader answers.
-	LeaderId string `protobuf:"bytes,2,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
-	// How many more voters may fail before the cluster stops accepting changes.
-	// -1 without a leader.
-	FailuresTolerated int32     `protobuf:"varint,3,opt,name=failures_tolerated,json=failuresTolerated,proto3" json:"failures_tolerated,omitempty"`
-	Servers           []*Server `protobuf:"bytes,4,rep,name=servers,proto3" json:"servers,omitempty"`
-	// The most urgent one is the first.
-	Findings      []*Finding `protobuf:"bytes,5,rep,name=findings,proto3" json:"findings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *GetClusterResponse) Reset() {
-	*x = GetClusterResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[38]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *GetClusterResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*GetClusterResponse) ProtoMessage() {}
-
-func (x *GetClusterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[38]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use GetClusterResponse.ProtoReflect.Descriptor instead.
-func (*GetClusterResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{38}
-}
-
-func (x *GetClusterResponse) GetClusterId() string {
-	if x != nil {
-		return x.ClusterId
-	}
-	return ""
-}
-
-func (x *GetClusterResponse) GetLeaderId() string {
-	if x != nil {
-		return x.LeaderId
-	}
-	return ""
-}
-
-func (x *GetClusterResponse) GetFailuresTolerated() int32 {
-	if x != nil {
-		return x.FailuresTolerated
-	}
-	return 0
-}
-
-func (x *GetClusterResponse) GetServers() []*Server {
-	if x != nil {
-		return x.Servers
-	}
-	return nil
-}
-
-func (x *GetClusterResponse) GetFindings() []*Finding {
-	if x != nil {
-		return x.Findings
 	}
 	return nil
 }
@@ -2277,20 +1991,7 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x04Sink\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x03lag\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03lag\x122\n" +
-	"\amax_lag\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06maxLag\"\x88\x01\n" +
-	"\x06Server\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
-	"\x04role\x18\x03 \x01(\tR\x04role\x12\x14\n" +
-	"\x05alive\x18\x04 \x01(\bR\x05alive\x12\x18\n" +
-	"\aleaving\x18\x05 \x01(\bR\aleaving\x12\x10\n" +
-	"\x03lag\x18\x06 \x01(\x04R\x03lag\"x\n" +
-	"\aFinding\x12\x12\n" +
-	"\x04code\x18\x01 \x01(\tR\x04code\x12\x17\n" +
-	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x1a\n" +
-	"\bcritical\x18\x03 \x01(\bR\bcritical\x12\x12\n" +
-	"\x04text\x18\x04 \x01(\tR\x04text\x12\x10\n" +
-	"\x03fix\x18\x05 \x01(\tR\x03fix\"k\n" +
+	"\amax_lag\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06maxLag\"k\n" +
 	"\x13ListAccountsRequest\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
@@ -2402,15 +2103,7 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x12\n" +
 	"\x10ListSinksRequest\">\n" +
 	"\x11ListSinksResponse\x12)\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x13.chat.admin.v1.SinkR\x05sinks\"\x13\n" +
-	"\x11GetClusterRequest\"\xe4\x01\n" +
-	"\x12GetClusterResponse\x12\x1d\n" +
-	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1b\n" +
-	"\tleader_id\x18\x02 \x01(\tR\bleaderId\x12-\n" +
-	"\x12failures_tolerated\x18\x03 \x01(\x05R\x11failuresTolerated\x12/\n" +
-	"\aservers\x18\x04 \x03(\v2\x15.chat.admin.v1.ServerR\aservers\x122\n" +
-	"\bfindings\x18\x05 \x03(\v2\x16.chat.admin.v1.FindingR\bfindings2\xdf\v\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x13.chat.admin.v1.SinkR\x05sinks2\x8c\v\n" +
 	"\fAdminService\x12W\n" +
 	"\fListAccounts\x12\".chat.admin.v1.ListAccountsRequest\x1a#.chat.admin.v1.ListAccountsResponse\x12Z\n" +
 	"\rCreateAccount\x12#.chat.admin.v1.CreateAccountRequest\x1a$.chat.admin.v1.CreateAccountResponse\x12Z\n" +
@@ -2428,9 +2121,7 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\vGetSettings\x12!.chat.admin.v1.GetSettingsRequest\x1a\".chat.admin.v1.GetSettingsResponse\x12]\n" +
 	"\x0eUpdateSettings\x12$.chat.admin.v1.UpdateSettingsRequest\x1a%.chat.admin.v1.UpdateSettingsResponse\x12`\n" +
 	"\x0fListAttachments\x12%.chat.admin.v1.ListAttachmentsRequest\x1a&.chat.admin.v1.ListAttachmentsResponse\x12N\n" +
-	"\tListSinks\x12\x1f.chat.admin.v1.ListSinksRequest\x1a .chat.admin.v1.ListSinksResponse\x12Q\n" +
-	"\n" +
-	"GetCluster\x12 .chat.admin.v1.GetClusterRequest\x1a!.chat.admin.v1.GetClusterResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
+	"\tListSinks\x12\x1f.chat.admin.v1.ListSinksRequest\x1a .chat.admin.v1.ListSinksResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (
 	file_chat_admin_v1_admin_proto_rawDescOnce sync.Once
@@ -2444,122 +2135,114 @@ func file_chat_admin_v1_admin_proto_rawDescGZIP() []byte {
 	return file_chat_admin_v1_admin_proto_rawDescData
 }
 
-var file_chat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_chat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_chat_admin_v1_admin_proto_goTypes = []any{
 	(*ManagedAccount)(nil),          // 0: chat.admin.v1.ManagedAccount
 	(*ManagedReport)(nil),           // 1: chat.admin.v1.ManagedReport
 	(*Sink)(nil),                    // 2: chat.admin.v1.Sink
-	(*Server)(nil),                  // 3: chat.admin.v1.Server
-	(*Finding)(nil),                 // 4: chat.admin.v1.Finding
-	(*ListAccountsRequest)(nil),     // 5: chat.admin.v1.ListAccountsRequest
-	(*ListAccountsResponse)(nil),    // 6: chat.admin.v1.ListAccountsResponse
-	(*CreateAccountRequest)(nil),    // 7: chat.admin.v1.CreateAccountRequest
-	(*CreateAccountResponse)(nil),   // 8: chat.admin.v1.CreateAccountResponse
-	(*UpdateAccountRequest)(nil),    // 9: chat.admin.v1.UpdateAccountRequest
-	(*UpdateAccountResponse)(nil),   // 10: chat.admin.v1.UpdateAccountResponse
-	(*CreateTokenRequest)(nil),      // 11: chat.admin.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),     // 12: chat.admin.v1.CreateTokenResponse
-	(*DeleteAccountRequest)(nil),    // 13: chat.admin.v1.DeleteAccountRequest
-	(*DeleteAccountResponse)(nil),   // 14: chat.admin.v1.DeleteAccountResponse
-	(*ListRoomsRequest)(nil),        // 15: chat.admin.v1.ListRoomsRequest
-	(*ListRoomsResponse)(nil),       // 16: chat.admin.v1.ListRoomsResponse
-	(*ListMembersRequest)(nil),      // 17: chat.admin.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),     // 18: chat.admin.v1.ListMembersResponse
-	(*SetRoleRequest)(nil),          // 19: chat.admin.v1.SetRoleRequest
-	(*SetRoleResponse)(nil),         // 20: chat.admin.v1.SetRoleResponse
-	(*DeleteRoomRequest)(nil),       // 21: chat.admin.v1.DeleteRoomRequest
-	(*DeleteRoomResponse)(nil),      // 22: chat.admin.v1.DeleteRoomResponse
-	(*DeleteMessagesRequest)(nil),   // 23: chat.admin.v1.DeleteMessagesRequest
-	(*DeleteMessagesResponse)(nil),  // 24: chat.admin.v1.DeleteMessagesResponse
-	(*ListReportsRequest)(nil),      // 25: chat.admin.v1.ListReportsRequest
-	(*ListReportsResponse)(nil),     // 26: chat.admin.v1.ListReportsResponse
-	(*ResolveReportRequest)(nil),    // 27: chat.admin.v1.ResolveReportRequest
-	(*ResolveReportResponse)(nil),   // 28: chat.admin.v1.ResolveReportResponse
-	(*GetSettingsRequest)(nil),      // 29: chat.admin.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),     // 30: chat.admin.v1.GetSettingsResponse
-	(*UpdateSettingsRequest)(nil),   // 31: chat.admin.v1.UpdateSettingsRequest
-	(*UpdateSettingsResponse)(nil),  // 32: chat.admin.v1.UpdateSettingsResponse
-	(*ListAttachmentsRequest)(nil),  // 33: chat.admin.v1.ListAttachmentsRequest
-	(*ListAttachmentsResponse)(nil), // 34: chat.admin.v1.ListAttachmentsResponse
-	(*ListSinksRequest)(nil),        // 35: chat.admin.v1.ListSinksRequest
-	(*ListSinksResponse)(nil),       // 36: chat.admin.v1.ListSinksResponse
-	(*GetClusterRequest)(nil),       // 37: chat.admin.v1.GetClusterRequest
-	(*GetClusterResponse)(nil),      // 38: chat.admin.v1.GetClusterResponse
-	(*chatpb.Account)(nil),          // 39: chat.v1.Account
-	(*chatpb.Report)(nil),           // 40: chat.v1.Report
-	(*timestamppb.Timestamp)(nil),   // 41: google.protobuf.Timestamp
-	(*chatpb.Room)(nil),             // 42: chat.v1.Room
-	(*durationpb.Duration)(nil),     // 43: google.protobuf.Duration
-	(chatpb.AccountKind)(0),         // 44: chat.v1.AccountKind
-	(chatpb.MemberRole)(0),          // 45: chat.v1.MemberRole
-	(*chatpb.Member)(nil),           // 46: chat.v1.Member
-	(*chatpb.Settings)(nil),         // 47: chat.v1.Settings
+	(*ListAccountsRequest)(nil),     // 3: chat.admin.v1.ListAccountsRequest
+	(*ListAccountsResponse)(nil),    // 4: chat.admin.v1.ListAccountsResponse
+	(*CreateAccountRequest)(nil),    // 5: chat.admin.v1.CreateAccountRequest
+	(*CreateAccountResponse)(nil),   // 6: chat.admin.v1.CreateAccountResponse
+	(*UpdateAccountRequest)(nil),    // 7: chat.admin.v1.UpdateAccountRequest
+	(*UpdateAccountResponse)(nil),   // 8: chat.admin.v1.UpdateAccountResponse
+	(*CreateTokenRequest)(nil),      // 9: chat.admin.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),     // 10: chat.admin.v1.CreateTokenResponse
+	(*DeleteAccountRequest)(nil),    // 11: chat.admin.v1.DeleteAccountRequest
+	(*DeleteAccountResponse)(nil),   // 12: chat.admin.v1.DeleteAccountResponse
+	(*ListRoomsRequest)(nil),        // 13: chat.admin.v1.ListRoomsRequest
+	(*ListRoomsResponse)(nil),       // 14: chat.admin.v1.ListRoomsResponse
+	(*ListMembersRequest)(nil),      // 15: chat.admin.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),     // 16: chat.admin.v1.ListMembersResponse
+	(*SetRoleRequest)(nil),          // 17: chat.admin.v1.SetRoleRequest
+	(*SetRoleResponse)(nil),         // 18: chat.admin.v1.SetRoleResponse
+	(*DeleteRoomRequest)(nil),       // 19: chat.admin.v1.DeleteRoomRequest
+	(*DeleteRoomResponse)(nil),      // 20: chat.admin.v1.DeleteRoomResponse
+	(*DeleteMessagesRequest)(nil),   // 21: chat.admin.v1.DeleteMessagesRequest
+	(*DeleteMessagesResponse)(nil),  // 22: chat.admin.v1.DeleteMessagesResponse
+	(*ListReportsRequest)(nil),      // 23: chat.admin.v1.ListReportsRequest
+	(*ListReportsResponse)(nil),     // 24: chat.admin.v1.ListReportsResponse
+	(*ResolveReportRequest)(nil),    // 25: chat.admin.v1.ResolveReportRequest
+	(*ResolveReportResponse)(nil),   // 26: chat.admin.v1.ResolveReportResponse
+	(*GetSettingsRequest)(nil),      // 27: chat.admin.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),     // 28: chat.admin.v1.GetSettingsResponse
+	(*UpdateSettingsRequest)(nil),   // 29: chat.admin.v1.UpdateSettingsRequest
+	(*UpdateSettingsResponse)(nil),  // 30: chat.admin.v1.UpdateSettingsResponse
+	(*ListAttachmentsRequest)(nil),  // 31: chat.admin.v1.ListAttachmentsRequest
+	(*ListAttachmentsResponse)(nil), // 32: chat.admin.v1.ListAttachmentsResponse
+	(*ListSinksRequest)(nil),        // 33: chat.admin.v1.ListSinksRequest
+	(*ListSinksResponse)(nil),       // 34: chat.admin.v1.ListSinksResponse
+	(*chatpb.Account)(nil),          // 35: chat.v1.Account
+	(*chatpb.Report)(nil),           // 36: chat.v1.Report
+	(*timestamppb.Timestamp)(nil),   // 37: google.protobuf.Timestamp
+	(*chatpb.Room)(nil),             // 38: chat.v1.Room
+	(*durationpb.Duration)(nil),     // 39: google.protobuf.Duration
+	(chatpb.AccountKind)(0),         // 40: chat.v1.AccountKind
+	(chatpb.MemberRole)(0),          // 41: chat.v1.MemberRole
+	(*chatpb.Member)(nil),           // 42: chat.v1.Member
+	(*chatpb.Settings)(nil),         // 43: chat.v1.Settings
 }
 var file_chat_admin_v1_admin_proto_depIdxs = []int32{
-	39, // 0: chat.admin.v1.ManagedAccount.account:type_name -> chat.v1.Account
-	40, // 1: chat.admin.v1.ManagedReport.report:type_name -> chat.v1.Report
-	41, // 2: chat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
-	42, // 3: chat.admin.v1.ManagedReport.room:type_name -> chat.v1.Room
-	41, // 4: chat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
-	43, // 5: chat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
-	43, // 6: chat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
+	35, // 0: chat.admin.v1.ManagedAccount.account:type_name -> chat.v1.Account
+	36, // 1: chat.admin.v1.ManagedReport.report:type_name -> chat.v1.Report
+	37, // 2: chat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
+	38, // 3: chat.admin.v1.ManagedReport.room:type_name -> chat.v1.Room
+	37, // 4: chat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
+	39, // 5: chat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
+	39, // 6: chat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
 	0,  // 7: chat.admin.v1.ListAccountsResponse.accounts:type_name -> chat.admin.v1.ManagedAccount
-	44, // 8: chat.admin.v1.CreateAccountRequest.kind:type_name -> chat.v1.AccountKind
+	40, // 8: chat.admin.v1.CreateAccountRequest.kind:type_name -> chat.v1.AccountKind
 	0,  // 9: chat.admin.v1.CreateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
-	44, // 10: chat.admin.v1.UpdateAccountRequest.kind:type_name -> chat.v1.AccountKind
+	40, // 10: chat.admin.v1.UpdateAccountRequest.kind:type_name -> chat.v1.AccountKind
 	0,  // 11: chat.admin.v1.UpdateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
-	42, // 12: chat.admin.v1.ListRoomsResponse.rooms:type_name -> chat.v1.Room
-	45, // 13: chat.admin.v1.ListMembersRequest.role:type_name -> chat.v1.MemberRole
-	46, // 14: chat.admin.v1.ListMembersResponse.members:type_name -> chat.v1.Member
-	45, // 15: chat.admin.v1.SetRoleRequest.role:type_name -> chat.v1.MemberRole
+	38, // 12: chat.admin.v1.ListRoomsResponse.rooms:type_name -> chat.v1.Room
+	41, // 13: chat.admin.v1.ListMembersRequest.role:type_name -> chat.v1.MemberRole
+	42, // 14: chat.admin.v1.ListMembersResponse.members:type_name -> chat.v1.Member
+	41, // 15: chat.admin.v1.SetRoleRequest.role:type_name -> chat.v1.MemberRole
 	1,  // 16: chat.admin.v1.ListReportsResponse.reports:type_name -> chat.admin.v1.ManagedReport
-	47, // 17: chat.admin.v1.GetSettingsResponse.settings:type_name -> chat.v1.Settings
-	43, // 18: chat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
-	43, // 19: chat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
-	43, // 20: chat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
-	47, // 21: chat.admin.v1.UpdateSettingsResponse.settings:type_name -> chat.v1.Settings
+	43, // 17: chat.admin.v1.GetSettingsResponse.settings:type_name -> chat.v1.Settings
+	39, // 18: chat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
+	39, // 19: chat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
+	39, // 20: chat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
+	43, // 21: chat.admin.v1.UpdateSettingsResponse.settings:type_name -> chat.v1.Settings
 	2,  // 22: chat.admin.v1.ListSinksResponse.sinks:type_name -> chat.admin.v1.Sink
-	3,  // 23: chat.admin.v1.GetClusterResponse.servers:type_name -> chat.admin.v1.Server
-	4,  // 24: chat.admin.v1.GetClusterResponse.findings:type_name -> chat.admin.v1.Finding
-	5,  // 25: chat.admin.v1.AdminService.ListAccounts:input_type -> chat.admin.v1.ListAccountsRequest
-	7,  // 26: chat.admin.v1.AdminService.CreateAccount:input_type -> chat.admin.v1.CreateAccountRequest
-	9,  // 27: chat.admin.v1.AdminService.UpdateAccount:input_type -> chat.admin.v1.UpdateAccountRequest
-	11, // 28: chat.admin.v1.AdminService.CreateToken:input_type -> chat.admin.v1.CreateTokenRequest
-	13, // 29: chat.admin.v1.AdminService.DeleteAccount:input_type -> chat.admin.v1.DeleteAccountRequest
-	15, // 30: chat.admin.v1.AdminService.ListRooms:input_type -> chat.admin.v1.ListRoomsRequest
-	17, // 31: chat.admin.v1.AdminService.ListMembers:input_type -> chat.admin.v1.ListMembersRequest
-	19, // 32: chat.admin.v1.AdminService.SetRole:input_type -> chat.admin.v1.SetRoleRequest
-	21, // 33: chat.admin.v1.AdminService.DeleteRoom:input_type -> chat.admin.v1.DeleteRoomRequest
-	23, // 34: chat.admin.v1.AdminService.DeleteMessages:input_type -> chat.admin.v1.DeleteMessagesRequest
-	25, // 35: chat.admin.v1.AdminService.ListReports:input_type -> chat.admin.v1.ListReportsRequest
-	27, // 36: chat.admin.v1.AdminService.ResolveReport:input_type -> chat.admin.v1.ResolveReportRequest
-	29, // 37: chat.admin.v1.AdminService.GetSettings:input_type -> chat.admin.v1.GetSettingsRequest
-	31, // 38: chat.admin.v1.AdminService.UpdateSettings:input_type -> chat.admin.v1.UpdateSettingsRequest
-	33, // 39: chat.admin.v1.AdminService.ListAttachments:input_type -> chat.admin.v1.ListAttachmentsRequest
-	35, // 40: chat.admin.v1.AdminService.ListSinks:input_type -> chat.admin.v1.ListSinksRequest
-	37, // 41: chat.admin.v1.AdminService.GetCluster:input_type -> chat.admin.v1.GetClusterRequest
-	6,  // 42: chat.admin.v1.AdminService.ListAccounts:output_type -> chat.admin.v1.ListAccountsResponse
-	8,  // 43: chat.admin.v1.AdminService.CreateAccount:output_type -> chat.admin.v1.CreateAccountResponse
-	10, // 44: chat.admin.v1.AdminService.UpdateAccount:output_type -> chat.admin.v1.UpdateAccountResponse
-	12, // 45: chat.admin.v1.AdminService.CreateToken:output_type -> chat.admin.v1.CreateTokenResponse
-	14, // 46: chat.admin.v1.AdminService.DeleteAccount:output_type -> chat.admin.v1.DeleteAccountResponse
-	16, // 47: chat.admin.v1.AdminService.ListRooms:output_type -> chat.admin.v1.ListRoomsResponse
-	18, // 48: chat.admin.v1.AdminService.ListMembers:output_type -> chat.admin.v1.ListMembersResponse
-	20, // 49: chat.admin.v1.AdminService.SetRole:output_type -> chat.admin.v1.SetRoleResponse
-	22, // 50: chat.admin.v1.AdminService.DeleteRoom:output_type -> chat.admin.v1.DeleteRoomResponse
-	24, // 51: chat.admin.v1.AdminService.DeleteMessages:output_type -> chat.admin.v1.DeleteMessagesResponse
-	26, // 52: chat.admin.v1.AdminService.ListReports:output_type -> chat.admin.v1.ListReportsResponse
-	28, // 53: chat.admin.v1.AdminService.ResolveReport:output_type -> chat.admin.v1.ResolveReportResponse
-	30, // 54: chat.admin.v1.AdminService.GetSettings:output_type -> chat.admin.v1.GetSettingsResponse
-	32, // 55: chat.admin.v1.AdminService.UpdateSettings:output_type -> chat.admin.v1.UpdateSettingsResponse
-	34, // 56: chat.admin.v1.AdminService.ListAttachments:output_type -> chat.admin.v1.ListAttachmentsResponse
-	36, // 57: chat.admin.v1.AdminService.ListSinks:output_type -> chat.admin.v1.ListSinksResponse
-	38, // 58: chat.admin.v1.AdminService.GetCluster:output_type -> chat.admin.v1.GetClusterResponse
-	42, // [42:59] is the sub-list for method output_type
-	25, // [25:42] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	3,  // 23: chat.admin.v1.AdminService.ListAccounts:input_type -> chat.admin.v1.ListAccountsRequest
+	5,  // 24: chat.admin.v1.AdminService.CreateAccount:input_type -> chat.admin.v1.CreateAccountRequest
+	7,  // 25: chat.admin.v1.AdminService.UpdateAccount:input_type -> chat.admin.v1.UpdateAccountRequest
+	9,  // 26: chat.admin.v1.AdminService.CreateToken:input_type -> chat.admin.v1.CreateTokenRequest
+	11, // 27: chat.admin.v1.AdminService.DeleteAccount:input_type -> chat.admin.v1.DeleteAccountRequest
+	13, // 28: chat.admin.v1.AdminService.ListRooms:input_type -> chat.admin.v1.ListRoomsRequest
+	15, // 29: chat.admin.v1.AdminService.ListMembers:input_type -> chat.admin.v1.ListMembersRequest
+	17, // 30: chat.admin.v1.AdminService.SetRole:input_type -> chat.admin.v1.SetRoleRequest
+	19, // 31: chat.admin.v1.AdminService.DeleteRoom:input_type -> chat.admin.v1.DeleteRoomRequest
+	21, // 32: chat.admin.v1.AdminService.DeleteMessages:input_type -> chat.admin.v1.DeleteMessagesRequest
+	23, // 33: chat.admin.v1.AdminService.ListReports:input_type -> chat.admin.v1.ListReportsRequest
+	25, // 34: chat.admin.v1.AdminService.ResolveReport:input_type -> chat.admin.v1.ResolveReportRequest
+	27, // 35: chat.admin.v1.AdminService.GetSettings:input_type -> chat.admin.v1.GetSettingsRequest
+	29, // 36: chat.admin.v1.AdminService.UpdateSettings:input_type -> chat.admin.v1.UpdateSettingsRequest
+	31, // 37: chat.admin.v1.AdminService.ListAttachments:input_type -> chat.admin.v1.ListAttachmentsRequest
+	33, // 38: chat.admin.v1.AdminService.ListSinks:input_type -> chat.admin.v1.ListSinksRequest
+	4,  // 39: chat.admin.v1.AdminService.ListAccounts:output_type -> chat.admin.v1.ListAccountsResponse
+	6,  // 40: chat.admin.v1.AdminService.CreateAccount:output_type -> chat.admin.v1.CreateAccountResponse
+	8,  // 41: chat.admin.v1.AdminService.UpdateAccount:output_type -> chat.admin.v1.UpdateAccountResponse
+	10, // 42: chat.admin.v1.AdminService.CreateToken:output_type -> chat.admin.v1.CreateTokenResponse
+	12, // 43: chat.admin.v1.AdminService.DeleteAccount:output_type -> chat.admin.v1.DeleteAccountResponse
+	14, // 44: chat.admin.v1.AdminService.ListRooms:output_type -> chat.admin.v1.ListRoomsResponse
+	16, // 45: chat.admin.v1.AdminService.ListMembers:output_type -> chat.admin.v1.ListMembersResponse
+	18, // 46: chat.admin.v1.AdminService.SetRole:output_type -> chat.admin.v1.SetRoleResponse
+	20, // 47: chat.admin.v1.AdminService.DeleteRoom:output_type -> chat.admin.v1.DeleteRoomResponse
+	22, // 48: chat.admin.v1.AdminService.DeleteMessages:output_type -> chat.admin.v1.DeleteMessagesResponse
+	24, // 49: chat.admin.v1.AdminService.ListReports:output_type -> chat.admin.v1.ListReportsResponse
+	26, // 50: chat.admin.v1.AdminService.ResolveReport:output_type -> chat.admin.v1.ResolveReportResponse
+	28, // 51: chat.admin.v1.AdminService.GetSettings:output_type -> chat.admin.v1.GetSettingsResponse
+	30, // 52: chat.admin.v1.AdminService.UpdateSettings:output_type -> chat.admin.v1.UpdateSettingsResponse
+	32, // 53: chat.admin.v1.AdminService.ListAttachments:output_type -> chat.admin.v1.ListAttachmentsResponse
+	34, // 54: chat.admin.v1.AdminService.ListSinks:output_type -> chat.admin.v1.ListSinksResponse
+	39, // [39:55] is the sub-list for method output_type
+	23, // [23:39] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_chat_admin_v1_admin_proto_init() }
@@ -2567,15 +2250,15 @@ func file_chat_admin_v1_admin_proto_init() {
 	if File_chat_admin_v1_admin_proto != nil {
 		return
 	}
-	file_chat_admin_v1_admin_proto_msgTypes[9].OneofWrappers = []any{}
-	file_chat_admin_v1_admin_proto_msgTypes[31].OneofWrappers = []any{}
+	file_chat_admin_v1_admin_proto_msgTypes[7].OneofWrappers = []any{}
+	file_chat_admin_v1_admin_proto_msgTypes[29].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_admin_proto_rawDesc), len(file_chat_admin_v1_admin_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

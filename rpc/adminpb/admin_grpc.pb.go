@@ -35,7 +35,6 @@ const (
 	AdminService_UpdateSettings_FullMethodName  = "/chat.admin.v1.AdminService/UpdateSettings"
 	AdminService_ListAttachments_FullMethodName = "/chat.admin.v1.AdminService/ListAttachments"
 	AdminService_ListSinks_FullMethodName       = "/chat.admin.v1.AdminService/ListSinks"
-	AdminService_GetCluster_FullMethodName      = "/chat.admin.v1.AdminService/GetCluster"
 )
 
 // AdminServiceClient is the client API for AdminService service.
@@ -50,7 +49,7 @@ const (
 // (PERMISSION_DENIED). The host program and programs with the credentials of
 // the nodes need no account. They create the first operator.
 //
-// Consistency: All methods except GetCluster see everything that was
+// Consistency: All methods see everything that was
 // acknowledged before, and therefore need a leader.
 //
 // Privacy: No method returns messages, except for the copies in reports. But an
@@ -152,12 +151,8 @@ type AdminServiceClient interface {
 	// which only a report refers.
 	ListAttachments(ctx context.Context, in *ListAttachmentsRequest, opts ...grpc.CallOption) (*ListAttachmentsResponse, error)
 	// ListSinks returns the progress of the sinks of the host program. Their
-	// errors are findings of GetCluster.
+	// errors are findings of ClusterService.
 	ListSinks(ctx context.Context, in *ListSinksRequest, opts ...grpc.CallOption) (*ListSinksResponse, error)
-	// GetCluster returns the servers and the problems of the cluster, also if it
-	// has no leader. It asks all servers, which takes some seconds if one does
-	// not answer.
-	GetCluster(ctx context.Context, in *GetClusterRequest, opts ...grpc.CallOption) (*GetClusterResponse, error)
 }
 
 type adminServiceClient struct {
@@ -328,16 +323,6 @@ func (c *adminServiceClient) ListSinks(ctx context.Context, in *ListSinksRequest
 	return out, nil
 }
 
-func (c *adminServiceClient) GetCluster(ctx context.Context, in *GetClusterRequest, opts ...grpc.CallOption) (*GetClusterResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(GetClusterResponse)
-	err := c.cc.Invoke(ctx, AdminService_GetCluster_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // AdminServiceServer is the server API for AdminService service.
 // All implementations must embed UnimplementedAdminServiceServer
 // for forward compatibility.
@@ -350,7 +335,7 @@ func (c *adminServiceClient) GetCluster(ctx context.Context, in *GetClusterReque
 // (PERMISSION_DENIED). The host program and programs with the credentials of
 // the nodes need no account. They create the first operator.
 //
-// Consistency: All methods except GetCluster see everything that was
+// Consistency: All methods see everything that was
 // acknowledged before, and therefore need a leader.
 //
 // Privacy: No method returns messages, except for the copies in reports. But an
@@ -452,12 +437,8 @@ type AdminServiceServer interface {
 	// which only a report refers.
 	ListAttachments(context.Context, *ListAttachmentsRequest) (*ListAttachmentsResponse, error)
 	// ListSinks returns the progress of the sinks of the host program. Their
-	// errors are findings of GetCluster.
+	// errors are findings of ClusterService.
 	ListSinks(context.Context, *ListSinksRequest) (*ListSinksResponse, error)
-	// GetCluster returns the servers and the problems of the cluster, also if it
-	// has no leader. It asks all servers, which takes some seconds if one does
-	// not answer.
-	GetCluster(context.Context, *GetClusterRequest) (*GetClusterResponse, error)
 	mustEmbedUnimplementedAdminServiceServer()
 }
 
@@ -515,9 +496,6 @@ func (UnimplementedAdminServiceServer) ListAttachments(context.Context, *ListAtt
 }
 func (UnimplementedAdminServiceServer) ListSinks(context.Context, *ListSinksRequest) (*ListSinksResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListSinks not implemented")
-}
-func (UnimplementedAdminServiceServer) GetCluster(context.Context, *GetClusterRequest) (*GetClusterResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method GetCluster not implemented")
 }
 func (UnimplementedAdminServiceServer) mustEmbedUnimplementedAdminServiceServer() {}
 func (UnimplementedAdminServiceServer) testEmbeddedByValue()                      {}
@@ -828,24 +806,6 @@ func _AdminService_ListSinks_Handler(srv interface{}, ctx context.Context, dec f
 	return interceptor(ctx, in, info, handler)
 }
 
-func _AdminService_GetCluster_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(GetClusterRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(AdminServiceServer).GetCluster(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: AdminService_GetCluster_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(AdminServiceServer).GetCluster(ctx, req.(*GetClusterRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // AdminService_ServiceDesc is the grpc.ServiceDesc for AdminService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -916,10 +876,6 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListSinks",
 			Handler:    _AdminService_ListSinks_Handler,
-		},
-		{
-			MethodName: "GetCluster",
-			Handler:    _AdminService_GetCluster_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

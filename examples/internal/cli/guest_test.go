@@ -18,7 +18,7 @@ import (
 func TestCommands_GuestsAndSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1, withDirectory)
-		admin, alice, guest := c.Nodes[0].Cluster().Admin(), newTestUser(t, c), newTestUser(t, c)
+		admin, alice, guest := c.Nodes[0].Admin(), newTestUser(t, c), newTestUser(t, c)
 		must := func(_ any, err error) {
 			t.Helper()
 			if err != nil {

@@ -173,7 +173,7 @@ var adminAdvice = map[error]string{
 
 func (c adminCommand) call(ctx context.Context, t *toolFlags, in io.Reader, out io.Writer) error {
 	var text strings.Builder // tabwriter writes each cell separately
-	a := &adminCall{t, t.cluster.Admin(), in, tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)}
+	a := &adminCall{t, t.cluster, in, tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)}
 	err := c.run(ctx, a)
 	_ = a.out.Flush() // cannot fail in memory
 	if _, err := io.WriteString(out, text.String()); err != nil {

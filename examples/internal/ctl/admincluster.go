@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
@@ -97,22 +98,55 @@ func listSinks(ctx context.Context, a *adminCall) error {
 	return nil
 }
 
+// clusterObject is the result of get-cluster with --json.
+type clusterObject struct {
+	ClusterID         string                 `json:"cluster_id"`
+	LeaderID          string                 `json:"leader_id"`
+	FailuresTolerated int                    `json:"failures_tolerated"`
+	Servers           []clusterServerObject  `json:"servers"`
+	Findings          []clusterFindingObject `json:"findings"`
+}
+
+type clusterServerObject struct {
+	ID      string `json:"id"`
+	Address string `json:"address"`
+	Role    string `json:"role"`
+	Alive   bool   `json:"alive"`
+	Leaving bool   `json:"leaving"`
+	Lag     uint64 `json:"lag,string"`
+}
+
+type clusterFindingObject struct {
+	Code     cluster.Code `json:"code"`
+	Node     string       `json:"node_id"`
+	Critical bool         `json:"critical"`
+	Text     string       `json:"text"`
+	Fix      string       `json:"fix"`
+}
+
 func getCluster(ctx context.Context, a *adminCall) error {
-	c, err := a.api.GetCluster(ctx, &adminpb.GetClusterRequest{})
+	c, err := a.cluster.Diagnose(ctx)
 	if err != nil {
 		return err
 	}
-	summary := "no leader"
-	if c.LeaderId != "" {
-		summary = "the leader " + c.LeaderId + ", and " + DescribeTolerance(int(c.FailuresTolerated))
-	}
-	a.printRow(c, "cluster "+c.ClusterId+" has "+summary)
-	a.printRow(nil, "ID", "ADDRESS", "ROLE", "ALIVE", "LEAVING", "LAG")
+	object := clusterObject{c.ClusterID, c.Leader, c.FailuresTolerated, []clusterServerObject{}, []clusterFindingObject{}}
 	for _, s := range c.Servers {
-		a.printRow(nil, s.Id, s.Address, s.Role, fmt.Sprint(s.Alive), fmt.Sprint(s.Leaving), fmt.Sprint(s.Lag))
+		object.Servers = append(object.Servers, clusterServerObject{s.ID, s.Address, s.Role.String(), s.Alive, s.Leaving, s.Lag})
 	}
 	for _, f := range c.Findings {
-		a.printRow(nil, fmt.Sprintf("%s (%s): %s; %s", f.Code, cmp.Or(f.NodeId, "cluster"), f.Text, f.Fix))
+		object.Findings = append(object.Findings, clusterFindingObject(f))
+	}
+	summary := "no leader"
+	if c.Leader != "" {
+		summary = "the leader " + c.Leader + ", and " + DescribeTolerance(c.FailuresTolerated)
+	}
+	a.printRow(object, "cluster "+c.ClusterID+" has "+summary)
+	a.printRow(nil, "ID", "ADDRESS", "ROLE", "ALIVE", "LEAVING", "LAG")
+	for _, s := range object.Servers {
+		a.printRow(nil, s.ID, s.Address, s.Role, fmt.Sprint(s.Alive), fmt.Sprint(s.Leaving), fmt.Sprint(s.Lag))
+	}
+	for _, f := range c.Findings {
+		a.printRow(nil, fmt.Sprintf("%s (%s): %s; %s", f.Code, cmp.Or(f.Node, "cluster"), f.Text, f.Fix))
 		if f.Critical {
 			err = ErrReported
 		}

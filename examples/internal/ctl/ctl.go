@@ -19,10 +19,10 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/internal/nearest"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
 
@@ -110,7 +110,7 @@ type toolFlags struct {
 	servers                     []string
 	tls                         *tls.Config // nil without TLS
 	secretFile                  string
-	cluster                     *chat.Cluster // of an online tool
+	cluster                     *admin.Client // of an online tool
 	from, to, id, host, dataDir string
 	lost                        string // node IDs, separated by commas
 	port                        int
@@ -314,7 +314,7 @@ func (t *toolFlags) command(words ...string) string {
 }
 
 // connect connects to the cluster. The caller must close the connection.
-func (t *toolFlags) connect(ctx context.Context) (*chat.Cluster, error) {
+func (t *toolFlags) connect(ctx context.Context) (*admin.Client, error) {
 	secrets, err := config.FindSecrets(t.secretFile, filepath.Join("data", config.SecretName))
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && t.secretFile == "" && t.tls != nil && t.tls.GetClientCertificate != nil:
@@ -331,7 +331,7 @@ func (t *toolFlags) connect(ctx context.Context) (*chat.Cluster, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("%w; start a node, or correct --servers", err)
 	}
-	c, err := chat.DialCluster(ctx, chat.DialOptions{Addresses: t.servers, ClusterSecret: secrets.Current, OldClusterSecret: secrets.Old, PeerTLS: t.tls})
+	c, err := admin.Dial(ctx, admin.Options{Addresses: t.servers, ClusterSecret: secrets.Current, OldClusterSecret: secrets.Old, PeerTLS: t.tls})
 	if err != nil {
 		return nil, fmt.Errorf("%w; check that --secret-file is the file of the nodes, and that they use it without its line break", err)
 	}

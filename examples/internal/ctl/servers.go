@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"example.com/chat"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
 
@@ -67,7 +67,7 @@ type stepObject struct {
 // prints each when it is completed.
 func (t *toolFlags) remove(ctx context.Context, ids []string, out io.Writer) error {
 	steps, err := t.cluster.PlanRemoval(ctx, ids...)
-	if errors.Is(err, chat.ErrNoSuchServer) {
+	if errors.Is(err, admin.ErrNoSuchServer) {
 		return fmt.Errorf("%w; it was removed already, or its name is wrong", err)
 	}
 	if err != nil {

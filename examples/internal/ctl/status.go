@@ -174,7 +174,8 @@ func hasCritical(findings []cluster.Finding) bool {
 // with --json. It returns an error if one is critical, or if there is no
 // leader.
 func diagnoseCluster(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
-	findings, err := t.cluster.Diagnose(ctx)
+	diagnosis, err := t.cluster.Diagnose(ctx)
+	findings := diagnosis.Findings
 	for _, f := range findings {
 		if err := t.print(out, findingObject(f), "%s", describeFinding(f)); err != nil {
 			return err

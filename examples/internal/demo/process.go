@@ -17,9 +17,9 @@ import (
 	"syscall"
 	"time"
 
-	"example.com/chat"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
 
@@ -206,7 +206,7 @@ func (p *localCluster) requestStatus(ctx context.Context, addrs []string) (s clu
 	if err != nil {
 		return s, err
 	}
-	c, err := chat.DialCluster(ctx, chat.DialOptions{Addresses: addrs, ClusterSecret: secrets.Current, OldClusterSecret: secrets.Old})
+	c, err := admin.Dial(ctx, admin.Options{Addresses: addrs, ClusterSecret: secrets.Current, OldClusterSecret: secrets.Old})
 	if err != nil {
 		return s, err
 	}

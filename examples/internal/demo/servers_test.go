@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"example.com/chat"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/admin"
 )
 
 // maxSendTime is the longest time until a message may be acknowledged. An
@@ -58,7 +58,7 @@ type changingCluster struct {
 	*localCluster
 	t        *testing.T
 	ctx      context.Context
-	operator *chat.Cluster
+	operator *admin.Client
 	messages *traffic
 	voters   string // after the last change
 
@@ -86,7 +86,7 @@ func newChangingCluster(ctx context.Context, t *testing.T) *changingCluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	operator, err := chat.DialCluster(ctx, chat.DialOptions{Addresses: p.addrs(), ClusterSecret: secrets.Current})
+	operator, err := admin.Dial(ctx, admin.Options{Addresses: p.addrs(), ClusterSecret: secrets.Current})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import { button, heading, list, Loader, notice, row, tag } from "./elements.js";
  */
 export function clusterSection({ admin }) {
   const loader = new Loader(async (options) => {
-    const cluster = await admin.getCluster({}, options);
+    const { status: cluster } = await admin.diagnose({}, options);
     return [
       createSummary(cluster),
       h("h2", {}, "Findings"),
@@ -42,13 +42,16 @@ function createFinding({ code, nodeId, critical, text, fix }) {
   return e;
 }
 
+/** serverRoles has the names of the values of chat.admin.v1.ServerRole. */
+const serverRoles = ["", "voter", "standby", "replica"];
+
 function createServer({ id, address, role, alive, leaving, lag }, leaderId) {
   const tags = [
     id === leaderId && tag("leader"),
     !alive && tag("does not answer", "bad"),
     leaving && tag("leaving", "warn"),
   ];
-  return row(id, tags, [role, address, lag && `log entries to apply: ${lag}`]);
+  return row(id, tags, [serverRoles[role], address, lag && `log entries to apply: ${lag}`]);
 }
 
 async function readSinks(admin, options) {

@@ -23,10 +23,10 @@ var allowedImports = map[string][]string{
 	// The library, from the top layer down.
 	"": {
 		"rpc", "internal/peer", "membership", "internal/replica", "internal/datadir", "internal/fanout", "internal/signals", "internal/sink",
-		"internal/zaplog", "internal/node", "internal/guard", "internal/metrics", "internal/diagnosis", "fsm", "fsm/state", "rpc/client",
+		"internal/zaplog", "internal/node", "internal/guard", "internal/metrics", "internal/operator", "fsm", "fsm/state", "rpc/client",
 		"internal/testenv", // for rpc/chattest
 		"rpc/chatpb",       // for the status of a node
-		"rpc/adminpb",
+		"rpc/admin",
 	},
 	"rpc":                  {"rpc/chatpb", "rpc/adminpb", "fsm/state", "internal/fanout", "internal/search", "internal/signals", "internal/node", "internal/auth", "internal/guard", "internal/limit", "internal/grpcerr", "internal/cursor"},
 	"rpc/chatpb":           {},
@@ -51,7 +51,12 @@ var allowedImports = map[string][]string{
 	"internal/signals":     {"internal/fanout", "internal/node"},
 	"internal/sink":        {"fsm/state", "internal/node"},
 	"internal/metrics":     {"internal/node"},
-	"internal/diagnosis":   {"internal/files", "internal/node"},
+	"internal/operator": {
+		"rpc", "rpc/chatpb", "rpc/adminpb", "membership", "fsm", "internal/replica", "internal/peer", "internal/datadir",
+		"internal/clusterconv", "internal/files", "internal/grpcerr", "internal/guard", "internal/metrics", "internal/node",
+	},
+	"internal/clusterconv": {"rpc/chatpb", "rpc/adminpb"},
+	"rpc/admin":            {"rpc/chatpb", "rpc/adminpb", "internal/clusterconv", "internal/peer", "internal/grpcerr", "internal/node"},
 	"internal/auth":        {},
 	"internal/testenv":     {"internal/auth", "internal/memdisk"},
 	"internal/chaterr":     {},
@@ -71,10 +76,12 @@ var allowedImports = map[string][]string{
 		"examples/internal/demo", "examples/internal/config", "examples/internal/nearest",
 	},
 	"examples/internal/ctl": {
+		"fsm/offline", "rpc/admin",
 		"", "rpc/client", "rpc/chatpb", "rpc/adminpb", "examples/internal/cli", "examples/internal/config",
 		"examples/internal/nearest",
 	},
 	"examples/internal/demo": {
+		"rpc/admin",
 		"", "rpc/client", "rpc/web", "examples/page", "examples/internal/cli", "examples/internal/ctl",
 		"examples/internal/config",
 	},
@@ -91,7 +98,7 @@ var allowedImports = map[string][]string{
 	"internal/dev/bench":         {"internal/dev/bench/harness"},
 	"internal/dev/bench/harness": {},
 	"internal/dev/bench/chat": {
-		"internal/dev/bench/harness", "", "fsm/offline", "rpc/client", "rpc/chatpb", "rpc/adminpb", "rpc/web", "internal/metrics",
+		"internal/dev/bench/harness", "", "rpc/admin", "fsm/offline", "rpc/client", "rpc/chatpb", "rpc/adminpb", "rpc/web", "internal/metrics",
 	},
 	"internal/dev/archtest":   {},
 	"internal/e2e":            {},
@@ -119,6 +126,7 @@ const (
 // indirectly.
 var forbiddenDependencies = map[string][]string{
 	"rpc/client":   {raftPkg, gossipPkg, boltPkg, pebblePkg, "testing"},
+	"rpc/admin":    {boltPkg, pebblePkg},
 	"rpc/web":      {raftPkg, gossipPkg, boltPkg, pebblePkg, "testing"},
 	"examples/cli": {raftPkg, gossipPkg, boltPkg, pebblePkg, "testing"},
 	"rpc":          {raftPkg, gossipPkg},

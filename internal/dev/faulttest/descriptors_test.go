@@ -64,7 +64,7 @@ func TestDescriptors(t *testing.T) {
 	defer func() { _ = alice.Close() }() // the test does not depend on it
 	release := takeDescriptors()
 	time.AfterFunc(200*time.Millisecond, release)
-	if err := n.Cluster().Backup(ctx, io.Discard); err != nil { // a backup opens many files
+	if err := n.Admin().Backup(ctx, io.Discard); err != nil { // a backup opens many files
 		t.Error(err)
 	}
 	release() // the backup may have needed only the reserved descriptors

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"example.com/chat"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -31,7 +31,7 @@ var requests = []weightedStep{
 
 // request calls f with the access to the cluster through a random node that
 // runs. The context often ends before the cluster has finished the change.
-func (s *simulation) request(f func(context.Context, *chat.Cluster) error) error {
+func (s *simulation) request(f func(context.Context, *admin.Client) error) error {
 	running := slices.DeleteFunc(slices.Clone(s.Nodes), func(n *chattest.Node) bool { return n.Node == nil })
 	if len(running) == 0 {
 		return client.ErrNoLeader
@@ -39,7 +39,7 @@ func (s *simulation) request(f func(context.Context, *chat.Cluster) error) error
 	longest := []time.Duration{200 * time.Millisecond, 10 * time.Second}[s.rng.IntN(2)]
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(s.rng.Int64N(int64(longest))))
 	defer cancel()
-	return f(ctx, running[s.rng.IntN(len(running))].Cluster())
+	return f(ctx, running[s.rng.IntN(len(running))].Admin())
 }
 
 // remove removes members. In half of all cases in which the removal still
@@ -47,7 +47,7 @@ func (s *simulation) request(f func(context.Context, *chat.Cluster) error) error
 func (s *simulation) remove(nodes ...*chattest.Node) {
 	ids := nodeIDs(nodes)
 	s.log("remove %v", ids)
-	err := s.request(func(ctx context.Context, c *chat.Cluster) error { return c.Remove(ctx, ids...) })
+	err := s.request(func(ctx context.Context, c *admin.Client) error { return c.Remove(ctx, ids...) })
 	s.log("removed %v: %v", ids, err)
 	if l := s.leader(); errors.Is(err, context.DeadlineExceeded) && l != nil && s.rng.IntN(2) == 0 {
 		s.kill(l)
@@ -58,7 +58,7 @@ func (s *simulation) remove(nodes ...*chattest.Node) {
 // recordRemoval updates the members after a request to remove some of them. If
 // its result is unknown, the operator still wants the removal.
 func (s *simulation) recordRemoval(err error, nodes ...*chattest.Node) {
-	if errors.Is(err, chat.ErrQuorumAtRisk) || errors.Is(err, chat.ErrNoSuchServer) || errors.Is(err, client.ErrNoLeader) {
+	if errors.Is(err, admin.ErrQuorumAtRisk) || errors.Is(err, admin.ErrNoSuchServer) || errors.Is(err, client.ErrNoLeader) {
 		return // nothing was changed
 	}
 	rest := slices.DeleteFunc(slices.Clone(s.members), func(n *chattest.Node) bool { return slices.Contains(nodes, n) })
@@ -79,15 +79,15 @@ func (s *simulation) recordRemoval(err error, nodes ...*chattest.Node) {
 // keep cancels a removal at a random step.
 func (s *simulation) keep(n *chattest.Node) {
 	id := n.Options.NodeID
-	err := s.request(func(ctx context.Context, c *chat.Cluster) error { return c.Remove(ctx, id) })
+	err := s.request(func(ctx context.Context, c *admin.Client) error { return c.Remove(ctx, id) })
 	s.log("remove %s and keep it: %v", id, err)
-	err = s.request(func(ctx context.Context, c *chat.Cluster) error { return c.Keep(ctx, id) })
+	err = s.request(func(ctx context.Context, c *admin.Client) error { return c.Keep(ctx, id) })
 	s.log("kept %s: %v", id, err)
 }
 
 func (s *simulation) transfer(to *chattest.Node) {
 	id := to.Options.NodeID
-	err := s.request(func(ctx context.Context, c *chat.Cluster) error { return c.TransferLeadership(ctx, id) })
+	err := s.request(func(ctx context.Context, c *admin.Client) error { return c.TransferLeadership(ctx, id) })
 	s.log("transferred the leadership to %s: %v", id, err)
 }
 
@@ -98,7 +98,7 @@ func (s *simulation) leave(n *chattest.Node) {
 		return
 	}
 	s.log("%s leaves", n.Name)
-	err := s.request(func(ctx context.Context, _ *chat.Cluster) error { return n.Leave(ctx) })
+	err := s.request(func(ctx context.Context, _ *admin.Client) error { return n.Leave(ctx) })
 	s.log("%s has left: %v", n.Name, err)
 	s.kill(n)
 	s.recordRemoval(err, n)
@@ -138,14 +138,14 @@ func (s *simulation) correctServers() {
 	for _, v := range servers {
 		switch isWanted := slices.Contains(wanted, v.ID); {
 		case isWanted && v.Leaving:
-			s.log("keep %s: %v", v.ID, leader.Cluster().Keep(ctx, v.ID))
+			s.log("keep %s: %v", v.ID, leader.Admin().Keep(ctx, v.ID))
 		case !isWanted && !v.Leaving:
-			s.log("remove %s: %v", v.ID, leader.Cluster().Remove(ctx, v.ID))
+			s.log("remove %s: %v", v.ID, leader.Admin().Remove(ctx, v.ID))
 		}
 	}
 	for _, id := range wanted {
 		if !slices.ContainsFunc(servers, func(v cluster.Server) bool { return v.ID == id }) {
-			s.log("keep %s: %v", id, leader.Cluster().Keep(ctx, id))
+			s.log("keep %s: %v", id, leader.Admin().Keep(ctx, id))
 		}
 	}
 }

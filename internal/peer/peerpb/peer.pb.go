@@ -1154,675 +1154,6 @@ func (x *ProbeResponse) GetNode() *Node {
 	return nil
 }
 
-type GetStatusRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in JoinRequest.
-	Forwarded     bool `protobuf:"varint,1,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *GetStatusRequest) Reset() {
-	*x = GetStatusRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[22]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *GetStatusRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*GetStatusRequest) ProtoMessage() {}
-
-func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[22]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
-func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{22}
-}
-
-func (x *GetStatusRequest) GetForwarded() bool {
-	if x != nil {
-		return x.Forwarded
-	}
-	return false
-}
-
-type GetStatusResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The Status of package chat, as JSON.
-	Status []byte `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// True if it is the status of the leader.
-	FromLeader    bool `protobuf:"varint,2,opt,name=from_leader,json=fromLeader,proto3" json:"from_leader,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *GetStatusResponse) Reset() {
-	*x = GetStatusResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[23]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *GetStatusResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*GetStatusResponse) ProtoMessage() {}
-
-func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[23]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
-func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{23}
-}
-
-func (x *GetStatusResponse) GetStatus() []byte {
-	if x != nil {
-		return x.Status
-	}
-	return nil
-}
-
-func (x *GetStatusResponse) GetFromLeader() bool {
-	if x != nil {
-		return x.FromLeader
-	}
-	return false
-}
-
-type DiagnoseRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// True if another node asks. The node then returns only what it knows itself.
-	Forwarded     bool `protobuf:"varint,1,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *DiagnoseRequest) Reset() {
-	*x = DiagnoseRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[24]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *DiagnoseRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*DiagnoseRequest) ProtoMessage() {}
-
-func (x *DiagnoseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[24]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use DiagnoseRequest.ProtoReflect.Descriptor instead.
-func (*DiagnoseRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{24}
-}
-
-func (x *DiagnoseRequest) GetForwarded() bool {
-	if x != nil {
-		return x.Forwarded
-	}
-	return false
-}
-
-type DiagnoseResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Findings      []*Finding             `protobuf:"bytes,1,rep,name=findings,proto3" json:"findings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *DiagnoseResponse) Reset() {
-	*x = DiagnoseResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[25]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *DiagnoseResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*DiagnoseResponse) ProtoMessage() {}
-
-func (x *DiagnoseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[25]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use DiagnoseResponse.ProtoReflect.Descriptor instead.
-func (*DiagnoseResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{25}
-}
-
-func (x *DiagnoseResponse) GetFindings() []*Finding {
-	if x != nil {
-		return x.Findings
-	}
-	return nil
-}
-
-// Finding has the fields of the type with this name in package chat.
-type Finding struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
-	NodeId        string                 `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	Critical      bool                   `protobuf:"varint,3,opt,name=critical,proto3" json:"critical,omitempty"`
-	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
-	Fix           string                 `protobuf:"bytes,5,opt,name=fix,proto3" json:"fix,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Finding) Reset() {
-	*x = Finding{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[26]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Finding) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Finding) ProtoMessage() {}
-
-func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[26]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Finding.ProtoReflect.Descriptor instead.
-func (*Finding) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{26}
-}
-
-func (x *Finding) GetCode() string {
-	if x != nil {
-		return x.Code
-	}
-	return ""
-}
-
-func (x *Finding) GetNodeId() string {
-	if x != nil {
-		return x.NodeId
-	}
-	return ""
-}
-
-func (x *Finding) GetCritical() bool {
-	if x != nil {
-		return x.Critical
-	}
-	return false
-}
-
-func (x *Finding) GetText() string {
-	if x != nil {
-		return x.Text
-	}
-	return ""
-}
-
-func (x *Finding) GetFix() string {
-	if x != nil {
-		return x.Fix
-	}
-	return ""
-}
-
-type RemoveServersRequest struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	NodeIds []string               `protobuf:"bytes,1,rep,name=node_ids,json=nodeIds,proto3" json:"node_ids,omitempty"`
-	// The name of the caller, for the log.
-	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
-	// True if the leader only returns the steps.
-	PlanOnly bool `protobuf:"varint,3,opt,name=plan_only,json=planOnly,proto3" json:"plan_only,omitempty"`
-	// As in JoinRequest.
-	Forwarded bool `protobuf:"varint,4,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
-	// The network address of the caller, for the log. Set by the node that
-	// forwards the request.
-	OperatorAddress string `protobuf:"bytes,5,opt,name=operator_address,json=operatorAddress,proto3" json:"operator_address,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
-}
-
-func (x *RemoveServersRequest) Reset() {
-	*x = RemoveServersRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[27]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RemoveServersRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RemoveServersRequest) ProtoMessage() {}
-
-func (x *RemoveServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[27]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RemoveServersRequest.ProtoReflect.Descriptor instead.
-func (*RemoveServersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{27}
-}
-
-func (x *RemoveServersRequest) GetNodeIds() []string {
-	if x != nil {
-		return x.NodeIds
-	}
-	return nil
-}
-
-func (x *RemoveServersRequest) GetOperator() string {
-	if x != nil {
-		return x.Operator
-	}
-	return ""
-}
-
-func (x *RemoveServersRequest) GetPlanOnly() bool {
-	if x != nil {
-		return x.PlanOnly
-	}
-	return false
-}
-
-func (x *RemoveServersRequest) GetForwarded() bool {
-	if x != nil {
-		return x.Forwarded
-	}
-	return false
-}
-
-func (x *RemoveServersRequest) GetOperatorAddress() string {
-	if x != nil {
-		return x.OperatorAddress
-	}
-	return ""
-}
-
-type RemoveServersResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The changes that the leader makes if no server fails meanwhile.
-	Steps         []*Step `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *RemoveServersResponse) Reset() {
-	*x = RemoveServersResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[28]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RemoveServersResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RemoveServersResponse) ProtoMessage() {}
-
-func (x *RemoveServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[28]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RemoveServersResponse.ProtoReflect.Descriptor instead.
-func (*RemoveServersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{28}
-}
-
-func (x *RemoveServersResponse) GetSteps() []*Step {
-	if x != nil {
-		return x.Steps
-	}
-	return nil
-}
-
-// Step is one change of the servers of a cluster.
-type Step struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// A StepAction of package node.
-	Action uint32 `protobuf:"varint,1,opt,name=action,proto3" json:"action,omitempty"`
-	NodeId string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// The number of further failures that the cluster tolerates after the step.
-	FailuresTolerated int32 `protobuf:"varint,3,opt,name=failures_tolerated,json=failuresTolerated,proto3" json:"failures_tolerated,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
-}
-
-func (x *Step) Reset() {
-	*x = Step{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[29]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Step) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Step) ProtoMessage() {}
-
-func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[29]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Step.ProtoReflect.Descriptor instead.
-func (*Step) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{29}
-}
-
-func (x *Step) GetAction() uint32 {
-	if x != nil {
-		return x.Action
-	}
-	return 0
-}
-
-func (x *Step) GetNodeId() string {
-	if x != nil {
-		return x.NodeId
-	}
-	return ""
-}
-
-func (x *Step) GetFailuresTolerated() int32 {
-	if x != nil {
-		return x.FailuresTolerated
-	}
-	return 0
-}
-
-type KeepServersRequest struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	NodeIds []string               `protobuf:"bytes,1,rep,name=node_ids,json=nodeIds,proto3" json:"node_ids,omitempty"`
-	// As in RemoveServersRequest.
-	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
-	// As in JoinRequest.
-	Forwarded bool `protobuf:"varint,3,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
-	// As in RemoveServersRequest.
-	OperatorAddress string `protobuf:"bytes,4,opt,name=operator_address,json=operatorAddress,proto3" json:"operator_address,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
-}
-
-func (x *KeepServersRequest) Reset() {
-	*x = KeepServersRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[30]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *KeepServersRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*KeepServersRequest) ProtoMessage() {}
-
-func (x *KeepServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[30]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use KeepServersRequest.ProtoReflect.Descriptor instead.
-func (*KeepServersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{30}
-}
-
-func (x *KeepServersRequest) GetNodeIds() []string {
-	if x != nil {
-		return x.NodeIds
-	}
-	return nil
-}
-
-func (x *KeepServersRequest) GetOperator() string {
-	if x != nil {
-		return x.Operator
-	}
-	return ""
-}
-
-func (x *KeepServersRequest) GetForwarded() bool {
-	if x != nil {
-		return x.Forwarded
-	}
-	return false
-}
-
-func (x *KeepServersRequest) GetOperatorAddress() string {
-	if x != nil {
-		return x.OperatorAddress
-	}
-	return ""
-}
-
-type KeepServersResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *KeepServersResponse) Reset() {
-	*x = KeepServersResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[31]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *KeepServersResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*KeepServersResponse) ProtoMessage() {}
-
-func (x *KeepServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[31]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use KeepServersResponse.ProtoReflect.Descriptor instead.
-func (*KeepServersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{31}
-}
-
-type TransferLeadershipRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty selects a voter.
-	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// As in RemoveServersRequest.
-	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
-	// As in JoinRequest.
-	Forwarded bool `protobuf:"varint,3,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
-	// As in RemoveServersRequest.
-	OperatorAddress string `protobuf:"bytes,4,opt,name=operator_address,json=operatorAddress,proto3" json:"operator_address,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
-}
-
-func (x *TransferLeadershipRequest) Reset() {
-	*x = TransferLeadershipRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[32]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *TransferLeadershipRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*TransferLeadershipRequest) ProtoMessage() {}
-
-func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[32]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
-func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{32}
-}
-
-func (x *TransferLeadershipRequest) GetNodeId() string {
-	if x != nil {
-		return x.NodeId
-	}
-	return ""
-}
-
-func (x *TransferLeadershipRequest) GetOperator() string {
-	if x != nil {
-		return x.Operator
-	}
-	return ""
-}
-
-func (x *TransferLeadershipRequest) GetForwarded() bool {
-	if x != nil {
-		return x.Forwarded
-	}
-	return false
-}
-
-func (x *TransferLeadershipRequest) GetOperatorAddress() string {
-	if x != nil {
-		return x.OperatorAddress
-	}
-	return ""
-}
-
-type TransferLeadershipResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *TransferLeadershipResponse) Reset() {
-	*x = TransferLeadershipResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[33]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *TransferLeadershipResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*TransferLeadershipResponse) ProtoMessage() {}
-
-func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[33]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
-func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{33}
-}
-
 // Node describes a node.
 type Node struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -1864,7 +1195,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1876,7 +1207,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1889,7 +1220,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Node) GetId() string {
@@ -2019,7 +1350,7 @@ type SendSignalsRequest struct {
 
 func (x *SendSignalsRequest) Reset() {
 	*x = SendSignalsRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2031,7 +1362,7 @@ func (x *SendSignalsRequest) String() string {
 func (*SendSignalsRequest) ProtoMessage() {}
 
 func (x *SendSignalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2044,7 +1375,7 @@ func (x *SendSignalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendSignalsRequest.ProtoReflect.Descriptor instead.
 func (*SendSignalsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SendSignalsRequest) GetPresences() map[uint64]uint32 {
@@ -2083,7 +1414,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2095,7 +1426,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2108,7 +1439,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Signal) GetRoom() uint64 {
@@ -2154,7 +1485,7 @@ type SendSignalsResponse struct {
 
 func (x *SendSignalsResponse) Reset() {
 	*x = SendSignalsResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2166,7 +1497,7 @@ func (x *SendSignalsResponse) String() string {
 func (*SendSignalsResponse) ProtoMessage() {}
 
 func (x *SendSignalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2179,7 +1510,7 @@ func (x *SendSignalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendSignalsResponse.ProtoReflect.Descriptor instead.
 func (*SendSignalsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 var File_chat_peer_v1_peer_proto protoreflect.FileDescriptor
@@ -2249,47 +1580,7 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\fProbeRequest\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\"7\n" +
 	"\rProbeResponse\x12&\n" +
-	"\x04node\x18\x01 \x01(\v2\x12.chat.peer.v1.NodeR\x04node\"0\n" +
-	"\x10GetStatusRequest\x12\x1c\n" +
-	"\tforwarded\x18\x01 \x01(\bR\tforwarded\"L\n" +
-	"\x11GetStatusResponse\x12\x16\n" +
-	"\x06status\x18\x01 \x01(\fR\x06status\x12\x1f\n" +
-	"\vfrom_leader\x18\x02 \x01(\bR\n" +
-	"fromLeader\"/\n" +
-	"\x0fDiagnoseRequest\x12\x1c\n" +
-	"\tforwarded\x18\x01 \x01(\bR\tforwarded\"E\n" +
-	"\x10DiagnoseResponse\x121\n" +
-	"\bfindings\x18\x01 \x03(\v2\x15.chat.peer.v1.FindingR\bfindings\"x\n" +
-	"\aFinding\x12\x12\n" +
-	"\x04code\x18\x01 \x01(\tR\x04code\x12\x17\n" +
-	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x1a\n" +
-	"\bcritical\x18\x03 \x01(\bR\bcritical\x12\x12\n" +
-	"\x04text\x18\x04 \x01(\tR\x04text\x12\x10\n" +
-	"\x03fix\x18\x05 \x01(\tR\x03fix\"\xb3\x01\n" +
-	"\x14RemoveServersRequest\x12\x19\n" +
-	"\bnode_ids\x18\x01 \x03(\tR\anodeIds\x12\x1a\n" +
-	"\boperator\x18\x02 \x01(\tR\boperator\x12\x1b\n" +
-	"\tplan_only\x18\x03 \x01(\bR\bplanOnly\x12\x1c\n" +
-	"\tforwarded\x18\x04 \x01(\bR\tforwarded\x12)\n" +
-	"\x10operator_address\x18\x05 \x01(\tR\x0foperatorAddress\"A\n" +
-	"\x15RemoveServersResponse\x12(\n" +
-	"\x05steps\x18\x01 \x03(\v2\x12.chat.peer.v1.StepR\x05steps\"f\n" +
-	"\x04Step\x12\x16\n" +
-	"\x06action\x18\x01 \x01(\rR\x06action\x12\x17\n" +
-	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12-\n" +
-	"\x12failures_tolerated\x18\x03 \x01(\x05R\x11failuresTolerated\"\x94\x01\n" +
-	"\x12KeepServersRequest\x12\x19\n" +
-	"\bnode_ids\x18\x01 \x03(\tR\anodeIds\x12\x1a\n" +
-	"\boperator\x18\x02 \x01(\tR\boperator\x12\x1c\n" +
-	"\tforwarded\x18\x03 \x01(\bR\tforwarded\x12)\n" +
-	"\x10operator_address\x18\x04 \x01(\tR\x0foperatorAddress\"\x15\n" +
-	"\x13KeepServersResponse\"\x99\x01\n" +
-	"\x19TransferLeadershipRequest\x12\x17\n" +
-	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1a\n" +
-	"\boperator\x18\x02 \x01(\tR\boperator\x12\x1c\n" +
-	"\tforwarded\x18\x03 \x01(\bR\tforwarded\x12)\n" +
-	"\x10operator_address\x18\x04 \x01(\tR\x0foperatorAddress\"\x1c\n" +
-	"\x1aTransferLeadershipResponse\"\xcc\x03\n" +
+	"\x04node\x18\x01 \x01(\v2\x12.chat.peer.v1.NodeR\x04node\"\xcc\x03\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -2325,7 +1616,7 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\x04data\x18\x05 \x01(\fR\x04data\"\x15\n" +
 	"\x13SendSignalsResponse2X\n" +
 	"\rTunnelService\x12G\n" +
-	"\x06Tunnel\x12\x1b.chat.peer.v1.TunnelRequest\x1a\x1c.chat.peer.v1.TunnelResponse(\x010\x012\x8e\t\n" +
+	"\x06Tunnel\x12\x1b.chat.peer.v1.TunnelRequest\x1a\x1c.chat.peer.v1.TunnelResponse(\x010\x012\xde\x05\n" +
 	"\vPeerService\x12F\n" +
 	"\aForward\x12\x1c.chat.peer.v1.ForwardRequest\x1a\x1d.chat.peer.v1.ForwardResponse\x12L\n" +
 	"\tReadIndex\x12\x1e.chat.peer.v1.ReadIndexRequest\x1a\x1f.chat.peer.v1.ReadIndexResponse\x12=\n" +
@@ -2336,12 +1627,7 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\x05Adopt\x12\x1a.chat.peer.v1.AdoptRequest\x1a\x1b.chat.peer.v1.AdoptResponse\x12=\n" +
 	"\x04Join\x12\x19.chat.peer.v1.JoinRequest\x1a\x1a.chat.peer.v1.JoinResponse\x12@\n" +
 	"\x05Probe\x12\x1a.chat.peer.v1.ProbeRequest\x1a\x1b.chat.peer.v1.ProbeResponse\x12T\n" +
-	"\vSendSignals\x12 .chat.peer.v1.SendSignalsRequest\x1a!.chat.peer.v1.SendSignalsResponse(\x01\x12L\n" +
-	"\tGetStatus\x12\x1e.chat.peer.v1.GetStatusRequest\x1a\x1f.chat.peer.v1.GetStatusResponse\x12I\n" +
-	"\bDiagnose\x12\x1d.chat.peer.v1.DiagnoseRequest\x1a\x1e.chat.peer.v1.DiagnoseResponse\x12X\n" +
-	"\rRemoveServers\x12\".chat.peer.v1.RemoveServersRequest\x1a#.chat.peer.v1.RemoveServersResponse\x12R\n" +
-	"\vKeepServers\x12 .chat.peer.v1.KeepServersRequest\x1a!.chat.peer.v1.KeepServersResponse\x12g\n" +
-	"\x12TransferLeadership\x12'.chat.peer.v1.TransferLeadershipRequest\x1a(.chat.peer.v1.TransferLeadershipResponseB.Z,example.com/chat/internal/peer/peerpb;peerpbb\x06proto3"
+	"\vSendSignals\x12 .chat.peer.v1.SendSignalsRequest\x1a!.chat.peer.v1.SendSignalsResponse(\x01B.Z,example.com/chat/internal/peer/peerpb;peerpbb\x06proto3"
 
 var (
 	file_chat_peer_v1_peer_proto_rawDescOnce sync.Once
@@ -2355,95 +1641,71 @@ func file_chat_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_chat_peer_v1_peer_proto_rawDescData
 }
 
-var file_chat_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_chat_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_chat_peer_v1_peer_proto_goTypes = []any{
-	(*TunnelRequest)(nil),              // 0: chat.peer.v1.TunnelRequest
-	(*TunnelResponse)(nil),             // 1: chat.peer.v1.TunnelResponse
-	(*Hello)(nil),                      // 2: chat.peer.v1.Hello
-	(*ForwardRequest)(nil),             // 3: chat.peer.v1.ForwardRequest
-	(*ForwardResponse)(nil),            // 4: chat.peer.v1.ForwardResponse
-	(*CommandError)(nil),               // 5: chat.peer.v1.CommandError
-	(*ReadIndexRequest)(nil),           // 6: chat.peer.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),          // 7: chat.peer.v1.ReadIndexResponse
-	(*MarkRequest)(nil),                // 8: chat.peer.v1.MarkRequest
-	(*MarkResponse)(nil),               // 9: chat.peer.v1.MarkResponse
-	(*BackupRequest)(nil),              // 10: chat.peer.v1.BackupRequest
-	(*BackupResponse)(nil),             // 11: chat.peer.v1.BackupResponse
-	(*CurrentTermRequest)(nil),         // 12: chat.peer.v1.CurrentTermRequest
-	(*CurrentTermResponse)(nil),        // 13: chat.peer.v1.CurrentTermResponse
-	(*PromiseRequest)(nil),             // 14: chat.peer.v1.PromiseRequest
-	(*PromiseResponse)(nil),            // 15: chat.peer.v1.PromiseResponse
-	(*AdoptRequest)(nil),               // 16: chat.peer.v1.AdoptRequest
-	(*AdoptResponse)(nil),              // 17: chat.peer.v1.AdoptResponse
-	(*JoinRequest)(nil),                // 18: chat.peer.v1.JoinRequest
-	(*JoinResponse)(nil),               // 19: chat.peer.v1.JoinResponse
-	(*ProbeRequest)(nil),               // 20: chat.peer.v1.ProbeRequest
-	(*ProbeResponse)(nil),              // 21: chat.peer.v1.ProbeResponse
-	(*GetStatusRequest)(nil),           // 22: chat.peer.v1.GetStatusRequest
-	(*GetStatusResponse)(nil),          // 23: chat.peer.v1.GetStatusResponse
-	(*DiagnoseRequest)(nil),            // 24: chat.peer.v1.DiagnoseRequest
-	(*DiagnoseResponse)(nil),           // 25: chat.peer.v1.DiagnoseResponse
-	(*Finding)(nil),                    // 26: chat.peer.v1.Finding
-	(*RemoveServersRequest)(nil),       // 27: chat.peer.v1.RemoveServersRequest
-	(*RemoveServersResponse)(nil),      // 28: chat.peer.v1.RemoveServersResponse
-	(*Step)(nil),                       // 29: chat.peer.v1.Step
-	(*KeepServersRequest)(nil),         // 30: chat.peer.v1.KeepServersRequest
-	(*KeepServersResponse)(nil),        // 31: chat.peer.v1.KeepServersResponse
-	(*TransferLeadershipRequest)(nil),  // 32: chat.peer.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 33: chat.peer.v1.TransferLeadershipResponse
-	(*Node)(nil),                       // 34: chat.peer.v1.Node
-	(*SendSignalsRequest)(nil),         // 35: chat.peer.v1.SendSignalsRequest
-	(*Signal)(nil),                     // 36: chat.peer.v1.Signal
-	(*SendSignalsResponse)(nil),        // 37: chat.peer.v1.SendSignalsResponse
-	nil,                                // 38: chat.peer.v1.SendSignalsRequest.PresencesEntry
+	(*TunnelRequest)(nil),       // 0: chat.peer.v1.TunnelRequest
+	(*TunnelResponse)(nil),      // 1: chat.peer.v1.TunnelResponse
+	(*Hello)(nil),               // 2: chat.peer.v1.Hello
+	(*ForwardRequest)(nil),      // 3: chat.peer.v1.ForwardRequest
+	(*ForwardResponse)(nil),     // 4: chat.peer.v1.ForwardResponse
+	(*CommandError)(nil),        // 5: chat.peer.v1.CommandError
+	(*ReadIndexRequest)(nil),    // 6: chat.peer.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),   // 7: chat.peer.v1.ReadIndexResponse
+	(*MarkRequest)(nil),         // 8: chat.peer.v1.MarkRequest
+	(*MarkResponse)(nil),        // 9: chat.peer.v1.MarkResponse
+	(*BackupRequest)(nil),       // 10: chat.peer.v1.BackupRequest
+	(*BackupResponse)(nil),      // 11: chat.peer.v1.BackupResponse
+	(*CurrentTermRequest)(nil),  // 12: chat.peer.v1.CurrentTermRequest
+	(*CurrentTermResponse)(nil), // 13: chat.peer.v1.CurrentTermResponse
+	(*PromiseRequest)(nil),      // 14: chat.peer.v1.PromiseRequest
+	(*PromiseResponse)(nil),     // 15: chat.peer.v1.PromiseResponse
+	(*AdoptRequest)(nil),        // 16: chat.peer.v1.AdoptRequest
+	(*AdoptResponse)(nil),       // 17: chat.peer.v1.AdoptResponse
+	(*JoinRequest)(nil),         // 18: chat.peer.v1.JoinRequest
+	(*JoinResponse)(nil),        // 19: chat.peer.v1.JoinResponse
+	(*ProbeRequest)(nil),        // 20: chat.peer.v1.ProbeRequest
+	(*ProbeResponse)(nil),       // 21: chat.peer.v1.ProbeResponse
+	(*Node)(nil),                // 22: chat.peer.v1.Node
+	(*SendSignalsRequest)(nil),  // 23: chat.peer.v1.SendSignalsRequest
+	(*Signal)(nil),              // 24: chat.peer.v1.Signal
+	(*SendSignalsResponse)(nil), // 25: chat.peer.v1.SendSignalsResponse
+	nil,                         // 26: chat.peer.v1.SendSignalsRequest.PresencesEntry
 }
 var file_chat_peer_v1_peer_proto_depIdxs = []int32{
 	5,  // 0: chat.peer.v1.ForwardResponse.errors:type_name -> chat.peer.v1.CommandError
-	34, // 1: chat.peer.v1.PromiseResponse.servers:type_name -> chat.peer.v1.Node
-	34, // 2: chat.peer.v1.AdoptRequest.servers:type_name -> chat.peer.v1.Node
-	34, // 3: chat.peer.v1.JoinRequest.node:type_name -> chat.peer.v1.Node
-	34, // 4: chat.peer.v1.ProbeResponse.node:type_name -> chat.peer.v1.Node
-	26, // 5: chat.peer.v1.DiagnoseResponse.findings:type_name -> chat.peer.v1.Finding
-	29, // 6: chat.peer.v1.RemoveServersResponse.steps:type_name -> chat.peer.v1.Step
-	38, // 7: chat.peer.v1.SendSignalsRequest.presences:type_name -> chat.peer.v1.SendSignalsRequest.PresencesEntry
-	36, // 8: chat.peer.v1.SendSignalsRequest.signals:type_name -> chat.peer.v1.Signal
-	0,  // 9: chat.peer.v1.TunnelService.Tunnel:input_type -> chat.peer.v1.TunnelRequest
-	3,  // 10: chat.peer.v1.PeerService.Forward:input_type -> chat.peer.v1.ForwardRequest
-	6,  // 11: chat.peer.v1.PeerService.ReadIndex:input_type -> chat.peer.v1.ReadIndexRequest
-	8,  // 12: chat.peer.v1.PeerService.Mark:input_type -> chat.peer.v1.MarkRequest
-	10, // 13: chat.peer.v1.PeerService.Backup:input_type -> chat.peer.v1.BackupRequest
-	12, // 14: chat.peer.v1.PeerService.CurrentTerm:input_type -> chat.peer.v1.CurrentTermRequest
-	14, // 15: chat.peer.v1.PeerService.Promise:input_type -> chat.peer.v1.PromiseRequest
-	16, // 16: chat.peer.v1.PeerService.Adopt:input_type -> chat.peer.v1.AdoptRequest
-	18, // 17: chat.peer.v1.PeerService.Join:input_type -> chat.peer.v1.JoinRequest
-	20, // 18: chat.peer.v1.PeerService.Probe:input_type -> chat.peer.v1.ProbeRequest
-	35, // 19: chat.peer.v1.PeerService.SendSignals:input_type -> chat.peer.v1.SendSignalsRequest
-	22, // 20: chat.peer.v1.PeerService.GetStatus:input_type -> chat.peer.v1.GetStatusRequest
-	24, // 21: chat.peer.v1.PeerService.Diagnose:input_type -> chat.peer.v1.DiagnoseRequest
-	27, // 22: chat.peer.v1.PeerService.RemoveServers:input_type -> chat.peer.v1.RemoveServersRequest
-	30, // 23: chat.peer.v1.PeerService.KeepServers:input_type -> chat.peer.v1.KeepServersRequest
-	32, // 24: chat.peer.v1.PeerService.TransferLeadership:input_type -> chat.peer.v1.TransferLeadershipRequest
-	1,  // 25: chat.peer.v1.TunnelService.Tunnel:output_type -> chat.peer.v1.TunnelResponse
-	4,  // 26: chat.peer.v1.PeerService.Forward:output_type -> chat.peer.v1.ForwardResponse
-	7,  // 27: chat.peer.v1.PeerService.ReadIndex:output_type -> chat.peer.v1.ReadIndexResponse
-	9,  // 28: chat.peer.v1.PeerService.Mark:output_type -> chat.peer.v1.MarkResponse
-	11, // 29: chat.peer.v1.PeerService.Backup:output_type -> chat.peer.v1.BackupResponse
-	13, // 30: chat.peer.v1.PeerService.CurrentTerm:output_type -> chat.peer.v1.CurrentTermResponse
-	15, // 31: chat.peer.v1.PeerService.Promise:output_type -> chat.peer.v1.PromiseResponse
-	17, // 32: chat.peer.v1.PeerService.Adopt:output_type -> chat.peer.v1.AdoptResponse
-	19, // 33: chat.peer.v1.PeerService.Join:output_type -> chat.peer.v1.JoinResponse
-	21, // 34: chat.peer.v1.PeerService.Probe:output_type -> chat.peer.v1.ProbeResponse
-	37, // 35: chat.peer.v1.PeerService.SendSignals:output_type -> chat.peer.v1.SendSignalsResponse
-	23, // 36: chat.peer.v1.PeerService.GetStatus:output_type -> chat.peer.v1.GetStatusResponse
-	25, // 37: chat.peer.v1.PeerService.Diagnose:output_type -> chat.peer.v1.DiagnoseResponse
-	28, // 38: chat.peer.v1.PeerService.RemoveServers:output_type -> chat.peer.v1.RemoveServersResponse
-	31, // 39: chat.peer.v1.PeerService.KeepServers:output_type -> chat.peer.v1.KeepServersResponse
-	33, // 40: chat.peer.v1.PeerService.TransferLeadership:output_type -> chat.peer.v1.TransferLeadershipResponse
-	25, // [25:41] is the sub-list for method output_type
-	9,  // [9:25] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	22, // 1: chat.peer.v1.PromiseResponse.servers:type_name -> chat.peer.v1.Node
+	22, // 2: chat.peer.v1.AdoptRequest.servers:type_name -> chat.peer.v1.Node
+	22, // 3: chat.peer.v1.JoinRequest.node:type_name -> chat.peer.v1.Node
+	22, // 4: chat.peer.v1.ProbeResponse.node:type_name -> chat.peer.v1.Node
+	26, // 5: chat.peer.v1.SendSignalsRequest.presences:type_name -> chat.peer.v1.SendSignalsRequest.PresencesEntry
+	24, // 6: chat.peer.v1.SendSignalsRequest.signals:type_name -> chat.peer.v1.Signal
+	0,  // 7: chat.peer.v1.TunnelService.Tunnel:input_type -> chat.peer.v1.TunnelRequest
+	3,  // 8: chat.peer.v1.PeerService.Forward:input_type -> chat.peer.v1.ForwardRequest
+	6,  // 9: chat.peer.v1.PeerService.ReadIndex:input_type -> chat.peer.v1.ReadIndexRequest
+	8,  // 10: chat.peer.v1.PeerService.Mark:input_type -> chat.peer.v1.MarkRequest
+	10, // 11: chat.peer.v1.PeerService.Backup:input_type -> chat.peer.v1.BackupRequest
+	12, // 12: chat.peer.v1.PeerService.CurrentTerm:input_type -> chat.peer.v1.CurrentTermRequest
+	14, // 13: chat.peer.v1.PeerService.Promise:input_type -> chat.peer.v1.PromiseRequest
+	16, // 14: chat.peer.v1.PeerService.Adopt:input_type -> chat.peer.v1.AdoptRequest
+	18, // 15: chat.peer.v1.PeerService.Join:input_type -> chat.peer.v1.JoinRequest
+	20, // 16: chat.peer.v1.PeerService.Probe:input_type -> chat.peer.v1.ProbeRequest
+	23, // 17: chat.peer.v1.PeerService.SendSignals:input_type -> chat.peer.v1.SendSignalsRequest
+	1,  // 18: chat.peer.v1.TunnelService.Tunnel:output_type -> chat.peer.v1.TunnelResponse
+	4,  // 19: chat.peer.v1.PeerService.Forward:output_type -> chat.peer.v1.ForwardResponse
+	7,  // 20: chat.peer.v1.PeerService.ReadIndex:output_type -> chat.peer.v1.ReadIndexResponse
+	9,  // 21: chat.peer.v1.PeerService.Mark:output_type -> chat.peer.v1.MarkResponse
+	11, // 22: chat.peer.v1.PeerService.Backup:output_type -> chat.peer.v1.BackupResponse
+	13, // 23: chat.peer.v1.PeerService.CurrentTerm:output_type -> chat.peer.v1.CurrentTermResponse
+	15, // 24: chat.peer.v1.PeerService.Promise:output_type -> chat.peer.v1.PromiseResponse
+	17, // 25: chat.peer.v1.PeerService.Adopt:output_type -> chat.peer.v1.AdoptResponse
+	19, // 26: chat.peer.v1.PeerService.Join:output_type -> chat.peer.v1.JoinResponse
+	21, // 27: chat.peer.v1.PeerService.Probe:output_type -> chat.peer.v1.ProbeResponse
+	25, // 28: chat.peer.v1.PeerService.SendSignals:output_type -> chat.peer.v1.SendSignalsResponse
+	18, // [18:29] is the sub-list for method output_type
+	7,  // [7:18] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_chat_peer_v1_peer_proto_init() }
@@ -2457,7 +1719,7 @@ func file_chat_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_peer_v1_peer_proto_rawDesc), len(file_chat_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -128,21 +128,16 @@ var TunnelService_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	PeerService_Forward_FullMethodName            = "/chat.peer.v1.PeerService/Forward"
-	PeerService_ReadIndex_FullMethodName          = "/chat.peer.v1.PeerService/ReadIndex"
-	PeerService_Mark_FullMethodName               = "/chat.peer.v1.PeerService/Mark"
-	PeerService_Backup_FullMethodName             = "/chat.peer.v1.PeerService/Backup"
-	PeerService_CurrentTerm_FullMethodName        = "/chat.peer.v1.PeerService/CurrentTerm"
-	PeerService_Promise_FullMethodName            = "/chat.peer.v1.PeerService/Promise"
-	PeerService_Adopt_FullMethodName              = "/chat.peer.v1.PeerService/Adopt"
-	PeerService_Join_FullMethodName               = "/chat.peer.v1.PeerService/Join"
-	PeerService_Probe_FullMethodName              = "/chat.peer.v1.PeerService/Probe"
-	PeerService_SendSignals_FullMethodName        = "/chat.peer.v1.PeerService/SendSignals"
-	PeerService_GetStatus_FullMethodName          = "/chat.peer.v1.PeerService/GetStatus"
-	PeerService_Diagnose_FullMethodName           = "/chat.peer.v1.PeerService/Diagnose"
-	PeerService_RemoveServers_FullMethodName      = "/chat.peer.v1.PeerService/RemoveServers"
-	PeerService_KeepServers_FullMethodName        = "/chat.peer.v1.PeerService/KeepServers"
-	PeerService_TransferLeadership_FullMethodName = "/chat.peer.v1.PeerService/TransferLeadership"
+	PeerService_Forward_FullMethodName     = "/chat.peer.v1.PeerService/Forward"
+	PeerService_ReadIndex_FullMethodName   = "/chat.peer.v1.PeerService/ReadIndex"
+	PeerService_Mark_FullMethodName        = "/chat.peer.v1.PeerService/Mark"
+	PeerService_Backup_FullMethodName      = "/chat.peer.v1.PeerService/Backup"
+	PeerService_CurrentTerm_FullMethodName = "/chat.peer.v1.PeerService/CurrentTerm"
+	PeerService_Promise_FullMethodName     = "/chat.peer.v1.PeerService/Promise"
+	PeerService_Adopt_FullMethodName       = "/chat.peer.v1.PeerService/Adopt"
+	PeerService_Join_FullMethodName        = "/chat.peer.v1.PeerService/Join"
+	PeerService_Probe_FullMethodName       = "/chat.peer.v1.PeerService/Probe"
+	PeerService_SendSignals_FullMethodName = "/chat.peer.v1.PeerService/SendSignals"
 )
 
 // PeerServiceClient is the client API for PeerService service.
@@ -177,19 +172,6 @@ type PeerServiceClient interface {
 	// SendSignals sends the presence of the accounts on the calling server, and
 	// their signals.
 	SendSignals(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[SendSignalsRequest, SendSignalsResponse], error)
-	// GetStatus returns the status of the leader or, if there is none, of the
-	// node.
-	GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error)
-	// Diagnose returns the problems of the cluster. The node asks all servers,
-	// and each of them connects to all others.
-	Diagnose(ctx context.Context, in *DiagnoseRequest, opts ...grpc.CallOption) (*DiagnoseResponse, error)
-	// RemoveServers begins to remove servers from the cluster, or only plans
-	// that.
-	RemoveServers(ctx context.Context, in *RemoveServersRequest, opts ...grpc.CallOption) (*RemoveServersResponse, error)
-	// KeepServers cancels the removal of servers.
-	KeepServers(ctx context.Context, in *KeepServersRequest, opts ...grpc.CallOption) (*KeepServersResponse, error)
-	// TransferLeadership makes another voter the leader.
-	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
 }
 
 type peerServiceClient struct {
@@ -312,56 +294,6 @@ func (c *peerServiceClient) SendSignals(ctx context.Context, opts ...grpc.CallOp
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PeerService_SendSignalsClient = grpc.ClientStreamingClient[SendSignalsRequest, SendSignalsResponse]
 
-func (c *peerServiceClient) GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(GetStatusResponse)
-	err := c.cc.Invoke(ctx, PeerService_GetStatus_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *peerServiceClient) Diagnose(ctx context.Context, in *DiagnoseRequest, opts ...grpc.CallOption) (*DiagnoseResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(DiagnoseResponse)
-	err := c.cc.Invoke(ctx, PeerService_Diagnose_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *peerServiceClient) RemoveServers(ctx context.Context, in *RemoveServersRequest, opts ...grpc.CallOption) (*RemoveServersResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(RemoveServersResponse)
-	err := c.cc.Invoke(ctx, PeerService_RemoveServers_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *peerServiceClient) KeepServers(ctx context.Context, in *KeepServersRequest, opts ...grpc.CallOption) (*KeepServersResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(KeepServersResponse)
-	err := c.cc.Invoke(ctx, PeerService_KeepServers_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *peerServiceClient) TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(TransferLeadershipResponse)
-	err := c.cc.Invoke(ctx, PeerService_TransferLeadership_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // PeerServiceServer is the server API for PeerService service.
 // All implementations must embed UnimplementedPeerServiceServer
 // for forward compatibility.
@@ -394,19 +326,6 @@ type PeerServiceServer interface {
 	// SendSignals sends the presence of the accounts on the calling server, and
 	// their signals.
 	SendSignals(grpc.ClientStreamingServer[SendSignalsRequest, SendSignalsResponse]) error
-	// GetStatus returns the status of the leader or, if there is none, of the
-	// node.
-	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
-	// Diagnose returns the problems of the cluster. The node asks all servers,
-	// and each of them connects to all others.
-	Diagnose(context.Context, *DiagnoseRequest) (*DiagnoseResponse, error)
-	// RemoveServers begins to remove servers from the cluster, or only plans
-	// that.
-	RemoveServers(context.Context, *RemoveServersRequest) (*RemoveServersResponse, error)
-	// KeepServers cancels the removal of servers.
-	KeepServers(context.Context, *KeepServersRequest) (*KeepServersResponse, error)
-	// TransferLeadership makes another voter the leader.
-	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
 	mustEmbedUnimplementedPeerServiceServer()
 }
 
@@ -446,21 +365,6 @@ func (UnimplementedPeerServiceServer) Probe(context.Context, *ProbeRequest) (*Pr
 }
 func (UnimplementedPeerServiceServer) SendSignals(grpc.ClientStreamingServer[SendSignalsRequest, SendSignalsResponse]) error {
 	return status.Error(codes.Unimplemented, "method SendSignals not implemented")
-}
-func (UnimplementedPeerServiceServer) GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method GetStatus not implemented")
-}
-func (UnimplementedPeerServiceServer) Diagnose(context.Context, *DiagnoseRequest) (*DiagnoseResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Diagnose not implemented")
-}
-func (UnimplementedPeerServiceServer) RemoveServers(context.Context, *RemoveServersRequest) (*RemoveServersResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method RemoveServers not implemented")
-}
-func (UnimplementedPeerServiceServer) KeepServers(context.Context, *KeepServersRequest) (*KeepServersResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method KeepServers not implemented")
-}
-func (UnimplementedPeerServiceServer) TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method TransferLeadership not implemented")
 }
 func (UnimplementedPeerServiceServer) mustEmbedUnimplementedPeerServiceServer() {}
 func (UnimplementedPeerServiceServer) testEmbeddedByValue()                     {}
@@ -645,96 +549,6 @@ func _PeerService_SendSignals_Handler(srv interface{}, stream grpc.ServerStream)
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PeerService_SendSignalsServer = grpc.ClientStreamingServer[SendSignalsRequest, SendSignalsResponse]
 
-func _PeerService_GetStatus_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(GetStatusRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(PeerServiceServer).GetStatus(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: PeerService_GetStatus_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PeerServiceServer).GetStatus(ctx, req.(*GetStatusRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _PeerService_Diagnose_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(DiagnoseRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(PeerServiceServer).Diagnose(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: PeerService_Diagnose_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PeerServiceServer).Diagnose(ctx, req.(*DiagnoseRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _PeerService_RemoveServers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RemoveServersRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(PeerServiceServer).RemoveServers(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: PeerService_RemoveServers_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PeerServiceServer).RemoveServers(ctx, req.(*RemoveServersRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _PeerService_KeepServers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(KeepServersRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(PeerServiceServer).KeepServers(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: PeerService_KeepServers_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PeerServiceServer).KeepServers(ctx, req.(*KeepServersRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _PeerService_TransferLeadership_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(TransferLeadershipRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(PeerServiceServer).TransferLeadership(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: PeerService_TransferLeadership_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PeerServiceServer).TransferLeadership(ctx, req.(*TransferLeadershipRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // PeerService_ServiceDesc is the grpc.ServiceDesc for PeerService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -773,26 +587,6 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Probe",
 			Handler:    _PeerService_Probe_Handler,
-		},
-		{
-			MethodName: "GetStatus",
-			Handler:    _PeerService_GetStatus_Handler,
-		},
-		{
-			MethodName: "Diagnose",
-			Handler:    _PeerService_Diagnose_Handler,
-		},
-		{
-			MethodName: "RemoveServers",
-			Handler:    _PeerService_RemoveServers_Handler,
-		},
-		{
-			MethodName: "KeepServers",
-			Handler:    _PeerService_KeepServers_Handler,
-		},
-		{
-			MethodName: "TransferLeadership",
-			Handler:    _PeerService_TransferLeadership_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -10,24 +10,24 @@
 import { createClient, type Client as Service } from "@connectrpc/connect";
 import type { Client } from "./client.ts";
 import { AdminService } from "./gen/chat/admin/v1/admin_pb.ts";
+import { ClusterService } from "./gen/chat/admin/v1/cluster_pb.ts";
 
-export type {
-  Finding,
-  GetClusterResponse,
-  ManagedAccount,
-  ManagedReport,
-  Server,
-  Sink,
-} from "./gen/chat/admin/v1/admin_pb.ts";
-
-/** AdminClient has the methods of chat.admin.v1.AdminService. */
-export type AdminClient = Service<typeof AdminService>;
+export type { ManagedAccount, ManagedReport, Sink } from "./gen/chat/admin/v1/admin_pb.ts";
+export type { ClusterStatus, Finding, Server } from "./gen/chat/admin/v1/cluster_pb.ts";
 
 /**
- * createAdminClient returns an AdminClient that shares the session and the
- * nodes of a Client. It repeats calls and reports errors as that Client does.
- *
- * A call fails with the reason NOT_ALLOWED if the user is not an operator, and
- * with UNIMPLEMENTED if the host program does not serve AdminService.
+ * AdminClient has the methods of chat.admin.v1.AdminService, and those of
+ * chat.admin.v1.ClusterService that accounts may call.
  */
-export const createAdminClient = (chat: Client): AdminClient => createClient(AdminService, chat.transport);
+export type AdminClient = Service<typeof AdminService> & Pick<Service<typeof ClusterService>, "getStatus" | "diagnose">;
+
+/**
+ * createAdminClient returns a client that shares the session, the nodes, the
+ * retries and the errors of chat. Its calls fail with the reason NOT_ALLOWED if
+ * the user is not an operator, and with UNIMPLEMENTED if the host program does
+ * not serve the services for operators.
+ */
+export function createAdminClient(chat: Client): AdminClient {
+  const { getStatus, diagnose } = createClient(ClusterService, chat.transport);
+  return { ...createClient(AdminService, chat.transport), getStatus, diagnose };
+}

@@ -12,8 +12,8 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"example.com/chat"
 	"example.com/chat/internal/dev/bench/harness"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
 )
@@ -31,7 +31,7 @@ const (
 type longRun struct {
 	*harness.Cluster
 	store   *store
-	admin   *chat.Cluster
+	admin   *admin.Client
 	senders []*frameSender
 
 	// reserved counts the messages that senders have begun. It can exceed N,
@@ -56,7 +56,7 @@ func runLong(ctx context.Context, c *harness.Cluster) (err error) {
 	if l.store, err = newStore(ctx, c); err != nil {
 		return err
 	}
-	l.admin, err = chat.DialCluster(ctx, chat.DialOptions{Addresses: l.store.addrs, ClusterSecret: clusterSecret})
+	l.admin, err = admin.Dial(ctx, admin.Options{Addresses: l.store.addrs, ClusterSecret: clusterSecret})
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func runLong(ctx context.Context, c *harness.Cluster) (err error) {
 
 // setRetention sets the age at which messages are removed. With 0 they stay.
 func (l *longRun) setRetention(ctx context.Context, age time.Duration) error {
-	_, err := l.admin.Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{Retention: durationpb.New(age)})
+	_, err := l.admin.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{Retention: durationpb.New(age)})
 	return err
 }
 

@@ -20,7 +20,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/admin/v1/admin.proto.
  */
 export const file_chat_admin_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("ChljaGF0L2FkbWluL3YxL2FkbWluLnByb3RvEg1jaGF0LmFkbWluLnYxIkUKDk1hbmFnZWRBY2NvdW50EiEKB2FjY291bnQYASABKAsyEC5jaGF0LnYxLkFjY291bnQSEAoIZGlzYWJsZWQYAiABKAgi7wEKDU1hbmFnZWRSZXBvcnQSHwoGcmVwb3J0GAEgASgLMg8uY2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhsKBHJvb20YAyABKAsyDS5jaGF0LnYxLlJvb20SFwoPbWVzc2FnZV9kZWxldGVkGAQgASgIEjAKDHJlc29sdmVfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVzb2x2ZXIYBiABKAkSEgoKcmVzb2x1dGlvbhgHIAEoCSJoCgRTaW5rEgwKBG5hbWUYASABKAkSJgoDbGFnGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKB21heF9sYWcYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iYAoGU2VydmVyEgoKAmlkGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSDAoEcm9sZRgDIAEoCRINCgVhbGl2ZRgEIAEoCBIPCgdsZWF2aW5nGAUgASgIEgsKA2xhZxgGIAEoBCJVCgdGaW5kaW5nEgwKBGNvZGUYASABKAkSDwoHbm9kZV9pZBgCIAEoCRIQCghjcml0aWNhbBgDIAEoCBIMCgR0ZXh0GAQgASgJEgsKA2ZpeBgFIAEoCSJNChNMaXN0QWNjb3VudHNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkiYAoUTGlzdEFjY291bnRzUmVzcG9uc2USLwoIYWNjb3VudHMYASADKAsyHS5jaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSKCAQoUQ3JlYXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBG5hbWUYAiABKAkSIgoEa2luZBgDIAEoDjIULmNoYXQudjEuQWNjb3VudEtpbmQSEAoIcGFzc3dvcmQYBCABKAkSEAoIb3BlcmF0b3IYBSABKAgiRwoVQ3JlYXRlQWNjb3VudFJlc3BvbnNlEi4KB2FjY291bnQYASABKAsyHS5jaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50Is4BChRVcGRhdGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRIiCgRraW5kGAMgASgOMhQuY2hhdC52MS5BY2NvdW50S2luZBIQCghwYXNzd29yZBgEIAEoCRIVCghvcGVyYXRvchgFIAEoCEgAiAEBEhUKCGRpc2FibGVkGAYgASgISAGIAQESFAoMZW5kX3Nlc3Npb25zGAcgASgIQgsKCV9vcGVyYXRvckILCglfZGlzYWJsZWQiRwoVVXBkYXRlQWNjb3VudFJlc3BvbnNlEi4KB2FjY291bnQYASABKAsyHS5jaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50IjEKEkNyZWF0ZVRva2VuUmVxdWVzdBIMCgR1c2VyGAEgASgJEg0KBWxhYmVsGAIgASgJIiQKE0NyZWF0ZVRva2VuUmVzcG9uc2USDQoFdG9rZW4YASABKAkiSQoURGVsZXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIlgKEExpc3RSb29tc1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIMCgR1c2VyGAQgASgJIkoKEUxpc3RSb29tc1Jlc3BvbnNlEhwKBXJvb21zGAEgAygLMg0uY2hhdC52MS5Sb29tEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJvChJMaXN0TWVtYmVyc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIhCgRyb2xlGAQgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlIlAKE0xpc3RNZW1iZXJzUmVzcG9uc2USIAoHbWVtYmVycxgBIAMoCzIPLmNoYXQudjEuTWVtYmVyEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJoCg5TZXRSb2xlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgR1c2VyGAMgASgJEiEKBHJvbGUYBCABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUiEQoPU2V0Um9sZVJlc3BvbnNlIjoKEURlbGV0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJIhQKEkRlbGV0ZVJvb21SZXNwb25zZSJrChVEZWxldGVNZXNzYWdlc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEc2VxcxgDIAMoBBIdChVlcmFzZV9kZWxldGVkX3NlbmRlcnMYBCABKAgiGAoWRGVsZXRlTWVzc2FnZXNSZXNwb25zZSJNChJMaXN0UmVwb3J0c1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkSEAoIcmVzb2x2ZWQYAyABKAgiXQoTTGlzdFJlcG9ydHNSZXNwb25zZRItCgdyZXBvcnRzGAEgAygLMhwuY2hhdC5hZG1pbi52MS5NYW5hZ2VkUmVwb3J0EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJTChRSZXNvbHZlUmVwb3J0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEQoJcmVwb3J0X2lkGAIgASgJEhIKCnJlc29sdXRpb24YAyABKAkiFwoVUmVzb2x2ZVJlcG9ydFJlc3BvbnNlIhQKEkdldFNldHRpbmdzUmVxdWVzdCI6ChNHZXRTZXR0aW5nc1Jlc3BvbnNlEiMKCHNldHRpbmdzGAEgASgLMhEuY2hhdC52MS5TZXR0aW5ncyKnAgoVVXBkYXRlU2V0dGluZ3NSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIuCgtlZGl0X3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIwCg1kZWxldGVfd2luZG93GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEiwKCXJldGVudGlvbhgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIbCg5ndWVzdHNfYWxsb3dlZBgFIAEoCEgAiAEBEiAKE3JlZ2lzdHJhdGlvbl9jbG9zZWQYBiABKAhIAYgBAUIRCg9fZ3Vlc3RzX2FsbG93ZWRCFgoUX3JlZ2lzdHJhdGlvbl9jbG9zZWQiPQoWVXBkYXRlU2V0dGluZ3NSZXNwb25zZRIjCghzZXR0aW5ncxgBIAEoCzIRLmNoYXQudjEuU2V0dGluZ3MiPwoWTGlzdEF0dGFjaG1lbnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCSJAChdMaXN0QXR0YWNobWVudHNSZXNwb25zZRIMCgR1cmlzGAEgAygJEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSISChBMaXN0U2lua3NSZXF1ZXN0IjcKEUxpc3RTaW5rc1Jlc3BvbnNlEiIKBXNpbmtzGAEgAygLMhMuY2hhdC5hZG1pbi52MS5TaW5rIhMKEUdldENsdXN0ZXJSZXF1ZXN0IqkBChJHZXRDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIRCglsZWFkZXJfaWQYAiABKAkSGgoSZmFpbHVyZXNfdG9sZXJhdGVkGAMgASgFEiYKB3NlcnZlcnMYBCADKAsyFS5jaGF0LmFkbWluLnYxLlNlcnZlchIoCghmaW5kaW5ncxgFIAMoCzIWLmNoYXQuYWRtaW4udjEuRmluZGluZzLfCwoMQWRtaW5TZXJ2aWNlElcKDExpc3RBY2NvdW50cxIiLmNoYXQuYWRtaW4udjEuTGlzdEFjY291bnRzUmVxdWVzdBojLmNoYXQuYWRtaW4udjEuTGlzdEFjY291bnRzUmVzcG9uc2USWgoNQ3JlYXRlQWNjb3VudBIjLmNoYXQuYWRtaW4udjEuQ3JlYXRlQWNjb3VudFJlcXVlc3QaJC5jaGF0LmFkbWluLnYxLkNyZWF0ZUFjY291bnRSZXNwb25zZRJaCg1VcGRhdGVBY2NvdW50EiMuY2hhdC5hZG1pbi52MS5VcGRhdGVBY2NvdW50UmVxdWVzdBokLmNoYXQuYWRtaW4udjEuVXBkYXRlQWNjb3VudFJlc3BvbnNlElQKC0NyZWF0ZVRva2VuEiEuY2hhdC5hZG1pbi52MS5DcmVhdGVUb2tlblJlcXVlc3QaIi5jaGF0LmFkbWluLnYxLkNyZWF0ZVRva2VuUmVzcG9uc2USWgoNRGVsZXRlQWNjb3VudBIjLmNoYXQuYWRtaW4udjEuRGVsZXRlQWNjb3VudFJlcXVlc3QaJC5jaGF0LmFkbWluLnYxLkRlbGV0ZUFjY291bnRSZXNwb25zZRJOCglMaXN0Um9vbXMSHy5jaGF0LmFkbWluLnYxLkxpc3RSb29tc1JlcXVlc3QaIC5jaGF0LmFkbWluLnYxLkxpc3RSb29tc1Jlc3BvbnNlElQKC0xpc3RNZW1iZXJzEiEuY2hhdC5hZG1pbi52MS5MaXN0TWVtYmVyc1JlcXVlc3QaIi5jaGF0LmFkbWluLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USSAoHU2V0Um9sZRIdLmNoYXQuYWRtaW4udjEuU2V0Um9sZVJlcXVlc3QaHi5jaGF0LmFkbWluLnYxLlNldFJvbGVSZXNwb25zZRJRCgpEZWxldGVSb29tEiAuY2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVxdWVzdBohLmNoYXQuYWRtaW4udjEuRGVsZXRlUm9vbVJlc3BvbnNlEl0KDkRlbGV0ZU1lc3NhZ2VzEiQuY2hhdC5hZG1pbi52MS5EZWxldGVNZXNzYWdlc1JlcXVlc3QaJS5jaGF0LmFkbWluLnYxLkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2USVAoLTGlzdFJlcG9ydHMSIS5jaGF0LmFkbWluLnYxLkxpc3RSZXBvcnRzUmVxdWVzdBoiLmNoYXQuYWRtaW4udjEuTGlzdFJlcG9ydHNSZXNwb25zZRJaCg1SZXNvbHZlUmVwb3J0EiMuY2hhdC5hZG1pbi52MS5SZXNvbHZlUmVwb3J0UmVxdWVzdBokLmNoYXQuYWRtaW4udjEuUmVzb2x2ZVJlcG9ydFJlc3BvbnNlElQKC0dldFNldHRpbmdzEiEuY2hhdC5hZG1pbi52MS5HZXRTZXR0aW5nc1JlcXVlc3QaIi5jaGF0LmFkbWluLnYxLkdldFNldHRpbmdzUmVzcG9uc2USXQoOVXBkYXRlU2V0dGluZ3MSJC5jaGF0LmFkbWluLnYxLlVwZGF0ZVNldHRpbmdzUmVxdWVzdBolLmNoYXQuYWRtaW4udjEuVXBkYXRlU2V0dGluZ3NSZXNwb25zZRJgCg9MaXN0QXR0YWNobWVudHMSJS5jaGF0LmFkbWluLnYxLkxpc3RBdHRhY2htZW50c1JlcXVlc3QaJi5jaGF0LmFkbWluLnYxLkxpc3RBdHRhY2htZW50c1Jlc3BvbnNlEk4KCUxpc3RTaW5rcxIfLmNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVxdWVzdBogLmNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVzcG9uc2USUQoKR2V0Q2x1c3RlchIgLmNoYXQuYWRtaW4udjEuR2V0Q2x1c3RlclJlcXVlc3QaIS5jaGF0LmFkbWluLnYxLkdldENsdXN0ZXJSZXNwb25zZUImWiRleGFtcGxlLmNvbS9jaGF0L3JwYy9hZG1pbnBiO2FkbWlucGJiBnByb3RvMw", [file_chat_v1_account, file_chat_v1_cluster, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChljaGF0L2FkbWluL3YxL2FkbWluLnByb3RvEg1jaGF0LmFkbWluLnYxIkUKDk1hbmFnZWRBY2NvdW50EiEKB2FjY291bnQYASABKAsyEC5jaGF0LnYxLkFjY291bnQSEAoIZGlzYWJsZWQYAiABKAgi7wEKDU1hbmFnZWRSZXBvcnQSHwoGcmVwb3J0GAEgASgLMg8uY2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhsKBHJvb20YAyABKAsyDS5jaGF0LnYxLlJvb20SFwoPbWVzc2FnZV9kZWxldGVkGAQgASgIEjAKDHJlc29sdmVfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVzb2x2ZXIYBiABKAkSEgoKcmVzb2x1dGlvbhgHIAEoCSJoCgRTaW5rEgwKBG5hbWUYASABKAkSJgoDbGFnGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKB21heF9sYWcYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iTQoTTGlzdEFjY291bnRzUmVxdWVzdBIPCgdwYXR0ZXJuGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJImAKFExpc3RBY2NvdW50c1Jlc3BvbnNlEi8KCGFjY291bnRzGAEgAygLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiggEKFENyZWF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEiIKBGtpbmQYAyABKA4yFC5jaGF0LnYxLkFjY291bnRLaW5kEhAKCHBhc3N3b3JkGAQgASgJEhAKCG9wZXJhdG9yGAUgASgIIkcKFUNyZWF0ZUFjY291bnRSZXNwb25zZRIuCgdhY2NvdW50GAEgASgLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudCLOAQoUVXBkYXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSIgoEa2luZBgDIAEoDjIULmNoYXQudjEuQWNjb3VudEtpbmQSEAoIcGFzc3dvcmQYBCABKAkSFQoIb3BlcmF0b3IYBSABKAhIAIgBARIVCghkaXNhYmxlZBgGIAEoCEgBiAEBEhQKDGVuZF9zZXNzaW9ucxgHIAEoCEILCglfb3BlcmF0b3JCCwoJX2Rpc2FibGVkIkcKFVVwZGF0ZUFjY291bnRSZXNwb25zZRIuCgdhY2NvdW50GAEgASgLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudCIxChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEdXNlchgBIAEoCRINCgVsYWJlbBgCIAEoCSIkChNDcmVhdGVUb2tlblJlc3BvbnNlEg0KBXRva2VuGAEgASgJIkkKFERlbGV0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgR1c2VyGAIgASgJEg0KBWVyYXNlGAMgASgIIhcKFURlbGV0ZUFjY291bnRSZXNwb25zZSJYChBMaXN0Um9vbXNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSDAoEdXNlchgEIAEoCSJKChFMaXN0Um9vbXNSZXNwb25zZRIcCgVyb29tcxgBIAMoCzINLmNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkibwoSTGlzdE1lbWJlcnNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSIQoEcm9sZRgEIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZSJQChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiAKB21lbWJlcnMYASADKAsyDy5jaGF0LnYxLk1lbWJlchIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiaAoOU2V0Um9sZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEdXNlchgDIAEoCRIhCgRyb2xlGAQgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlIhEKD1NldFJvbGVSZXNwb25zZSI6ChFEZWxldGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCSIUChJEZWxldGVSb29tUmVzcG9uc2UiawoVRGVsZXRlTWVzc2FnZXNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHNlcXMYAyADKAQSHQoVZXJhc2VfZGVsZXRlZF9zZW5kZXJzGAQgASgIIhgKFkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2UiTQoSTGlzdFJlcG9ydHNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJEhAKCHJlc29sdmVkGAMgASgIIl0KE0xpc3RSZXBvcnRzUmVzcG9uc2USLQoHcmVwb3J0cxgBIAMoCzIcLmNoYXQuYWRtaW4udjEuTWFuYWdlZFJlcG9ydBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiUwoUUmVzb2x2ZVJlcG9ydFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhEKCXJlcG9ydF9pZBgCIAEoCRISCgpyZXNvbHV0aW9uGAMgASgJIhcKFVJlc29sdmVSZXBvcnRSZXNwb25zZSIUChJHZXRTZXR0aW5nc1JlcXVlc3QiOgoTR2V0U2V0dGluZ3NSZXNwb25zZRIjCghzZXR0aW5ncxgBIAEoCzIRLmNoYXQudjEuU2V0dGluZ3MipwIKFVVwZGF0ZVNldHRpbmdzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSLgoLZWRpdF93aW5kb3cYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SMAoNZGVsZXRlX3dpbmRvdxgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIsCglyZXRlbnRpb24YBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SGwoOZ3Vlc3RzX2FsbG93ZWQYBSABKAhIAIgBARIgChNyZWdpc3RyYXRpb25fY2xvc2VkGAYgASgISAGIAQFCEQoPX2d1ZXN0c19hbGxvd2VkQhYKFF9yZWdpc3RyYXRpb25fY2xvc2VkIj0KFlVwZGF0ZVNldHRpbmdzUmVzcG9uc2USIwoIc2V0dGluZ3MYASABKAsyES5jaGF0LnYxLlNldHRpbmdzIj8KFkxpc3RBdHRhY2htZW50c1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkiQAoXTGlzdEF0dGFjaG1lbnRzUmVzcG9uc2USDAoEdXJpcxgBIAMoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiEgoQTGlzdFNpbmtzUmVxdWVzdCI3ChFMaXN0U2lua3NSZXNwb25zZRIiCgVzaW5rcxgBIAMoCzITLmNoYXQuYWRtaW4udjEuU2luazKMCwoMQWRtaW5TZXJ2aWNlElcKDExpc3RBY2NvdW50cxIiLmNoYXQuYWRtaW4udjEuTGlzdEFjY291bnRzUmVxdWVzdBojLmNoYXQuYWRtaW4udjEuTGlzdEFjY291bnRzUmVzcG9uc2USWgoNQ3JlYXRlQWNjb3VudBIjLmNoYXQuYWRtaW4udjEuQ3JlYXRlQWNjb3VudFJlcXVlc3QaJC5jaGF0LmFkbWluLnYxLkNyZWF0ZUFjY291bnRSZXNwb25zZRJaCg1VcGRhdGVBY2NvdW50EiMuY2hhdC5hZG1pbi52MS5VcGRhdGVBY2NvdW50UmVxdWVzdBokLmNoYXQuYWRtaW4udjEuVXBkYXRlQWNjb3VudFJlc3BvbnNlElQKC0NyZWF0ZVRva2VuEiEuY2hhdC5hZG1pbi52MS5DcmVhdGVUb2tlblJlcXVlc3QaIi5jaGF0LmFkbWluLnYxLkNyZWF0ZVRva2VuUmVzcG9uc2USWgoNRGVsZXRlQWNjb3VudBIjLmNoYXQuYWRtaW4udjEuRGVsZXRlQWNjb3VudFJlcXVlc3QaJC5jaGF0LmFkbWluLnYxLkRlbGV0ZUFjY291bnRSZXNwb25zZRJOCglMaXN0Um9vbXMSHy5jaGF0LmFkbWluLnYxLkxpc3RSb29tc1JlcXVlc3QaIC5jaGF0LmFkbWluLnYxLkxpc3RSb29tc1Jlc3BvbnNlElQKC0xpc3RNZW1iZXJzEiEuY2hhdC5hZG1pbi52MS5MaXN0TWVtYmVyc1JlcXVlc3QaIi5jaGF0LmFkbWluLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USSAoHU2V0Um9sZRIdLmNoYXQuYWRtaW4udjEuU2V0Um9sZVJlcXVlc3QaHi5jaGF0LmFkbWluLnYxLlNldFJvbGVSZXNwb25zZRJRCgpEZWxldGVSb29tEiAuY2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVxdWVzdBohLmNoYXQuYWRtaW4udjEuRGVsZXRlUm9vbVJlc3BvbnNlEl0KDkRlbGV0ZU1lc3NhZ2VzEiQuY2hhdC5hZG1pbi52MS5EZWxldGVNZXNzYWdlc1JlcXVlc3QaJS5jaGF0LmFkbWluLnYxLkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2USVAoLTGlzdFJlcG9ydHMSIS5jaGF0LmFkbWluLnYxLkxpc3RSZXBvcnRzUmVxdWVzdBoiLmNoYXQuYWRtaW4udjEuTGlzdFJlcG9ydHNSZXNwb25zZRJaCg1SZXNvbHZlUmVwb3J0EiMuY2hhdC5hZG1pbi52MS5SZXNvbHZlUmVwb3J0UmVxdWVzdBokLmNoYXQuYWRtaW4udjEuUmVzb2x2ZVJlcG9ydFJlc3BvbnNlElQKC0dldFNldHRpbmdzEiEuY2hhdC5hZG1pbi52MS5HZXRTZXR0aW5nc1JlcXVlc3QaIi5jaGF0LmFkbWluLnYxLkdldFNldHRpbmdzUmVzcG9uc2USXQoOVXBkYXRlU2V0dGluZ3MSJC5jaGF0LmFkbWluLnYxLlVwZGF0ZVNldHRpbmdzUmVxdWVzdBolLmNoYXQuYWRtaW4udjEuVXBkYXRlU2V0dGluZ3NSZXNwb25zZRJgCg9MaXN0QXR0YWNobWVudHMSJS5jaGF0LmFkbWluLnYxLkxpc3RBdHRhY2htZW50c1JlcXVlc3QaJi5jaGF0LmFkbWluLnYxLkxpc3RBdHRhY2htZW50c1Jlc3BvbnNlEk4KCUxpc3RTaW5rcxIfLmNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVxdWVzdBogLmNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_chat_v1_account, file_chat_v1_cluster, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * ManagedAccount is an account as operators see it.
@@ -146,105 +146,6 @@ export const SinkSchema: GenMessage<Sink> = /*@__PURE__*/
   messageDesc(file_chat_admin_v1_admin, 2);
 
 /**
- * Server is a server of the cluster.
- *
- * @generated from message chat.admin.v1.Server
- */
-export type Server = Message<"chat.admin.v1.Server"> & {
-  /**
-   * @generated from field: string id = 1;
-   */
-  id: string;
-
-  /**
-   * @generated from field: string address = 2;
-   */
-  address: string;
-
-  /**
-   * "voter", "standby" or "replica".
-   *
-   * @generated from field: string role = 3;
-   */
-  role: string;
-
-  /**
-   * Whether the server answers.
-   *
-   * @generated from field: bool alive = 4;
-   */
-  alive: boolean;
-
-  /**
-   * Whether the server is being removed.
-   *
-   * @generated from field: bool leaving = 5;
-   */
-  leaving: boolean;
-
-  /**
-   * The number of log entries that it has not applied yet.
-   *
-   * @generated from field: uint64 lag = 6;
-   */
-  lag: bigint;
-};
-
-/**
- * Describes the message chat.admin.v1.Server.
- * Use `create(ServerSchema)` to create a new message.
- */
-export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 3);
-
-/**
- * Finding is a problem of the cluster.
- *
- * @generated from message chat.admin.v1.Finding
- */
-export type Finding = Message<"chat.admin.v1.Finding"> & {
-  /**
-   * The kind of the problem, such as DEAD_SERVER.
-   *
-   * @generated from field: string code = 1;
-   */
-  code: string;
-
-  /**
-   * Empty if the problem concerns the whole cluster.
-   *
-   * @generated from field: string node_id = 2;
-   */
-  nodeId: string;
-
-  /**
-   * Whether clients are affected, or will be after the next failure.
-   *
-   * @generated from field: bool critical = 3;
-   */
-  critical: boolean;
-
-  /**
-   * The problem and the next step, for people.
-   *
-   * @generated from field: string text = 4;
-   */
-  text: string;
-
-  /**
-   * @generated from field: string fix = 5;
-   */
-  fix: string;
-};
-
-/**
- * Describes the message chat.admin.v1.Finding.
- * Use `create(FindingSchema)` to create a new message.
- */
-export const FindingSchema: GenMessage<Finding> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 4);
-
-/**
  * @generated from message chat.admin.v1.ListAccountsRequest
  */
 export type ListAccountsRequest = Message<"chat.admin.v1.ListAccountsRequest"> & {
@@ -271,7 +172,7 @@ export type ListAccountsRequest = Message<"chat.admin.v1.ListAccountsRequest"> &
  * Use `create(ListAccountsRequestSchema)` to create a new message.
  */
 export const ListAccountsRequestSchema: GenMessage<ListAccountsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 5);
+  messageDesc(file_chat_admin_v1_admin, 3);
 
 /**
  * @generated from message chat.admin.v1.ListAccountsResponse
@@ -293,7 +194,7 @@ export type ListAccountsResponse = Message<"chat.admin.v1.ListAccountsResponse">
  * Use `create(ListAccountsResponseSchema)` to create a new message.
  */
 export const ListAccountsResponseSchema: GenMessage<ListAccountsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 6);
+  messageDesc(file_chat_admin_v1_admin, 4);
 
 /**
  * @generated from message chat.admin.v1.CreateAccountRequest
@@ -335,7 +236,7 @@ export type CreateAccountRequest = Message<"chat.admin.v1.CreateAccountRequest">
  * Use `create(CreateAccountRequestSchema)` to create a new message.
  */
 export const CreateAccountRequestSchema: GenMessage<CreateAccountRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 7);
+  messageDesc(file_chat_admin_v1_admin, 5);
 
 /**
  * @generated from message chat.admin.v1.CreateAccountResponse
@@ -352,7 +253,7 @@ export type CreateAccountResponse = Message<"chat.admin.v1.CreateAccountResponse
  * Use `create(CreateAccountResponseSchema)` to create a new message.
  */
 export const CreateAccountResponseSchema: GenMessage<CreateAccountResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 8);
+  messageDesc(file_chat_admin_v1_admin, 6);
 
 /**
  * @generated from message chat.admin.v1.UpdateAccountRequest
@@ -405,7 +306,7 @@ export type UpdateAccountRequest = Message<"chat.admin.v1.UpdateAccountRequest">
  * Use `create(UpdateAccountRequestSchema)` to create a new message.
  */
 export const UpdateAccountRequestSchema: GenMessage<UpdateAccountRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 9);
+  messageDesc(file_chat_admin_v1_admin, 7);
 
 /**
  * @generated from message chat.admin.v1.UpdateAccountResponse
@@ -422,7 +323,7 @@ export type UpdateAccountResponse = Message<"chat.admin.v1.UpdateAccountResponse
  * Use `create(UpdateAccountResponseSchema)` to create a new message.
  */
 export const UpdateAccountResponseSchema: GenMessage<UpdateAccountResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 10);
+  messageDesc(file_chat_admin_v1_admin, 8);
 
 /**
  * @generated from message chat.admin.v1.CreateTokenRequest
@@ -446,7 +347,7 @@ export type CreateTokenRequest = Message<"chat.admin.v1.CreateTokenRequest"> & {
  * Use `create(CreateTokenRequestSchema)` to create a new message.
  */
 export const CreateTokenRequestSchema: GenMessage<CreateTokenRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 11);
+  messageDesc(file_chat_admin_v1_admin, 9);
 
 /**
  * @generated from message chat.admin.v1.CreateTokenResponse
@@ -465,7 +366,7 @@ export type CreateTokenResponse = Message<"chat.admin.v1.CreateTokenResponse"> &
  * Use `create(CreateTokenResponseSchema)` to create a new message.
  */
 export const CreateTokenResponseSchema: GenMessage<CreateTokenResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 12);
+  messageDesc(file_chat_admin_v1_admin, 10);
 
 /**
  * @generated from message chat.admin.v1.DeleteAccountRequest
@@ -495,7 +396,7 @@ export type DeleteAccountRequest = Message<"chat.admin.v1.DeleteAccountRequest">
  * Use `create(DeleteAccountRequestSchema)` to create a new message.
  */
 export const DeleteAccountRequestSchema: GenMessage<DeleteAccountRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 13);
+  messageDesc(file_chat_admin_v1_admin, 11);
 
 /**
  * @generated from message chat.admin.v1.DeleteAccountResponse
@@ -508,7 +409,7 @@ export type DeleteAccountResponse = Message<"chat.admin.v1.DeleteAccountResponse
  * Use `create(DeleteAccountResponseSchema)` to create a new message.
  */
 export const DeleteAccountResponseSchema: GenMessage<DeleteAccountResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 14);
+  messageDesc(file_chat_admin_v1_admin, 12);
 
 /**
  * @generated from message chat.admin.v1.ListRoomsRequest
@@ -544,7 +445,7 @@ export type ListRoomsRequest = Message<"chat.admin.v1.ListRoomsRequest"> & {
  * Use `create(ListRoomsRequestSchema)` to create a new message.
  */
 export const ListRoomsRequestSchema: GenMessage<ListRoomsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 15);
+  messageDesc(file_chat_admin_v1_admin, 13);
 
 /**
  * @generated from message chat.admin.v1.ListRoomsResponse
@@ -569,7 +470,7 @@ export type ListRoomsResponse = Message<"chat.admin.v1.ListRoomsResponse"> & {
  * Use `create(ListRoomsResponseSchema)` to create a new message.
  */
 export const ListRoomsResponseSchema: GenMessage<ListRoomsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 16);
+  messageDesc(file_chat_admin_v1_admin, 14);
 
 /**
  * @generated from message chat.admin.v1.ListMembersRequest
@@ -603,7 +504,7 @@ export type ListMembersRequest = Message<"chat.admin.v1.ListMembersRequest"> & {
  * Use `create(ListMembersRequestSchema)` to create a new message.
  */
 export const ListMembersRequestSchema: GenMessage<ListMembersRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 17);
+  messageDesc(file_chat_admin_v1_admin, 15);
 
 /**
  * @generated from message chat.admin.v1.ListMembersResponse
@@ -625,7 +526,7 @@ export type ListMembersResponse = Message<"chat.admin.v1.ListMembersResponse"> &
  * Use `create(ListMembersResponseSchema)` to create a new message.
  */
 export const ListMembersResponseSchema: GenMessage<ListMembersResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 18);
+  messageDesc(file_chat_admin_v1_admin, 16);
 
 /**
  * @generated from message chat.admin.v1.SetRoleRequest
@@ -659,7 +560,7 @@ export type SetRoleRequest = Message<"chat.admin.v1.SetRoleRequest"> & {
  * Use `create(SetRoleRequestSchema)` to create a new message.
  */
 export const SetRoleRequestSchema: GenMessage<SetRoleRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 19);
+  messageDesc(file_chat_admin_v1_admin, 17);
 
 /**
  * @generated from message chat.admin.v1.SetRoleResponse
@@ -672,7 +573,7 @@ export type SetRoleResponse = Message<"chat.admin.v1.SetRoleResponse"> & {
  * Use `create(SetRoleResponseSchema)` to create a new message.
  */
 export const SetRoleResponseSchema: GenMessage<SetRoleResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 20);
+  messageDesc(file_chat_admin_v1_admin, 18);
 
 /**
  * @generated from message chat.admin.v1.DeleteRoomRequest
@@ -694,7 +595,7 @@ export type DeleteRoomRequest = Message<"chat.admin.v1.DeleteRoomRequest"> & {
  * Use `create(DeleteRoomRequestSchema)` to create a new message.
  */
 export const DeleteRoomRequestSchema: GenMessage<DeleteRoomRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 21);
+  messageDesc(file_chat_admin_v1_admin, 19);
 
 /**
  * @generated from message chat.admin.v1.DeleteRoomResponse
@@ -707,7 +608,7 @@ export type DeleteRoomResponse = Message<"chat.admin.v1.DeleteRoomResponse"> & {
  * Use `create(DeleteRoomResponseSchema)` to create a new message.
  */
 export const DeleteRoomResponseSchema: GenMessage<DeleteRoomResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 22);
+  messageDesc(file_chat_admin_v1_admin, 20);
 
 /**
  * @generated from message chat.admin.v1.DeleteMessagesRequest
@@ -745,7 +646,7 @@ export type DeleteMessagesRequest = Message<"chat.admin.v1.DeleteMessagesRequest
  * Use `create(DeleteMessagesRequestSchema)` to create a new message.
  */
 export const DeleteMessagesRequestSchema: GenMessage<DeleteMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 23);
+  messageDesc(file_chat_admin_v1_admin, 21);
 
 /**
  * @generated from message chat.admin.v1.DeleteMessagesResponse
@@ -758,7 +659,7 @@ export type DeleteMessagesResponse = Message<"chat.admin.v1.DeleteMessagesRespon
  * Use `create(DeleteMessagesResponseSchema)` to create a new message.
  */
 export const DeleteMessagesResponseSchema: GenMessage<DeleteMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 24);
+  messageDesc(file_chat_admin_v1_admin, 22);
 
 /**
  * @generated from message chat.admin.v1.ListReportsRequest
@@ -787,7 +688,7 @@ export type ListReportsRequest = Message<"chat.admin.v1.ListReportsRequest"> & {
  * Use `create(ListReportsRequestSchema)` to create a new message.
  */
 export const ListReportsRequestSchema: GenMessage<ListReportsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 25);
+  messageDesc(file_chat_admin_v1_admin, 23);
 
 /**
  * @generated from message chat.admin.v1.ListReportsResponse
@@ -809,7 +710,7 @@ export type ListReportsResponse = Message<"chat.admin.v1.ListReportsResponse"> &
  * Use `create(ListReportsResponseSchema)` to create a new message.
  */
 export const ListReportsResponseSchema: GenMessage<ListReportsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 26);
+  messageDesc(file_chat_admin_v1_admin, 24);
 
 /**
  * @generated from message chat.admin.v1.ResolveReportRequest
@@ -838,7 +739,7 @@ export type ResolveReportRequest = Message<"chat.admin.v1.ResolveReportRequest">
  * Use `create(ResolveReportRequestSchema)` to create a new message.
  */
 export const ResolveReportRequestSchema: GenMessage<ResolveReportRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 27);
+  messageDesc(file_chat_admin_v1_admin, 25);
 
 /**
  * @generated from message chat.admin.v1.ResolveReportResponse
@@ -851,7 +752,7 @@ export type ResolveReportResponse = Message<"chat.admin.v1.ResolveReportResponse
  * Use `create(ResolveReportResponseSchema)` to create a new message.
  */
 export const ResolveReportResponseSchema: GenMessage<ResolveReportResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 28);
+  messageDesc(file_chat_admin_v1_admin, 26);
 
 /**
  * @generated from message chat.admin.v1.GetSettingsRequest
@@ -864,7 +765,7 @@ export type GetSettingsRequest = Message<"chat.admin.v1.GetSettingsRequest"> & {
  * Use `create(GetSettingsRequestSchema)` to create a new message.
  */
 export const GetSettingsRequestSchema: GenMessage<GetSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 29);
+  messageDesc(file_chat_admin_v1_admin, 27);
 
 /**
  * @generated from message chat.admin.v1.GetSettingsResponse
@@ -881,7 +782,7 @@ export type GetSettingsResponse = Message<"chat.admin.v1.GetSettingsResponse"> &
  * Use `create(GetSettingsResponseSchema)` to create a new message.
  */
 export const GetSettingsResponseSchema: GenMessage<GetSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 30);
+  messageDesc(file_chat_admin_v1_admin, 28);
 
 /**
  * UpdateSettingsRequest has the fields of chat.v1.Settings. Each duration is 0
@@ -930,7 +831,7 @@ export type UpdateSettingsRequest = Message<"chat.admin.v1.UpdateSettingsRequest
  * Use `create(UpdateSettingsRequestSchema)` to create a new message.
  */
 export const UpdateSettingsRequestSchema: GenMessage<UpdateSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 31);
+  messageDesc(file_chat_admin_v1_admin, 29);
 
 /**
  * @generated from message chat.admin.v1.UpdateSettingsResponse
@@ -947,7 +848,7 @@ export type UpdateSettingsResponse = Message<"chat.admin.v1.UpdateSettingsRespon
  * Use `create(UpdateSettingsResponseSchema)` to create a new message.
  */
 export const UpdateSettingsResponseSchema: GenMessage<UpdateSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 32);
+  messageDesc(file_chat_admin_v1_admin, 30);
 
 /**
  * @generated from message chat.admin.v1.ListAttachmentsRequest
@@ -971,7 +872,7 @@ export type ListAttachmentsRequest = Message<"chat.admin.v1.ListAttachmentsReque
  * Use `create(ListAttachmentsRequestSchema)` to create a new message.
  */
 export const ListAttachmentsRequestSchema: GenMessage<ListAttachmentsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 33);
+  messageDesc(file_chat_admin_v1_admin, 31);
 
 /**
  * @generated from message chat.admin.v1.ListAttachmentsResponse
@@ -993,7 +894,7 @@ export type ListAttachmentsResponse = Message<"chat.admin.v1.ListAttachmentsResp
  * Use `create(ListAttachmentsResponseSchema)` to create a new message.
  */
 export const ListAttachmentsResponseSchema: GenMessage<ListAttachmentsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 34);
+  messageDesc(file_chat_admin_v1_admin, 32);
 
 /**
  * @generated from message chat.admin.v1.ListSinksRequest
@@ -1006,7 +907,7 @@ export type ListSinksRequest = Message<"chat.admin.v1.ListSinksRequest"> & {
  * Use `create(ListSinksRequestSchema)` to create a new message.
  */
 export const ListSinksRequestSchema: GenMessage<ListSinksRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 35);
+  messageDesc(file_chat_admin_v1_admin, 33);
 
 /**
  * @generated from message chat.admin.v1.ListSinksResponse
@@ -1023,64 +924,7 @@ export type ListSinksResponse = Message<"chat.admin.v1.ListSinksResponse"> & {
  * Use `create(ListSinksResponseSchema)` to create a new message.
  */
 export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 36);
-
-/**
- * @generated from message chat.admin.v1.GetClusterRequest
- */
-export type GetClusterRequest = Message<"chat.admin.v1.GetClusterRequest"> & {
-};
-
-/**
- * Describes the message chat.admin.v1.GetClusterRequest.
- * Use `create(GetClusterRequestSchema)` to create a new message.
- */
-export const GetClusterRequestSchema: GenMessage<GetClusterRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 37);
-
-/**
- * @generated from message chat.admin.v1.GetClusterResponse
- */
-export type GetClusterResponse = Message<"chat.admin.v1.GetClusterResponse"> & {
-  /**
-   * @generated from field: string cluster_id = 1;
-   */
-  clusterId: string;
-
-  /**
-   * Empty if no leader answers.
-   *
-   * @generated from field: string leader_id = 2;
-   */
-  leaderId: string;
-
-  /**
-   * How many more voters may fail before the cluster stops accepting changes.
-   * -1 without a leader.
-   *
-   * @generated from field: int32 failures_tolerated = 3;
-   */
-  failuresTolerated: number;
-
-  /**
-   * @generated from field: repeated chat.admin.v1.Server servers = 4;
-   */
-  servers: Server[];
-
-  /**
-   * The most urgent one is the first.
-   *
-   * @generated from field: repeated chat.admin.v1.Finding findings = 5;
-   */
-  findings: Finding[];
-};
-
-/**
- * Describes the message chat.admin.v1.GetClusterResponse.
- * Use `create(GetClusterResponseSchema)` to create a new message.
- */
-export const GetClusterResponseSchema: GenMessage<GetClusterResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 38);
+  messageDesc(file_chat_admin_v1_admin, 34);
 
 /**
  * AdminService manages the accounts, rooms, reports and settings of a cluster.
@@ -1091,7 +935,7 @@ export const GetClusterResponseSchema: GenMessage<GetClusterResponse> = /*@__PUR
  * (PERMISSION_DENIED). The host program and programs with the credentials of
  * the nodes need no account. They create the first operator.
  *
- * Consistency: All methods except GetCluster see everything that was
+ * Consistency: All methods see everything that was
  * acknowledged before, and therefore need a leader.
  *
  * Privacy: No method returns messages, except for the copies in reports. But an
@@ -1317,7 +1161,7 @@ export const AdminService: GenService<{
   },
   /**
    * ListSinks returns the progress of the sinks of the host program. Their
-   * errors are findings of GetCluster.
+   * errors are findings of ClusterService.
    *
    * @generated from rpc chat.admin.v1.AdminService.ListSinks
    */
@@ -1325,18 +1169,6 @@ export const AdminService: GenService<{
     methodKind: "unary";
     input: typeof ListSinksRequestSchema;
     output: typeof ListSinksResponseSchema;
-  },
-  /**
-   * GetCluster returns the servers and the problems of the cluster, also if it
-   * has no leader. It asks all servers, which takes some seconds if one does
-   * not answer.
-   *
-   * @generated from rpc chat.admin.v1.AdminService.GetCluster
-   */
-  getCluster: {
-    methodKind: "unary";
-    input: typeof GetClusterRequestSchema;
-    output: typeof GetClusterResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_chat_admin_v1_admin, 0);

@@ -1,7 +1,4 @@
-// Package diagnosis finds problems of one node: of its disk, its process and
-// its certificate. Package membership finds those of the servers of the
-// cluster.
-package diagnosis
+package operator
 
 import (
 	"crypto/tls"
@@ -37,9 +34,9 @@ const (
 	processInterval = 10 * time.Second
 )
 
-// Monitor finds problems of a node and its process. It is safe for concurrent
+// monitor finds problems of a node and its process. It is safe for concurrent
 // use.
-type Monitor struct {
+type monitor struct {
 	nodeID             string
 	diskSpace          func() (free, total uint64)
 	lowDisk            func() bool
@@ -67,18 +64,18 @@ type process struct {
 	read                time.Time
 }
 
-// NewMonitor returns the Monitor of a node. diskSpace returns the free space
+// newMonitor returns the monitor of a node. diskSpace returns the free space
 // and the size of the file system with its data in bytes, and may hang. lowDisk
 // reports whether the node has little free space. config is for connections to
 // other nodes, and may be nil.
-func NewMonitor(nodeID string, diskSpace func() (free, total uint64), lowDisk func() bool, config *tls.Config) *Monitor {
-	m := &Monitor{nodeID: nodeID, diskSpace: diskSpace, lowDisk: lowDisk, tls: config}
+func newMonitor(nodeID string, diskSpace func() (free, total uint64), lowDisk func() bool, config *tls.Config) *monitor {
+	m := &monitor{nodeID: nodeID, diskSpace: diskSpace, lowDisk: lowDisk, tls: config}
 	m.process.Store(&process{})
 	return m
 }
 
 // ObserveLogWrite records the time of a write to raft's log.
-func (m *Monitor) ObserveLogWrite(d time.Duration) {
+func (m *monitor) ObserveLogWrite(d time.Duration) {
 	m.writes.Add(1)
 	if d > slowWrite {
 		m.slowWrites.Add(1)
@@ -87,7 +84,7 @@ func (m *Monitor) ObserveLogWrite(d time.Duration) {
 
 // Update looks for problems. The node calls it once a second. leader is empty
 // if the node knows none.
-func (m *Monitor) Update(leader string, term uint64, now time.Time) {
+func (m *monitor) Update(leader string, term uint64, now time.Time) {
 	if p := m.process.Load(); (now.Sub(p.read) >= processInterval || p.lowDisk != m.lowDisk()) && !m.reading.Swap(true) {
 		go m.readProcess(now) // ends when the disk answers
 	}
@@ -112,7 +109,7 @@ func (m *Monitor) Update(leader string, term uint64, now time.Time) {
 	}
 }
 
-func (m *Monitor) readProcess(now time.Time) {
+func (m *monitor) readProcess(now time.Time) {
 	defer m.reading.Store(false)
 	p := process{read: now, lowDisk: m.lowDisk(), certificate: findCertificateEnd(m.tls, now)}
 	p.openFiles, p.maxFiles = files.CountOpen()
@@ -121,14 +118,14 @@ func (m *Monitor) readProcess(now time.Time) {
 }
 
 // LeaderChanges returns how many new leaders the node has seen.
-func (m *Monitor) LeaderChanges() int {
+func (m *monitor) LeaderChanges() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.leaderChanges
 }
 
 // FreeDisk returns the free disk space in bytes, or NaN if it is unknown.
-func (m *Monitor) FreeDisk() float64 {
+func (m *monitor) FreeDisk() float64 {
 	if p := m.process.Load(); p.totalDisk > 0 {
 		return float64(p.freeDisk)
 	}
@@ -137,7 +134,7 @@ func (m *Monitor) FreeDisk() float64 {
 
 // CertificateExpiry returns the time at which other nodes stop accepting the
 // certificate of the node, in seconds since 1970, or NaN if it is unknown.
-func (m *Monitor) CertificateExpiry() float64 {
+func (m *monitor) CertificateExpiry() float64 {
 	if end := m.process.Load().certificate.time; !end.IsZero() {
 		return float64(end.Unix())
 	}
@@ -145,7 +142,7 @@ func (m *Monitor) CertificateExpiry() float64 {
 }
 
 // Findings returns the current problems.
-func (m *Monitor) Findings() (findings []cluster.Finding) {
+func (m *monitor) Findings() (findings []cluster.Finding) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.process.Load()

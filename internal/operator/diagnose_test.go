@@ -1,4 +1,4 @@
-package diagnosis
+package operator
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 // its time is over. That means nothing to an operator.
 func TestCheckConnections_Timeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		got := CheckConnections(t.Context(), "n1", []node.Server{{ID: "n2", Address: "n2:1"}}, func(ctx context.Context, _, _ string) error {
+		got := checkConnections(t.Context(), "n1", []node.Server{{ID: "n2", Address: "n2:1"}}, func(ctx context.Context, _, _ string) error {
 			<-ctx.Done()
 			return context.Canceled
 		})

@@ -1,4 +1,4 @@
-package diagnosis
+package operator
 
 import (
 	"crypto/ed25519"
@@ -60,7 +60,7 @@ func TestMonitor_CertificateChain(t *testing.T) {
 			}
 			end := time.Now().Add(tt.end)
 			time.Sleep(tt.wait)
-			m := NewMonitor("n1", func() (uint64, uint64) { return 0, 0 }, func() bool { return false }, config)
+			m := newMonitor("n1", func() (uint64, uint64) { return 0, 0 }, func() bool { return false }, config)
 			m.Update("", 0, time.Now())
 			synctest.Wait()
 			f := m.Findings()

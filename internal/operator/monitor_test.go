@@ -1,4 +1,4 @@
-package diagnosis
+package operator
 
 import (
 	"crypto/ecdsa"
@@ -36,7 +36,7 @@ func TestMonitor(t *testing.T) {
 	for name, tt := range map[string]struct {
 		disk        func() (free, total uint64)
 		certificate time.Duration // validity; 0 for no certificate
-		run         func(m *Monitor)
+		run         func(m *monitor)
 		want        string // code and text of the finding, or empty
 	}{
 		"healthy":                    {disk: space(50*gib, 100*gib), certificate: 30 * 24 * time.Hour},
@@ -44,20 +44,20 @@ func TestMonitor(t *testing.T) {
 		"little free space":          {disk: space(gib, 20*gib), want: "LOW_DISK n1 has 1024 MiB of free disk space, which is 5 %"},
 		"the certificate expires":    {disk: space(0, 0), certificate: 5*24*time.Hour + time.Minute, want: "CERTIFICATE_EXPIRES the certificate of n1 expires in 5 days"},
 		"the certificate is expired": {disk: space(0, 0), certificate: -time.Minute, want: "CERTIFICATE_EXPIRES the certificate of n1 has expired"},
-		"many leaders": {disk: space(0, 0), run: func(m *Monitor) {
+		"many leaders": {disk: space(0, 0), run: func(m *monitor) {
 			for term := range uint64(14) {
 				m.Update("n2", term+1, time.Now())
 				m.Update("", term+2, time.Now()) // an election that may fail
 			}
 		}, want: "LEADER_CHANGES the cluster had 14 leaders in the last hour"},
-		"many leaders, long ago": {disk: space(0, 0), run: func(m *Monitor) {
+		"many leaders, long ago": {disk: space(0, 0), run: func(m *monitor) {
 			for term := range uint64(14) {
 				m.Update("n2", term+1, time.Now())
 			}
 			time.Sleep(time.Hour)
 			m.Update("n2", 14, time.Now())
 		}},
-		"slow writes": {disk: space(0, 0), run: func(m *Monitor) {
+		"slow writes": {disk: space(0, 0), run: func(m *monitor) {
 			m.Update("", 0, time.Now())
 			for i := range 1000 {
 				// one in 50 takes half a second
@@ -66,7 +66,7 @@ func TestMonitor(t *testing.T) {
 			time.Sleep(slowWritePeriod)
 			m.Update("", 0, time.Now())
 		}, want: "SLOW_DISK n1: 20 of 1000 writes to the log took longer than 250ms"},
-		"one slow write": {disk: space(0, 0), run: func(m *Monitor) {
+		"one slow write": {disk: space(0, 0), run: func(m *monitor) {
 			m.Update("", 0, time.Now())
 			m.ObserveLogWrite(time.Second)
 			time.Sleep(slowWritePeriod)
@@ -78,7 +78,7 @@ func TestMonitor(t *testing.T) {
 			if tt.certificate != 0 {
 				config = newCertificate(t, tt.certificate)
 			}
-			m := NewMonitor("n1", tt.disk, func() bool { free, total := tt.disk(); return free < total/10 }, config)
+			m := newMonitor("n1", tt.disk, func() bool { free, total := tt.disk(); return free < total/10 }, config)
 			if tt.run != nil {
 				tt.run(m)
 			} else {
@@ -102,7 +102,7 @@ func TestMonitor(t *testing.T) {
 // TestMonitor_Descriptors: the process reports that few file descriptors are
 // left, before connections fail.
 func TestMonitor_Descriptors(t *testing.T) {
-	m := NewMonitor("n1", nil, nil, nil)
+	m := newMonitor("n1", nil, nil, nil)
 	m.process.Store(&process{openFiles: 812, maxFiles: 1024})
 	if f := m.Findings(); len(f) != 1 || f[0].Code != "FEW_DESCRIPTORS" || !strings.Contains(f[0].Text, "may open 1024 files, and 812 are open") {
 		t.Errorf("got %+v", f)
@@ -115,7 +115,7 @@ func TestMonitor_DiskHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		answer := make(chan struct{})
 		calls := 0
-		m := NewMonitor("n1", func() (uint64, uint64) { calls++; <-answer; return 1, 100 }, func() bool { return true }, nil)
+		m := newMonitor("n1", func() (uint64, uint64) { calls++; <-answer; return 1, 100 }, func() bool { return true }, nil)
 		for range 60 {
 			m.Update("", 0, time.Now())
 			time.Sleep(time.Second)
@@ -134,7 +134,7 @@ func TestMonitor_DiskFillsQuickly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const total = 1 << 30
 		var free uint64
-		m := NewMonitor("n1", func() (uint64, uint64) { return free, total }, func() bool { return free < total/10 }, nil)
+		m := newMonitor("n1", func() (uint64, uint64) { return free, total }, func() bool { return free < total/10 }, nil)
 		for _, free = range []uint64{total, 40 << 20} {
 			m.Update("", 0, time.Now())
 			synctest.Wait()

@@ -1,4 +1,4 @@
-package diagnosis
+package operator
 
 import (
 	"crypto/tls"

@@ -1,4 +1,4 @@
-package diagnosis
+package operator
 
 import (
 	"strings"
@@ -11,18 +11,18 @@ import (
 // A restored cluster stops only a node that has just started, and only from the
 // place of one of its servers.
 func TestSecondCluster_TestOfBackup(t *testing.T) {
-	for name, change := range map[string]func(*OwnCluster, *OtherCluster){
-		"replaced":      func(*OwnCluster, *OtherCluster) {},
-		"in use":        func(own *OwnCluster, _ *OtherCluster) { own.Uptime = returnTime },
-		"other address": func(_ *OwnCluster, o *OtherCluster) { o.Address = "test:1" },
-		"other node":    func(_ *OwnCluster, o *OtherCluster) { o.NodeID = "test" },
-		"other backup":  func(_ *OwnCluster, o *OtherCluster) { o.ID = node.NewRestoredID("other") },
-		"alone":         func(_ *OwnCluster, o *OtherCluster) { o.Servers = 1 },
+	for name, change := range map[string]func(*ownCluster, *otherCluster){
+		"replaced":      func(*ownCluster, *otherCluster) {},
+		"in use":        func(own *ownCluster, _ *otherCluster) { own.Uptime = returnTime },
+		"other address": func(_ *ownCluster, o *otherCluster) { o.Address = "test:1" },
+		"other node":    func(_ *ownCluster, o *otherCluster) { o.NodeID = "test" },
+		"other backup":  func(_ *ownCluster, o *otherCluster) { o.ID = node.NewRestoredID("other") },
+		"alone":         func(_ *ownCluster, o *otherCluster) { o.Servers = 1 },
 	} {
-		own := OwnCluster{ID: "old", NodeID: "n2", Servers: []node.Server{{ID: "n1", Address: "n1:1"}, {ID: "n2"}}}
-		other := OtherCluster{ID: node.NewRestoredID("old"), NodeID: "n1", Answered: true, Address: "n1:1", Servers: 3}
+		own := ownCluster{ID: "old", NodeID: "n2", Servers: []node.Server{{ID: "n1", Address: "n1:1"}, {ID: "n2"}}}
+		other := otherCluster{ID: node.NewRestoredID("old"), NodeID: "n1", Answered: true, Address: "n1:1", Servers: 3}
 		change(&own, &other)
-		var s SecondCluster
+		var s secondCluster
 		s.Record(own, other)
 		if err := s.Refusal(); (err != nil) != (name == "replaced") {
 			t.Errorf("%s: the refusal is %v", name, err)
@@ -44,9 +44,9 @@ func TestSecondCluster_ContactEnds(t *testing.T) {
 		{node.NewRecoveredID("old"), 1, 0, false},
 		{node.NewRecoveredID("old"), 3, returnTime, false},
 	} {
-		var s SecondCluster
-		s.Record(OwnCluster{ID: "old", NodeID: "n2", Servers: []node.Server{{ID: "n1", Address: "n1:1"}, {ID: "n2"}}, Uptime: tt.uptime},
-			OtherCluster{ID: tt.id, NodeID: "n1", Answered: true, Address: "n1:1", Servers: tt.servers})
+		var s secondCluster
+		s.Record(ownCluster{ID: "old", NodeID: "n2", Servers: []node.Server{{ID: "n1", Address: "n1:1"}, {ID: "n2"}}, Uptime: tt.uptime},
+			otherCluster{ID: tt.id, NodeID: "n1", Answered: true, Address: "n1:1", Servers: tt.servers})
 		s.time = s.time.Add(-secondClusterTime)
 		if err := s.Refusal(); (err != nil) != tt.refuses {
 			t.Errorf("%+v: the refusal is %v", tt, err)
@@ -58,9 +58,9 @@ func TestSecondCluster_ContactEnds(t *testing.T) {
 // one is new. The advice covers both cases.
 func TestSecondCluster_FormedAlone(t *testing.T) {
 	for applied, refuses := range map[uint64]bool{maxNewEntries: true, maxNewEntries + 1: false} {
-		var s SecondCluster
-		s.Record(OwnCluster{ID: "new", NodeID: "n1", Servers: []node.Server{{ID: "n1"}}, FormedAlone: true, Applied: applied},
-			OtherCluster{ID: "old", NodeID: "n2", CallsAsServer: true})
+		var s secondCluster
+		s.Record(ownCluster{ID: "new", NodeID: "n1", Servers: []node.Server{{ID: "n1"}}, FormedAlone: true, Applied: applied},
+			otherCluster{ID: "old", NodeID: "n2", CallsAsServer: true})
 		if err := s.Refusal(); (err != nil) != refuses {
 			t.Errorf("with %d entries, the refusal is %v", applied, err)
 		}
@@ -73,8 +73,8 @@ func TestSecondCluster_FormedAlone(t *testing.T) {
 // A single voter that has lost its directory does not advise to discard its
 // read replica, which has the only copy.
 func TestSecondCluster_ReplicaHasData(t *testing.T) {
-	var s SecondCluster
-	s.Record(OwnCluster{ID: "new", NodeID: "n1", Servers: []node.Server{{ID: "n1"}}, FormedAlone: true}, OtherCluster{ID: "old", NodeID: "n2"})
+	var s secondCluster
+	s.Record(ownCluster{ID: "new", NodeID: "n1", Servers: []node.Server{{ID: "n1"}}, FormedAlone: true}, otherCluster{ID: "old", NodeID: "n2"})
 	if fix := s.Findings()[0].Fix; !strings.Contains(fix, "If your data is on n2, stop n1,") {
 		t.Errorf("the advice is %q", fix)
 	}

@@ -1,4 +1,4 @@
-package diagnosis
+package operator
 
 import (
 	"time"
@@ -17,8 +17,8 @@ var longLogDelays = map[cluster.Code]time.Duration{
 	cluster.OldSecretAccepted: time.Hour, cluster.LevelHeld: time.Hour, cluster.OptionsDiffer: time.Hour, cluster.SinkMissing: 5 * time.Minute,
 }
 
-// Log writes one line when a finding appears, and one when it ends.
-type Log struct {
+// findingLog writes one line when a finding appears, and one when it ends.
+type findingLog struct {
 	log   *zap.Logger
 	known map[findingKey]*loggedFinding
 }
@@ -33,13 +33,13 @@ type loggedFinding struct {
 	logged      bool
 }
 
-// NewLog returns a Log that writes to a logger.
-func NewLog(l *zap.Logger) *Log { return &Log{l, map[findingKey]*loggedFinding{}} }
+// newFindingLog returns a findingLog that writes to a logger.
+func newFindingLog(l *zap.Logger) *findingLog { return &findingLog{l, map[findingKey]*loggedFinding{}} }
 
 // Update receives the present findings. It must not be called concurrently. A
 // finding ends when it has been absent for logDelay, because a new leader needs
 // some seconds to find it again.
-func (l *Log) Update(findings []cluster.Finding, now time.Time) {
+func (l *findingLog) Update(findings []cluster.Finding, now time.Time) {
 	for _, f := range findings {
 		key := findingKey{f.Code, f.Node}
 		k := l.known[key]

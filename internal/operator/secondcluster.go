@@ -1,4 +1,4 @@
-package diagnosis
+package operator
 
 import (
 	"fmt"
@@ -27,8 +27,8 @@ const (
 	returnTime = time.Minute
 )
 
-// OwnCluster describes a node and its cluster.
-type OwnCluster struct {
+// ownCluster describes a node and its cluster.
+type ownCluster struct {
 	ID, NodeID string
 	Servers    []node.Server
 	// the node has formed it without other nodes, and not from a backup or by a
@@ -38,10 +38,10 @@ type OwnCluster struct {
 	Uptime      time.Duration
 }
 
-// OtherCluster describes a contact with a node of another cluster with the same
+// otherCluster describes a contact with a node of another cluster with the same
 // name and secret. Unless one of the booleans is set, the contact may be a
 // recorded handshake, and only causes a finding.
-type OtherCluster struct {
+type otherCluster struct {
 	ID, NodeID string
 	// its raft has called this node, whose node ID is thus in its configuration
 	CallsAsServer bool
@@ -50,10 +50,10 @@ type OtherCluster struct {
 	Servers       int    // number of servers of its cluster, if it has answered
 }
 
-// SecondCluster decides whether a node refuses clients because of another
+// secondCluster decides whether a node refuses clients because of another
 // cluster. Clients could otherwise reach either cluster, and the messages of
 // one would have to be discarded. The zero value is ready for concurrent use.
-type SecondCluster struct {
+type secondCluster struct {
 	mu       sync.Mutex // guards the fields below
 	finding  cluster.Finding
 	reaction reaction
@@ -71,7 +71,7 @@ const (
 )
 
 // Record records a contact.
-func (s *SecondCluster) Record(own OwnCluster, other OtherCluster) {
+func (s *secondCluster) Record(own ownCluster, other otherCluster) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r, reason, fix := selectReaction(own, other, s.reactionLocked() > reportOnly)
@@ -86,7 +86,7 @@ func (s *SecondCluster) Record(own OwnCluster, other OtherCluster) {
 // selectReaction decides how a node reacts to a contact with another cluster.
 // refusing says whether the node refuses clients already. reason and fix are
 // the texts of the finding.
-func selectReaction(own OwnCluster, other OtherCluster, refusing bool) (r reaction, reason, fix string) {
+func selectReaction(own ownCluster, other otherCluster, refusing bool) (r reaction, reason, fix string) {
 	// An operator may read the finding on either node, so the texts never say
 	// "this node" or "the other one".
 	names := strings.NewReplacer("OWN", own.NodeID, "OTHER", other.NodeID).Replace
@@ -140,7 +140,7 @@ func selectReaction(own OwnCluster, other OtherCluster, refusing bool) (r reacti
 }
 
 // reactionLocked returns 0 if there was no recent contact.
-func (s *SecondCluster) reactionLocked() reaction {
+func (s *secondCluster) reactionLocked() reaction {
 	if s.reaction != refuseUntilRestart && time.Since(s.time) >= secondClusterTime {
 		return 0
 	}
@@ -148,7 +148,7 @@ func (s *SecondCluster) reactionLocked() reaction {
 }
 
 // Findings returns SECOND_CLUSTER, or nothing.
-func (s *SecondCluster) Findings() []cluster.Finding {
+func (s *secondCluster) Findings() []cluster.Finding {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.reactionLocked() == 0 {
@@ -159,7 +159,7 @@ func (s *SecondCluster) Findings() []cluster.Finding {
 
 // Refusal returns an error that wraps chaterr.ErrOtherCluster while the node
 // must refuse clients.
-func (s *SecondCluster) Refusal() error {
+func (s *secondCluster) Refusal() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.reactionLocked() <= reportOnly {

@@ -1,0 +1,92 @@
+// Package clusterconv converts between the types of package cluster and the
+// messages of chat.admin.v1.ClusterService. The service and its client both
+// need the conversions, and package cluster must not import generated code.
+//
+// The constants of roles and actions have the same numbers on both sides.
+package clusterconv
+
+import (
+	"strings"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+)
+
+// StatusToProto returns the message for a status.
+func StatusToProto(s cluster.Status) *adminpb.ClusterStatus {
+	p := &adminpb.ClusterStatus{
+		NodeId: s.NodeID, ClusterId: s.ClusterID, LeaderId: s.Leader, Role: chatpb.Role(s.Role),
+		Ready: s.Ready, Detail: validText(s.Detail), Term: s.Term, Level: s.Level,
+		CommittedIndex: s.Committed, AppliedIndex: s.Applied, VerifiedIndex: s.Verified,
+		Voters: int32(s.Voters), FailuresTolerated: int32(s.FailuresTolerated),
+	}
+	for _, v := range s.Servers {
+		server := &adminpb.Server{
+			Id: v.ID, Address: v.Address, Role: adminpb.ServerRole(v.Role),
+			Alive: v.Alive, Leaving: v.Leaving, Lag: v.Lag,
+		}
+		if !v.LastAnswer.IsZero() {
+			server.LastAnswerTime = timestamppb.New(v.LastAnswer)
+		}
+		p.Servers = append(p.Servers, server)
+	}
+	for _, f := range s.Findings {
+		p.Findings = append(p.Findings, &adminpb.Finding{
+			Code: string(f.Code), NodeId: f.Node, Critical: f.Critical, Text: validText(f.Text), Fix: validText(f.Fix),
+		})
+	}
+	return p
+}
+
+// validText replaces invalid UTF-8, with which protobuf would refuse to encode
+// the whole status. Texts can quote file names and errors of the host program.
+func validText(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
+
+// StatusFromProto returns the status in a message, which may be nil.
+func StatusFromProto(p *adminpb.ClusterStatus) cluster.Status {
+	s := cluster.Status{
+		NodeID: p.GetNodeId(), ClusterID: p.GetClusterId(), Leader: p.GetLeaderId(), Role: cluster.Role(p.GetRole()),
+		Ready: p.GetReady(), Detail: p.GetDetail(), Term: p.GetTerm(), Level: p.GetLevel(),
+		Committed: p.GetCommittedIndex(), Applied: p.GetAppliedIndex(), Verified: p.GetVerifiedIndex(),
+		Voters: int(p.GetVoters()), FailuresTolerated: int(p.GetFailuresTolerated()),
+	}
+	for _, v := range p.GetServers() {
+		server := cluster.Server{
+			ID: v.Id, Address: v.Address, Role: cluster.ServerRole(v.Role),
+			Alive: v.Alive, Leaving: v.Leaving, Lag: v.Lag,
+		}
+		if v.LastAnswerTime != nil {
+			server.LastAnswer = v.LastAnswerTime.AsTime().Local()
+		}
+		s.Servers = append(s.Servers, server)
+	}
+	for _, f := range p.GetFindings() {
+		s.Findings = append(s.Findings, cluster.Finding{
+			Code: cluster.Code(f.Code), Node: f.NodeId, Critical: f.Critical, Text: f.Text, Fix: f.Fix,
+		})
+	}
+	return s
+}
+
+// StepsToProto returns the messages for the steps of a removal.
+func StepsToProto(steps []cluster.Step) (messages []*adminpb.Step) {
+	for _, s := range steps {
+		messages = append(messages, &adminpb.Step{
+			Action: adminpb.StepAction(s.Action), NodeId: s.Server, FailuresTolerated: int32(s.FailuresTolerated),
+		})
+	}
+	return messages
+}
+
+// StepsFromProto returns the steps in messages.
+func StepsFromProto(messages []*adminpb.Step) (steps []cluster.Step) {
+	for _, m := range messages {
+		steps = append(steps, cluster.Step{
+			Action: cluster.StepAction(m.Action), Server: m.NodeId, FailuresTolerated: int(m.FailuresTolerated),
+		})
+	}
+	return steps
+}

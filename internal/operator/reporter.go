@@ -1,0 +1,240 @@
+package operator
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm"
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/datadir"
+	"example.com/chat/internal/guard"
+	"example.com/chat/internal/metrics"
+	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer"
+	"example.com/chat/internal/replica"
+	"example.com/chat/membership"
+	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc"
+	"example.com/chat/rpc/chatpb"
+)
+
+// Options are the parts of the node about which a [Reporter] reports. All
+// fields are required, except for PeerTLS and Findings.
+type Options struct {
+	// NodeID, Advertise and PeerTLS are the options of the node.
+	NodeID, Advertise string
+	PeerTLS           *tls.Config
+	// AcceptsOldSecret is true if the node has a second cluster secret.
+	AcceptsOldSecret bool
+
+	Dir        *datadir.Dir
+	FSM        *fsm.FSM
+	Replica    *replica.Replica
+	Membership *membership.Membership
+	Tunnels    *peer.Tunnels
+	Peers      *peer.Calls
+	Service    *rpc.Service
+	Logger     *zap.Logger
+
+	// CheckReady returns why the node cannot serve clients, or nil. It must not
+	// block. After Close of the node, the error is chaterr.ErrClosed, unless
+	// the node has failed before.
+	CheckReady func() error
+	// Findings return the problems that further parts of the node have found.
+	// They must not block.
+	Findings []func() []cluster.Finding
+}
+
+// Reporter collects what the parts of a node know into its status, its findings
+// and its metrics. It is safe for concurrent use. Its only goroutine reads the
+// free disk space, and ends when the disk answers.
+type Reporter struct {
+	options    Options
+	createTime time.Time
+	monitor    *monitor
+	log        *findingLog // used only by Update
+
+	secondCluster secondCluster
+	refusalMu     sync.Mutex // held by UpdateRefusal
+}
+
+// NewReporter returns the Reporter of a node.
+func NewReporter(o Options) *Reporter {
+	return &Reporter{
+		options:    o,
+		createTime: time.Now(),
+		monitor:    newMonitor(o.NodeID, o.Dir.Space, o.Replica.LowDisk, o.PeerTLS),
+		log:        newFindingLog(o.Logger.Named("diagnosis")),
+	}
+}
+
+// Update looks for problems, and writes those that begin or end to the log. The
+// node calls Update once a second, always from the same goroutine.
+func (r *Reporter) Update(now time.Time) {
+	r.UpdateRefusal()
+	r.monitor.Update(r.options.Replica.Leader(), r.options.Replica.Term(), now)
+	r.log.Update(r.findProblems(r.options.Membership.Status()), now)
+}
+
+// ObserveLogWrite records the duration of a write to the raft log, for the
+// finding [cluster.SlowDisk].
+func (r *Reporter) ObserveLogWrite(d time.Duration) { r.monitor.ObserveLogWrite(d) }
+
+// Status returns the state of the node and its cluster. It does not block.
+func (r *Reporter) Status() cluster.Status {
+	o := r.options
+	comparison, known := o.Replica.Comparison(), o.Membership.Status()
+	s := cluster.Status{
+		NodeID: o.NodeID, ClusterID: o.Dir.Cluster().ID, Leader: o.Replica.Leader(), Role: cluster.Follower,
+		Term: o.Replica.Term(), Committed: o.Replica.Committed(), Applied: o.Replica.Applied(),
+		Verified: comparison.Verified, Level: comparison.Level,
+		Voters: known.Voters, FailuresTolerated: known.FailuresTolerated, Findings: r.findProblems(known),
+	}
+	for _, server := range known.Servers {
+		s.Servers = append(s.Servers, toServer(server))
+	}
+	notReady := o.CheckReady()
+	if s.Ready = notReady == nil; !s.Ready {
+		s.Detail = notReady.Error()
+	}
+	switch {
+	case o.Replica.Err() != nil:
+		s.Role = cluster.Failed
+	case o.Membership.Problem() != "" || errors.Is(notReady, chaterr.ErrClosed):
+		s.Role = cluster.Outside
+	case o.Replica.Leading():
+		s.Role = cluster.Leader
+	case o.Replica.Candidate():
+		s.Role = cluster.Candidate
+	}
+	return s
+}
+
+func toServer(s membership.ServerStatus) cluster.Server {
+	role := cluster.Standby
+	if s.Voter {
+		role = cluster.Voter
+	} else if s.ReadReplica {
+		role = cluster.Replica
+	}
+	return cluster.Server{
+		ID: s.ID, Address: s.Address, Role: role,
+		Leaving: s.Leaving, Alive: s.Alive, LastAnswer: s.LastAnswer, Lag: s.Lag,
+	}
+}
+
+// ClientStatus returns the part of the status that clients need to choose a
+// node. It does not block.
+func (r *Reporter) ClientStatus() *chatpb.GetStatusResponse { return toClientStatus(r.Status()) }
+
+func toClientStatus(s cluster.Status) *chatpb.GetStatusResponse {
+	resp := &chatpb.GetStatusResponse{
+		NodeId: s.NodeID, ClusterId: s.ClusterID, Role: chatpb.Role(s.Role), Term: s.Term, LeaderId: s.Leader,
+		AppliedIndex: s.Applied, Ready: s.Ready, Detail: s.Detail,
+	}
+	for _, v := range s.Servers {
+		resp.Servers = append(resp.Servers, &chatpb.Server{
+			Id: v.ID, Address: v.Address, Voter: v.Role == cluster.Voter, Alive: v.Alive,
+		})
+	}
+	return resp
+}
+
+// Gauges returns the current values of the node's metrics. It does not block.
+func (r *Reporter) Gauges() metrics.State {
+	o, s := r.options, r.Status()
+	state := metrics.State{
+		Ready: s.Ready, Leading: s.Role == cluster.Leader, Voters: s.Voters, FailuresTolerated: s.FailuresTolerated,
+		Level: s.Level, Committed: s.Committed, Applied: s.Applied, Findings: s.Findings,
+		PendingProposals: o.Replica.Pending(), Backups: o.Replica.Backups(),
+		LeaderChanges: r.monitor.LeaderChanges(), FreeDisk: r.monitor.FreeDisk(),
+		CertificateExpiry: r.monitor.CertificateExpiry(), Lag: map[string]uint64{},
+	}
+	if newest, ok := o.FSM.Snapshots().Newest(); ok {
+		state.SnapshotIndex, state.SnapshotBytes = newest.Index, newest.Size
+	}
+	state.SubscribeStreams, state.ConnectStreams = o.Service.Streams()
+	for _, server := range s.Servers {
+		if state.Leading && server.Alive {
+			state.Lag[server.ID] = server.Lag
+		}
+	}
+	return state
+}
+
+// findProblems returns all findings that this node knows, critical findings
+// first. known has the findings about the servers of the cluster.
+func (r *Reporter) findProblems(known membership.Status) []cluster.Finding {
+	findings := slices.Concat(r.secondCluster.Findings(), r.findNodeProblems(), known.Findings, r.monitor.Findings())
+	for _, find := range r.options.Findings {
+		findings = append(findings, find()...)
+	}
+	return sortByUrgency(findings)
+}
+
+// lowMemoryTime is how long a shortage of memory remains a finding.
+const lowMemoryTime = 10 * time.Minute
+
+// findNodeProblems returns the findings about the options, the clients and the
+// state of this node.
+func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
+	o := r.options
+	if o.AcceptsOldSecret {
+		findings = append(findings, node.Warning(cluster.OldSecretAccepted, o.NodeID,
+			o.NodeID+" still accepts the old cluster secret",
+			"when all nodes have the new secret, restart it without the old one"))
+	}
+	if addr, ok := o.Service.SharedAddress(); ok && !isLocalhost(o.Advertise) {
+		findings = append(findings, node.Warning(cluster.ClientsShareAddress, o.NodeID,
+			fmt.Sprintf("the last users have logged in from the same address %s, which is probably that of a proxy; "+
+				"the limits per address do not apply to them", addr),
+			"configure the source of client addresses, so that each client behind the proxy has limits of its own"))
+	}
+	if s := guard.LastShortage(); s != nil && time.Since(s.Time) < lowMemoryTime {
+		findings = append(findings, node.Warning(cluster.LowMemory, o.NodeID,
+			fmt.Sprintf("%s lacked memory and closed %d of its connections, first one from %s",
+				o.NodeID, s.Closed, s.Network),
+			"give the process more memory and a higher GOMEMLIMIT, or block this address if it belongs to an attacker"))
+	}
+	if at := o.Replica.DisputedMark(); at > 0 {
+		findings = append(findings, node.Critical(cluster.StatesDiffer, "",
+			fmt.Sprintf("the states of the voters differ at log entry %d, and no majority has the same state", at),
+			"write a backup of each node, and report this bug"))
+	}
+	if c := o.Replica.Comparison(); c.Quarantined > 0 {
+		findings = append(findings, node.Warning(cluster.CommandOmitted, "",
+			fmt.Sprintf("%d commands caused a panic and were skipped, the last one in log entry %d",
+				c.Quarantined, c.QuarantinedAt),
+			"report this bug with the log of that time"))
+	}
+	return findings
+}
+
+// isLocalhost reports whether only the same machine can reach a valid address,
+// as during development.
+func isLocalhost(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	ip, _ := netip.ParseAddr(host) // a name gives the zero address
+	return host == "localhost" || ip.IsLoopback()
+}
+
+// sortByUrgency moves the critical findings to the start.
+func sortByUrgency(findings []cluster.Finding) []cluster.Finding {
+	urgency := func(f cluster.Finding) int {
+		if f.Critical {
+			return 0
+		}
+		return 1
+	}
+	slices.SortStableFunc(findings, func(a, b cluster.Finding) int { return cmp.Compare(urgency(a), urgency(b)) })
+	return findings
+}

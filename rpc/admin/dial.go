@@ -1,0 +1,134 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+)
+
+// Options tell [Dial] how to reach a cluster. Addresses are required, and so is
+// ClusterSecret or PeerTLS. A node that has neither of the two accepts no other
+// programs: use chat.Node.Admin in its host program.
+type Options struct {
+	// Addresses are the addresses of some nodes, each host:port. One node that
+	// answers is enough, because the client learns the other addresses from it.
+	Addresses []string
+
+	// ClusterName is the name of the cluster. Empty means "chat".
+	ClusterName string
+
+	// ClusterSecret is the secret of the nodes. It proves the right to operate
+	// the cluster, and sets up TLS between the client and the nodes.
+	ClusterSecret []byte
+
+	// OldClusterSecret is the previous secret, for nodes that do not have the
+	// new secret yet. Empty means none.
+	OldClusterSecret []byte
+
+	// PeerTLS is the TLS configuration that the gRPC servers of the nodes need.
+	// nil means that those servers use no TLS. Without ClusterSecret, PeerTLS
+	// needs a certificate that is valid for Operator as a DNS name.
+	PeerTLS *tls.Config
+
+	// Dial opens the network connection to the address of a node. nil uses TCP.
+	// It must be safe for concurrent use.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
+
+	// Operator is the name of the caller in the audit logs of the nodes. Empty
+	// means "operator". It must not be the ID of a node.
+	Operator string
+}
+
+// Dial connects a program that is not a node to a cluster. It fails if no node
+// answers. The caller must close the client.
+//
+// The client stays with the cluster that has answered first, even if another
+// cluster takes over its addresses. So dial again after a restore or a
+// recovery.
+func Dial(ctx context.Context, o Options) (*Client, error) {
+	if len(o.Addresses) == 0 || len(o.ClusterSecret) == 0 && o.PeerTLS == nil {
+		return nil, fmt.Errorf("chat: dial cluster: %w: Addresses are required, and ClusterSecret or PeerTLS",
+			chaterr.ErrInvalid)
+	}
+	c := NewClient(remoteConn{peer.NewOperator(peer.Options{
+		ID: cmp.Or(o.Operator, "operator"), Cluster: cmp.Or(o.ClusterName, node.DefaultClusterName),
+		Secret: o.ClusterSecret, OldSecret: o.OldClusterSecret, TLS: o.PeerTLS, Dial: o.Dial, Logger: zap.NewNop(),
+	}, o.Addresses)})
+	if _, err := c.Status(ctx); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}
+
+const (
+	// statusTimeout limits a call of GetStatus on one node.
+	statusTimeout = 5 * time.Second
+	// callTimeout limits each other call on one node. It leaves time for a
+	// diagnosis, in which the node calls all other nodes.
+	callTimeout = 10 * time.Second
+)
+
+// remoteConn is the Conn of a program that is not a node. It tries one node
+// after the other.
+type remoteConn struct{ *peer.Operator }
+
+func (c remoteConn) Invoke(ctx context.Context, method string, req, resp any) error {
+	if resp, ok := resp.(*adminpb.GetStatusResponse); ok {
+		return c.getStatus(ctx, resp)
+	}
+	return c.TryNodes(ctx, func(addr string) (bool, error) {
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+		err := c.Operator.Invoke(ctx, addr, method, req, resp)
+		return !concernsNode(err), err
+	})
+}
+
+// concernsNode reports whether a call has failed because of the node that has
+// received it, so that it may succeed on another node.
+func concernsNode(err error) bool {
+	return grpcerr.RetryDelay(err) > 0 ||
+		errors.Is(err, chaterr.ErrNoLeader) || errors.Is(err, chaterr.ErrUnknownOutcome) ||
+		errors.Is(err, chaterr.ErrPeerRefused) || errors.Is(err, chaterr.ErrClosed) ||
+		errors.Is(err, chaterr.ErrUpgradeNeeded)
+}
+
+// getStatus asks nodes until one of them returns the status of the leader,
+// because the first node may be cut off from the others. Without such a node,
+// the first answer counts. The client remembers the ID and the addresses of the
+// cluster for its later calls.
+func (c remoteConn) getStatus(ctx context.Context, resp *adminpb.GetStatusResponse) error {
+	err := c.TryNodes(ctx, func(addr string) (bool, error) {
+		ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+		defer cancel()
+		var answer adminpb.GetStatusResponse
+		err := c.Operator.Invoke(ctx, addr,
+			adminpb.ClusterService_GetStatus_FullMethodName, &adminpb.GetStatusRequest{}, &answer)
+		fromLeader := err == nil && answer.Status.GetRole() == chatpb.Role_ROLE_LEADER
+		if fromLeader || err == nil && resp.Status == nil {
+			resp.Status = answer.Status
+		}
+		return fromLeader, err
+	})
+	if resp.Status == nil {
+		return err
+	}
+	c.SetCluster(resp.Status.ClusterId)
+	for _, server := range resp.Status.Servers {
+		c.AddAddress(server.Address)
+	}
+	return nil
+}
