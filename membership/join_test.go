@@ -26,7 +26,6 @@ func (*joiningNode) RemovedServers() ([]node.Removal, error) { return nil, nil }
 
 func (*joiningNode) Clock() (wall, now time.Time) { return time.Now(), time.Now() }
 
-func (*joiningNode) LowDisk() bool   { return false }
 func (*joiningNode) Formed() bool    { return true }
 func (*joiningNode) Leading() bool   { return false }
 func (*joiningNode) Applied() uint64 { return 0 }

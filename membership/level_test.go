@@ -17,7 +17,6 @@ type fakeServers struct {
 }
 
 func (l *fakeServers) Level() uint32                           { return l.level }
-func (l *fakeServers) LowDisk() bool                           { return false }
 func (l *fakeServers) Formed() bool                            { return true }
 func (l *fakeServers) RaiseLevel(to uint32) error              { l.level = to; return nil }
 func (l *fakeServers) Servers() ([]node.Server, uint64, error) { return nil, 1, nil }

@@ -49,6 +49,8 @@ type Options struct {
 	// block. After Close of the node, the error is chaterr.ErrClosed, unless
 	// the node has failed before.
 	CheckReady func() error
+	// LowDisk reports whether the node has little free disk space.
+	LowDisk func() bool
 	// Findings return the problems that further parts of the node have found.
 	// They must not block.
 	Findings []func() []cluster.Finding
@@ -72,7 +74,7 @@ func NewReporter(o Options) *Reporter {
 	return &Reporter{
 		options:    o,
 		createTime: time.Now(),
-		monitor:    newMonitor(o.NodeID, o.Dir.Space, o.Replica.LowDisk, o.PeerTLS),
+		monitor:    newMonitor(o.NodeID, o.Dir.Space, o.LowDisk, o.PeerTLS),
 		log:        newFindingLog(o.Logger.Named("diagnosis")),
 	}
 }
@@ -185,7 +187,7 @@ func (r *Reporter) findProblems(known membership.Status) []cluster.Finding {
 const lowMemoryTime = 10 * time.Minute
 
 // findNodeProblems returns the findings about the options, the clients and the
-// state of this node.
+// memory of this node.
 func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
 	o := r.options
 	if o.AcceptsOldSecret {
@@ -204,17 +206,6 @@ func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
 			fmt.Sprintf("%s lacked memory and closed %d of its connections, first one from %s",
 				o.NodeID, s.Closed, s.Network),
 			"give the process more memory and a higher GOMEMLIMIT, or block this address if it belongs to an attacker"))
-	}
-	if at := o.Replica.DisputedMark(); at > 0 {
-		findings = append(findings, node.Critical(cluster.StatesDiffer, "",
-			fmt.Sprintf("the states of the voters differ at log entry %d, and no majority has the same state", at),
-			"write a backup of each node, and report this bug"))
-	}
-	if c := o.Replica.Comparison(); c.Quarantined > 0 {
-		findings = append(findings, node.Warning(cluster.CommandOmitted, "",
-			fmt.Sprintf("%d commands caused a panic and were skipped, the last one in log entry %d",
-				c.Quarantined, c.QuarantinedAt),
-			"report this bug with the log of that time"))
 	}
 	return findings
 }

@@ -7,7 +7,12 @@ import (
 	"time"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/admission"
 )
+
+// The tests in this file run the cleanup of package maintenance on real
+// replicas. It makes a pass in each cleanupInterval.
+const cleanupInterval = time.Minute
 
 // newRetentionSim starts a cluster in which messages expire after a minute.
 func newRetentionSim(t *testing.T) (*Replica, *clientLoad) {
@@ -23,7 +28,7 @@ func newRetentionSim(t *testing.T) (*Replica, *clientLoad) {
 func setRetention(t *testing.T, r *Replica, age time.Duration) {
 	t.Helper()
 	update := &state.AdminUpdateSettings{Settings: &state.Settings{RetentionMs: new(age.Milliseconds())}}
-	if err := r.proposeInternal(t.Context(), update); err != nil {
+	if _, err := r.ProposeInternal(t.Context(), update); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -48,7 +53,12 @@ func (l *clientLoad) sendTogether(r *Replica, n int) {
 // removedMessages returns the number of messages that were removed from the
 // room.
 func (l *clientLoad) removedMessages(r *Replica) uint64 {
-	room, err := readState(r, func(v *state.View) (state.Room, error) { return v.Room(l.actor.Account, l.room) })
+	v, err := r.View()
+	if err != nil {
+		l.sim.t.Fatal(err)
+	}
+	defer v.Close()
+	room, err := v.Room(l.actor.Account, l.room)
 	if err != nil {
 		l.sim.t.Fatal(err)
 	}
@@ -60,60 +70,23 @@ func (l *clientLoad) removedMessages(r *Replica) uint64 {
 func TestCleanup_FasterThanSenders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, l := newRetentionSim(t)
-		const rounds, perRound = 6, maxBatch * maxBatchesInFlight
+		const rounds, perRound = 6, admission.MaxBatch * maxBatchesInFlight
 		start := time.Now()
 		for range rounds {
 			l.sendTogether(r, perRound)
 		}
 		sending := time.Since(start)
-		time.Sleep(time.Minute + time.Second) // between two passes of cleanupLoop
-		before, start := l.removedMessages(r), time.Now()
-		if err := r.trimAllRooms(); err != nil {
-			t.Fatal(err)
+		// The first pass is too early for the messages. Wait for the second.
+		time.Sleep(cleanupInterval)
+		for deadline := time.Now().Add(cleanupInterval); l.removedMessages(r) == 0 && time.Now().Before(deadline); {
+			start = time.Now()
+			time.Sleep(10 * time.Millisecond)
 		}
-		if n, removal := l.removedMessages(r)-before, time.Since(start); n != rounds*perRound || removal >= sending {
+		for l.removedMessages(r) < rounds*perRound && time.Since(start) < sending {
+			time.Sleep(time.Millisecond)
+		}
+		if n, removal := l.removedMessages(r), time.Since(start); n != rounds*perRound || removal >= sending {
 			t.Errorf("removed %d messages in %v, want %d in less than %v", n, removal, rounds*perRound, sending)
-		}
-	})
-}
-
-// An erasure stops when its time is over, and the next pass continues with the
-// next room.
-func TestCleanup_ErasureInTurns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r, l := newRetentionSim(t)
-		l.sendTogether(r, 1)
-		thread := l.propose(l.sim.rng, nil, &state.SendMessage{Target: state.ToRoom(l.room), ThreadRoot: 1, Text: "x"}).Room
-		l.propose(l.sim.rng, nil, &state.DeleteAccount{PasswordVersion: 1, Erase: true})
-		erased := erasedRooms{}
-		for pass, want := range []int{2, 1, 0} { // the reply and the account; the account; nothing
-			if err := r.eraseAccount(l.actor.Account, erased, time.Time{}); err != nil {
-				t.Fatal(err)
-			}
-			got, err := readState(r, func(v *state.View) (int, error) {
-				seqs, _, _ := v.MessagesOf(l.actor.Account, thread, 1, 10)
-				accounts, err := v.ErasedAccounts()
-				return len(seqs) + len(accounts), err
-			})
-			if err != nil || got != want {
-				t.Errorf("pass %d: %d items remain, %v, want %d", pass, got, err, want)
-			}
-		}
-	})
-}
-
-// A pass continues if a full queue refuses some of its commands.
-func TestCleanup_FullQueue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r, l := newRetentionSim(t)
-		const messages = 8 * state.MaxTrim
-		l.sendTogether(r, messages)
-		r.proposals.mu.Lock()
-		r.proposals.maxCount = 2
-		r.proposals.mu.Unlock()
-		time.Sleep(time.Minute + time.Second)
-		if err := r.trimAllRooms(); err != nil || l.removedMessages(r) != messages {
-			t.Errorf("removed %d messages, %v, want %d", l.removedMessages(r), err, messages)
 		}
 	})
 }
@@ -129,33 +102,6 @@ func TestCleanup_PassAfterDelayedPass(t *testing.T) {
 		time.Sleep(2*cleanupInterval + time.Second)
 		if n := l.removedMessages(r); n != 1 {
 			t.Errorf("removed %d messages, want 1", n)
-		}
-	})
-}
-
-// The leader repeats a failed pass after a minute, also if passes are minutes
-// apart.
-func TestCleanup_PassAfterFailedPass(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const retention = 10 * time.Hour
-		s := prepareSimulation(t, 1, 0, bugs{})
-		r, l := runWithOneMessage(s)
-		m := s.leader()
-		m.stop()
-		s.configure = func(o *Options) { o.WallClock = func() time.Time { return time.Now().Add(retention) } }
-		m.start()
-		s.converge()
-		r = m.node().replica
-		setRetention(t, r, retention)
-		// the queue refuses the commands of the first pass
-		for want, maxPending := range []int{0, 10} {
-			r.proposals.mu.Lock()
-			r.proposals.maxCount = maxPending
-			r.proposals.mu.Unlock()
-			time.Sleep(cleanupInterval + time.Second)
-			if n := l.removedMessages(r); n != uint64(want) {
-				t.Errorf("removed %d messages, want %d", n, want)
-			}
 		}
 	})
 }

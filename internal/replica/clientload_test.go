@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/admission"
 )
 
 // clientLoad simulates clients that send messages to one room and read it.
@@ -62,11 +63,11 @@ func (l *clientLoad) propose(r *rand.Rand, op []byte, payload proto.Message) *st
 
 // submit is like Propose, but uses Submit.
 func (n *runningNode) submit(ctx context.Context, c *state.Command) (*state.Result, error) {
-	done := make(chan outcome, 1)
-	n.replica.Submit(context.Background(), []*state.Command{c}, func(_ int, r *state.Result, err error) { done <- outcome{result: r, err: err} })
+	done := make(chan admission.Outcome, 1)
+	n.replica.Submit(context.Background(), []*state.Command{c}, func(_ int, r *state.Result, err error) { done <- admission.Outcome{Result: r, Err: err} })
 	select {
 	case o := <-done:
-		return o.result, o.err
+		return o.Result, o.Err
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

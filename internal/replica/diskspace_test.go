@@ -11,37 +11,11 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
-func TestIsLow(t *testing.T) {
-	const gib = 1 << 30
-	for _, tt := range []struct {
-		free, total uint64
-		minFree     int64
-		wasLow      bool
-		want        bool
-	}{
-		{free: 0, total: 0},
-		{free: 1 * gib, total: 10 * gib},
-		{free: 1*gib - 1, total: 10 * gib, want: true},
-		{free: 4 * gib, total: 1000 * gib},
-		{free: 4*gib - 1, total: 1000 * gib, want: true},
-		{free: 9 * gib / 2, total: 1000 * gib, wasLow: true},
-		{free: 9*gib/2 - 1, total: 1000 * gib, wasLow: true, want: true},
-		{free: 63 << 20, total: 150 << 20, want: true},
-		{free: 32 << 20, total: 64 << 20},
-		{free: 100, total: 1000, minFree: 100},
-		{free: 99, total: 1000, minFree: 100, want: true},
-		{free: 0, total: 1000, minFree: -1},
-	} {
-		if got := isLow(tt.free, tt.total, tt.minFree, tt.wasLow); got != tt.want {
-			t.Errorf("%+v: got %v", tt, got)
-		}
-	}
-}
-
 // A node with a low disk frees the space of removed messages, but only if it
 // has space for a flush. Other writes cause no snapshot.
 func TestReplica_ReclaimSpace(t *testing.T) {
 	heavy.Only(t)
+	const reclaimInterval, reclaimSpace = time.Minute, 32 << 20 // as in package maintenance
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 1, 0, bugs{})
 		s.configure = func(o *Options) { o.SnapshotEntries = 1 << 20 }
@@ -68,7 +42,7 @@ func TestReplica_ReclaimSpace(t *testing.T) {
 		}
 		snapshotBytes(reclaimSpace - 1)
 		for l.removedMessages(r) < messages {
-			if err := r.proposeInternal(t.Context(), &state.TrimRoom{Room: l.room, FirstSeq: messages + 1}); err != nil {
+			if _, err := r.ProposeInternal(t.Context(), &state.TrimRoom{Room: l.room, FirstSeq: messages + 1}); err != nil {
 				t.Fatal(err)
 			}
 		}

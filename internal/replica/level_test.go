@@ -12,6 +12,7 @@ import (
 
 	"example.com/chat/fsm/fsmpb"
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/admission"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/node"
 )
@@ -138,15 +139,15 @@ func TestForwarded_NewerVersion(t *testing.T) {
 			runBeforeRaise(t, func(t *testing.T, s *simulation) {
 				bad := registerCommand("bob")
 				newer(bad)
-				outcomes := map[int]outcome{}
-				var batch []*proposal
+				outcomes := map[int]admission.Outcome{}
+				var batch []*admission.Proposal
 				for i, c := range []*state.Command{registerCommand("alice"), bad, registerCommand("carol")} {
-					batch = append(batch, &proposal{command: c, done: func(o outcome) { outcomes[i] = o }})
+					batch = append(batch, &admission.Proposal{Command: c, Done: func(o admission.Outcome) { outcomes[i] = o }})
 				}
 				s.followers()[0].node().replica.forwardBatch(batch)()
 				for i, o := range outcomes {
-					if i == 1 && !errors.Is(o.err, chaterr.ErrUpgradeNeeded) || i != 1 && (o.err != nil || state.Err(o.result) != nil) {
-						t.Errorf("command %d: %v, %v", i, o.result, o.err)
+					if i == 1 && !errors.Is(o.Err, chaterr.ErrUpgradeNeeded) || i != 1 && (o.Err != nil || state.Err(o.Result) != nil) {
+						t.Errorf("command %d: %v, %v", i, o.Result, o.Err)
 					}
 				}
 				if len(outcomes) != len(batch) {

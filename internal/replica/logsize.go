@@ -1,13 +1,14 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/hashicorp/raft"
-	"go.uber.org/zap"
 
 	"example.com/chat/fsm"
 	"example.com/chat/internal/node"
+	"example.com/chat/internal/replication"
 	"example.com/chat/membership/cluster"
 )
 
@@ -15,45 +16,73 @@ const (
 	// defaultLogBytes is the default of Options.SnapshotBytes and
 	// Options.TrailingBytes.
 	defaultLogBytes = 64 << 20
-	// stateSizeDivisor applies to large states. At least the size of the state,
-	// divided by it, stays in the log behind a snapshot, because followers need
-	// longer to install a large state.
+
+	// Followers need longer to install a large state. So at least the size of
+	// the state, divided by stateSizeDivisor, stays in the log behind a
+	// snapshot.
 	stateSizeDivisor = 8
-	// oldSnapshotDivisor determines when a snapshot is too old for followers:
-	// when the log behind it has more than Options.SnapshotBytes, divided by
-	// it. A follower receives a state faster than it applies the entries that
-	// lead to it.
+
+	// A follower receives a state faster than it applies the entries that lead
+	// to this state. So a snapshot is too old for followers when the entries
+	// after it exceed Options.SnapshotBytes, divided by oldSnapshotDivisor.
 	oldSnapshotDivisor = 8
 )
 
-// limitLog limits the size of the log in bytes. It sets the number of entries
-// that raft keeps behind a snapshot, and requests a snapshot if necessary.
-// superviseLoop calls it regularly. lastRequest is the result of the previous
-// call: the last entry at the time of the last request.
-func (r *Replica) limitLog(run *raftRun, lastRequest uint64) uint64 {
-	c := run.ReloadableConfig()
-	newest, ok := r.options.FSM.Snapshots().Newest()
-	bytes := r.options.TrailingBytes
-	if ok {
+// logLimit limits the size of raft's log in bytes. Raft itself only counts
+// entries, and their size ranges from a few bytes to hundreds of KiB.
+type logLimit struct {
+	snapshots                    *fsm.Snapshots
+	snapshotBytes, trailingBytes uint64 // see Options
+	size                         replication.LogSize
+	refreshSlot                  chan struct{} // one slot; held by refreshSnapshot
+
+	// lastRequest was the last entry of the log when apply last asked for a
+	// snapshot.
+	lastRequest uint64
+}
+
+func newLogLimit(o Options) *logLimit {
+	return &logLimit{
+		snapshots:     o.FSM.Snapshots(),
+		snapshotBytes: cmp.Or(o.SnapshotBytes, defaultLogBytes),
+		trailingBytes: cmp.Or(o.TrailingBytes, defaultLogBytes),
+		refreshSlot:   make(chan struct{}, 1),
+	}
+}
+
+// apply sets the number of entries that raft keeps behind a snapshot, and
+// reports whether the log has grown enough for another snapshot. Only
+// superviseLoop calls it.
+func (l *logLimit) apply(run *raftRun) (snapshotDue bool, err error) {
+	bytes := l.trailingBytes
+	if newest, ok := l.snapshots.Newest(); ok {
 		size := uint64(newest.Size)
 		bytes = max(bytes, size/stateSizeDivisor)
 		if run.replication.CatchingUp() { // keep the log until another snapshot would be smaller
-			bytes += max(r.options.SnapshotBytes, size)
+			bytes += max(l.snapshotBytes, size)
 		}
-		lastRequest = max(lastRequest, newest.Index)
+		l.lastRequest = max(l.lastRequest, newest.Index)
 	}
-	if keep := min(r.logSize.TrailingLogs(bytes), r.raftConfig.TrailingLogs); keep != c.TrailingLogs {
+	c := run.ReloadableConfig()
+	if keep := min(l.size.TrailingLogs(bytes), run.config.TrailingLogs); keep != c.TrailingLogs {
 		c.TrailingLogs = keep
-		if err := run.ReloadConfig(c); err != nil {
-			r.log.Error("cannot limit the size of the log", zap.Error(err))
-		}
+		err = run.ReloadConfig(c)
 	}
-	if r.logSize.BytesAfter(lastRequest) < r.options.SnapshotBytes {
-		return lastRequest
+	if snapshotDue = l.size.BytesAfter(l.lastRequest) >= l.snapshotBytes; snapshotDue {
+		l.lastRequest = run.LastIndex()
 	}
-	// raft logs an error and tries again itself
-	r.spawn(func() { _ = r.awaitFuture(run, run.Snapshot()) })
-	return run.LastIndex()
+	return snapshotDue, err
+}
+
+// refreshSnapshot takes a new snapshot if the newest snapshot is too old for
+// followers. If that fails, raft logs the error and sends the old snapshot.
+func (l *logLimit) refreshSnapshot(run *raftRun) {
+	l.refreshSlot <- struct{}{}
+	defer func() { <-l.refreshSlot }()
+	newest, ok := l.snapshots.Newest()
+	if ok && l.size.BytesAfter(newest.Index) > l.snapshotBytes/oldSnapshotDivisor {
+		_ = run.await(run.Snapshot())
+	}
 }
 
 // Findings returns the problems that a leader has with the time of the cluster,
@@ -67,14 +96,16 @@ func (r *Replica) Findings() []cluster.Finding {
 	for _, server := range run.replication.RepeatedSnapshots() {
 		id := node.IDOfServer(string(server))
 		findings = append(findings, node.Warning(cluster.CatchUpRepeats, id,
-			fmt.Sprintf("%s needs another snapshot: the leader could not keep all log entries that were written while the node received the last one", id),
+			fmt.Sprintf("%s needs another snapshot: the leader could not keep all log entries "+
+				"that were written while the node received the last one", id),
 			"give the node a faster network link or disk, or lower the rate of messages until it has caught up"))
 	}
 	return findings
 }
 
-// recentSnapshots is the snapshot store for raft. raft sends the newest
-// snapshot to followers, and refresh replaces it before if it is too old.
+// recentSnapshots is the snapshot store for raft. Raft sends the newest
+// snapshot to followers, and refresh first replaces that snapshot if it is too
+// old.
 type recentSnapshots struct {
 	*fsm.Snapshots
 	refresh func()
@@ -85,18 +116,4 @@ type recentSnapshots struct {
 func (s recentSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	s.refresh()
 	return s.Snapshots.List()
-}
-
-// refreshSnapshot takes a new snapshot if the newest one is too old for
-// followers. If that fails, raft logs the error and sends the old one.
-func (r *Replica) refreshSnapshot(run *raftRun) {
-	if r.raft.Load() != run { // raft is starting
-		return
-	}
-	r.refreshSlot <- struct{}{}
-	defer func() { <-r.refreshSlot }()
-	newest, ok := r.options.FSM.Snapshots().Newest()
-	if ok && r.logSize.BytesAfter(newest.Index) > r.options.SnapshotBytes/oldSnapshotDivisor {
-		_ = r.awaitFuture(run, run.Snapshot())
-	}
 }

@@ -77,7 +77,7 @@ func TestReplica_LogBytesAfterRestart(t *testing.T) {
 		startLoad(s, 0).sendLarge(m, 10)
 		m.stop()
 		m.start()
-		if n := m.node().replica.logSize.BytesAfter(0); n < 10*testMessageBytes {
+		if n := m.node().replica.logLimit.size.BytesAfter(0); n < 10*testMessageBytes {
 			t.Errorf("the log counts as %d bytes", n)
 		}
 	})

@@ -24,6 +24,7 @@ import (
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/datadir"
 	"example.com/chat/internal/files"
+	"example.com/chat/internal/maintenance"
 	"example.com/chat/internal/node"
 	"example.com/chat/internal/peer"
 	"example.com/chat/internal/raftlog"
@@ -55,6 +56,7 @@ type runningNode struct {
 	server    *grpc.Server
 	transport atomic.Pointer[lossyTransport]
 	replica   *Replica
+	services  *maintenance.Services
 }
 
 // simDisk is a log in memory that outlives the node. Its writes can be slow or
@@ -279,13 +281,17 @@ func (m *machine) tryStart() error {
 		NodeID: m.id, ServerID: m.id, // no machine gets another data directory
 		Dir: n.dir, FSM: n.fsm, Peers: &faultyPeers{Calls: n.calls, sim: m.sim, answers: map[string]termAnswer{}}, Logger: zap.NewNop(), Transport: transport,
 		Heartbeat: heartbeat, maxPending: 1000, maxPendingBytes: 1 << 20,
-		DiskTimeout: 2 * time.Second, SnapshotEntries: 20, TrailingEntries: 1, ComparisonInterval: m.sim.compareEvery, newStorage: m.newStorage,
+		DiskTimeout: 2 * time.Second, SnapshotEntries: 20, TrailingEntries: 1, newStorage: m.newStorage,
 		OnFailure: func() { _ = n.fsm.Close() },
 	}
 	if m.sim.configure != nil {
 		m.sim.configure(&o)
 	}
 	n.replica = New(o)
+	n.services = maintenance.New(maintenance.Options{
+		Replica: n.replica, Peers: n.calls, Dir: n.dir, FSM: n.fsm, Logger: zap.NewNop(),
+		ServerID: m.id, ComparisonInterval: m.sim.compareEvery,
+	})
 	n.server = grpc.NewServer(m.sim.serverOptions...)
 	n.tunnels.Register(n.server)
 	lis, server := m.sim.net.Listen(m.addr), n.server
@@ -299,6 +305,8 @@ func (m *machine) tryStart() error {
 	}
 	if m.startErr != nil {
 		m.crash()
+	} else {
+		n.services.Start()
 	}
 	return nil
 }
@@ -459,6 +467,7 @@ func (m *machine) shutdown(before func()) {
 	for _, o := range m.sim.machines {
 		m.sim.net.Reset(m.addr, o.addr)
 	}
+	n.services.Close()
 	_ = n.replica.Close() // fails only after a disk fault
 	before()
 	if err := errors.Join(n.calls.Stop(), n.tunnels.Close()); err != nil {

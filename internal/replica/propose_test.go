@@ -14,148 +14,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/admission"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/dev/heavy"
 )
-
-// newProposal returns a proposal of an account, whose command has the given
-// number of bytes. It appends the error of its outcome to errs.
-func newProposal(account uint64, size int, errs *[]error) *proposal {
-	c := &state.Command{Account: account}
-	c.Payload = make([]byte, max(0, size-proto.Size(c)-3))
-	return &proposal{command: c, done: func(o outcome) { *errs = append(*errs, o.err) }}
-}
-
-// TestQueue_Limits checks that a full queue refuses the newest proposals of the
-// account with the largest share.
-func TestQueue_Limits(t *testing.T) {
-	var attacker, user []error
-	refused := func() [2]int {
-		for _, err := range slices.Concat(attacker, user) {
-			if !errors.Is(err, chaterr.ErrOverloaded) {
-				t.Errorf("got %v", err)
-			}
-		}
-		return [2]int{len(attacker), len(user)}
-	}
-	q := newProposalQueue(5, 5000)
-	first := newProposal(1, 10, &attacker)
-	q.push(first)
-	for range 6 {
-		q.push(newProposal(1, 10, &attacker))
-	}
-	if got := refused(); got != [2]int{2, 0} || q.senders[sender{account: 1}].waiting[0] != first {
-		t.Errorf("refused %v", got)
-	}
-	q.push(newProposal(2, 10, &user), newProposal(2, 10, &user))
-	if got := refused(); got != [2]int{4, 0} {
-		t.Errorf("the user needs two places: refused %v", got)
-	}
-	q.push(newProposal(2, 10, &user))
-	if got := refused(); got != [2]int{4, 1} {
-		t.Errorf("both have the same share: refused %v", got)
-	}
-	q.push(newProposal(2, 5001, &user))
-	if got := refused(); got != [2]int{4, 2} {
-		t.Errorf("one command is larger than the queue: refused %v", got)
-	}
-	q.push(newProposal(3, 4900, &user))
-	if got := refused(); got != [2]int{4, 3} {
-		t.Errorf("too many bytes: refused %v", got)
-	}
-	if batch := q.nextBatch(); len(batch) != 5 || batch[0] != first || q.pendingCount != 5 {
-		t.Errorf("took %d of %d pending", len(batch), q.pendingCount)
-	}
-	attacker, user = nil, nil
-	q.push(newProposal(1, 10, &attacker), newProposal(2, 10, &user))
-	q.close()
-	q.push(newProposal(1, 10, &attacker))
-	for _, err := range slices.Concat(attacker, user) {
-		if !errors.Is(err, chaterr.ErrClosed) {
-			t.Errorf("after close: got %v", err)
-		}
-	}
-	if len(attacker) != 2 || len(user) != 1 || q.pendingCount != 5 || q.waiting != (load{}) || q.ready != (load{}) || len(q.senders)+len(q.shares) != 0 || q.first != nil {
-		t.Errorf("after close: %d and %d outcomes, %d pending, %v waiting", len(attacker), len(user), q.pendingCount, q.waiting)
-	}
-}
-
-// TestQueue_Turns checks that log entries contain the same number of bytes of
-// each account, in the order of each account.
-func TestQueue_Turns(t *testing.T) {
-	var errs []error
-	q := newProposalQueue(10000, 200<<20)
-	size := map[uint64]int{1: 20, 2: 1000, 3: 60_000}
-	number := map[*proposal]int{}
-	for account, bytes := range size {
-		for i := range 2000 {
-			p := newProposal(account, bytes, &errs)
-			number[p] = i
-			q.push(p)
-		}
-	}
-	late := newProposal(4, 1000, &errs)
-	q.push(late)
-	sum, next := map[uint64]int{}, map[uint64]int{}
-	for i := range 5 {
-		batch := q.nextBatch()
-		if i == 0 && !slices.Contains(batch, late) {
-			t.Error("the only command of an account is not in the first entry")
-		}
-		for _, p := range batch {
-			account := p.command.Account
-			if p != late && number[p] != next[account] {
-				t.Fatalf("account %d: got command %d, want %d", account, number[p], next[account])
-			}
-			next[account]++
-			sum[account] += p.cost()
-		}
-		q.finishBatch(batch, func(int) outcome { return outcome{} })
-	}
-	if largest, smallest := max(sum[1], sum[2], sum[3]), min(sum[1], sum[2], sum[3]); largest-smallest > 60_000+2*turnCredit {
-		t.Errorf("entries contain %d bytes of the accounts", sum)
-	}
-}
-
-// TestQueue_Take checks when nextBatch returns commands: if none is in flight,
-// if as many wait as are in flight, or if they fill an entry.
-func TestQueue_Take(t *testing.T) {
-	q := newProposalQueue(4*maxBatch, 4*maxBatch)
-	inFlight := map[int][]*proposal{}
-	for i, step := range []struct {
-		// number of new proposals, step whose batch is finished before, size of
-		// the next batch
-		push, finish, want int
-	}{
-		{push: 1, want: 1},
-		{push: 1, want: 1},
-		{push: 1},            // two are in flight
-		{push: 1, want: 2},   // two wait, and two are in flight
-		{push: 3},            // four are in flight
-		{finish: 1, want: 3}, // three are in flight
-		{push: maxBatch - 1, want: maxBatch - 1},
-		{push: maxBatch - 1},
-		{push: 2, want: maxBatch}, // full
-		{finish: 7},
-		{finish: 9},
-		{finish: 2},
-		{finish: 4},
-		{finish: 6, want: 1}, // none is in flight
-	} {
-		if step.finish > 0 {
-			q.finishBatch(inFlight[step.finish-1], func(int) outcome { return outcome{} })
-		}
-		for range step.push {
-			q.push(&proposal{command: &state.Command{}, done: func(outcome) {}})
-		}
-		if inFlight[i] = q.nextBatch(); len(inFlight[i]) != step.want {
-			t.Errorf("step %d: took %d, want %d", i, len(inFlight[i]), step.want)
-		}
-	}
-}
 
 // TestReplica_Joins checks that commands that arrive while the leader writes an
 // entry are joined into the next entry, or into as many as they fill, and are
@@ -168,9 +31,9 @@ func TestReplica_Joins(t *testing.T) {
 	}{
 		{1, 1, 3 * writeTime / 2},
 		{40, 2, 5 * writeTime / 2}, // raft writes the second entry after the first
-		{maxBatch, 2, 5 * writeTime / 2},
+		{admission.MaxBatch, 2, 5 * writeTime / 2},
 		// raft writes the entries that have arrived meanwhile together
-		{3*maxBatch + 10, 5, 5 * writeTime},
+		{3*admission.MaxBatch + 10, 5, 5 * writeTime},
 	} {
 		t.Run(fmt.Sprint(tt.commands), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -282,11 +145,11 @@ func TestReplica_Submit(t *testing.T) {
 					commands = append(commands, l.newMessage(newOperationID(r), fmt.Sprint(i)))
 				}
 				var mu sync.Mutex
-				outcomes, times := make([]outcome, len(commands)), make([]int, len(commands))
+				outcomes, times := make([]admission.Outcome, len(commands)), make([]int, len(commands))
 				m.node().replica.Submit(context.Background(), commands, func(i int, r *state.Result, err error) {
 					mu.Lock()
 					defer mu.Unlock()
-					outcomes[i] = outcome{result: r, err: err}
+					outcomes[i] = admission.Outcome{Result: r, Err: err}
 					times[i]++
 				})
 				if tt.fault != nil {
@@ -301,20 +164,20 @@ func TestReplica_Submit(t *testing.T) {
 					if times[i] != 1 {
 						t.Fatalf("command %d has %d outcomes", i, times[i])
 					}
-					if i >= n != errors.Is(o.err, chaterr.ErrOverloaded) {
-						t.Errorf("command %d of %d, with room for %d: %v", i, len(commands), n, o.err)
+					if i >= n != errors.Is(o.Err, chaterr.ErrOverloaded) {
+						t.Errorf("command %d of %d, with room for %d: %v", i, len(commands), n, o.Err)
 					}
-					if o.err != nil {
+					if o.Err != nil {
 						if i < n && tt.fault == nil {
-							t.Errorf("command %d: %v", i, o.err)
+							t.Errorf("command %d: %v", i, o.Err)
 						}
 						continue
 					}
-					if o.result.Seq <= last && tt.fault == nil && tt.leader {
-						t.Errorf("command %d has the number %d, after %d", i, o.result.Seq, last)
+					if o.Result.Seq <= last && tt.fault == nil && tt.leader {
+						t.Errorf("command %d has the number %d, after %d", i, o.Result.Seq, last)
 					}
-					last = o.result.Seq
-					l.acknowledgedSeqs[fmt.Sprint(i)] = o.result.Seq
+					last = o.Result.Seq
+					l.acknowledgedSeqs[fmt.Sprint(i)] = o.Result.Seq
 				}
 				s.net.HealAll()
 				for _, m := range s.machines {
@@ -423,10 +286,31 @@ func TestPropose_ClosedBeforeClockCheck(t *testing.T) {
 		r.clock = newClock(r, r.options)
 		var got error
 		command := l.newMessage(newOperationID(rand.New(rand.NewPCG(1, 2))), "x")
-		r.proposals.push(&proposal{command: command, done: func(o outcome) { got = o.err }})
-		r.proposeBatch(r.proposals.nextBatch())()
+		r.proposals.Push(&admission.Proposal{Command: command, Done: func(o admission.Outcome) { got = o.Err }})
+		r.proposeBatch(r.proposals.NextBatch())()
 		if !errors.Is(got, chaterr.ErrClosed) {
 			t.Errorf("got %v, want ErrClosed", got)
+		}
+	})
+}
+
+// TestPropose_DeletedReply: the deletion of a reply counts the bytes of the
+// root, which all members receive again.
+func TestPropose_DeletedReply(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, l := newRetentionSim(t)
+		l.propose(l.sim.rng, nil, &state.SendMessage{Target: state.ToRoom(l.room), Text: strings.Repeat("x", 16_000)})
+		thread := l.propose(l.sim.rng, nil, &state.SendMessage{Target: state.ToRoom(l.room), ThreadRoot: 1, Text: "x"}).Room
+		deletion := &state.DeleteMessages{Room: thread, Seqs: []uint64{1}}
+		c, _ := state.NewCommand(l.actor, nil, deletion)
+		limiter := admission.NewLimiter(admission.Rates{MessagesPerSecond: 50}, nil)
+		p, n := &admission.Proposal{Command: c}, 0
+		limiter.CountExtraBytes([]*admission.Proposal{p}, []*state.Result{l.propose(l.sim.rng, nil, deletion)})
+		for limiter.Admit(p) == nil {
+			n++
+		}
+		if n != 998 {
+			t.Errorf("%d further deletions are admitted, want 998", n)
 		}
 	})
 }

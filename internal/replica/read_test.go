@@ -107,7 +107,7 @@ func startRealNode(b *testing.B, path string, c node.Cluster, self node.Info, li
 func BenchmarkLinearizable(b *testing.B) {
 	_, leader := startRealNodes(b, 3)
 	barrier := sharedCall{spawn: leader.spawn, run: func() (uint64, error) {
-		err := leader.awaitFuture(leader.raft.Load(), leader.raft.Load().Barrier(0))
+		err := leader.raft.Load().await(leader.raft.Load().Barrier(0))
 		return leader.Applied(), err
 	}}
 	methods := map[string]func(context.Context) error{

@@ -43,23 +43,11 @@ func (r *Replica) confirmReadIndex() (uint64, error) {
 		// without a majority
 		select {
 		case <-time.After(r.options.Heartbeat / 10):
-		case <-r.failed:
-			return 0, r.failure
+		case <-r.failure.done:
+			return 0, r.failure.err
 		case <-ctx.Done():
 			return 0, fmt.Errorf("%w: no answer from a majority: %w", chaterr.ErrNoLeader, context.Cause(ctx))
 		}
-	}
-}
-
-// currentTerm returns raft's term. ok is false if raft is restarting, because
-// the next run may already have voted in a higher term.
-func (run *raftRun) currentTerm() (term uint64, ok bool) {
-	term = run.CurrentTerm()
-	select {
-	case <-run.replaced:
-		return 0, false
-	default:
-		return term, true
 	}
 }
 
@@ -70,7 +58,7 @@ func (r *Replica) commitInTerm(run *raftRun, term uint64) error {
 	if r.confirmedTerm.Load() == term {
 		return nil
 	}
-	if err := r.awaitFuture(run, run.Barrier(ProposeTimeout)); err != nil {
+	if err := run.await(run.Barrier(ProposeTimeout)); err != nil {
 		return fmt.Errorf("%w: %w", chaterr.ErrNoLeader, err)
 	}
 	if run.CurrentTerm() != term { // the barrier may belong to another term

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
+	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/node"
 	"example.com/chat/internal/raftlog"
@@ -18,6 +19,24 @@ import (
 // maxRepairPause is the longest pause between two attempts to get the state of
 // another node.
 const maxRepairPause = 30 * time.Second
+
+// Comparison returns the result of the last comparison of this node's state
+// with the states of the other nodes. Package maintenance runs the comparisons.
+func (r *Replica) Comparison() state.Comparison { return r.options.FSM.Comparison() }
+
+// Mark returns the hash that this node's state had at the mark in the entry
+// with this index. It waits until this node has applied the entry. It fails if
+// the state has a later mark.
+func (r *Replica) Mark(ctx context.Context, index uint64) (hash uint64, err error) {
+	if err := r.WaitApplied(ctx, index); err != nil {
+		return 0, err
+	}
+	c := r.Comparison()
+	if c.Mark != index {
+		return 0, fmt.Errorf("%w: the last mark is in entry %d", chaterr.ErrInvalid, c.Mark)
+	}
+	return c.MarkHash, nil
+}
 
 // HandleFSMFault is called when the state machine has stopped because of an
 // error. If the state has diverged, the replica replaces it with the state of
@@ -47,7 +66,7 @@ func (r *Replica) replaceState() bool {
 	defer cancel()
 	go func() { // ends with replaceState
 		select {
-		case <-r.failed:
+		case <-r.failure.done:
 			cancel()
 		case <-ctx.Done():
 		}

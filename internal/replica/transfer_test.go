@@ -74,7 +74,7 @@ func leaveBehind(s *simulation, l *clientLoad, bytes int, snapshot bool) (leader
 	if snapshot {
 		r := leader.node().replica
 		run := r.raft.Load()
-		if err := r.awaitFuture(run, run.Snapshot()); err != nil {
+		if err := run.await(run.Snapshot()); err != nil {
 			s.t.Fatal(err)
 		}
 		newest, _ := leader.node().fsm.Snapshots().Newest()

@@ -5,7 +5,9 @@ package archtest
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +24,7 @@ var sharedImports = []string{"internal/chaterr", "membership/cluster"}
 var allowedImports = map[string][]string{
 	// The library, from the top layer down.
 	"": {
-		"rpc", "internal/peer", "membership", "internal/replica", "internal/datadir", "internal/fanout", "internal/signals", "internal/sink",
+		"rpc", "internal/peer", "membership", "internal/replica", "internal/admission", "internal/maintenance", "internal/datadir", "internal/fanout", "internal/signals", "internal/sink",
 		"internal/zaplog", "internal/node", "internal/guard", "internal/metrics", "internal/operator", "fsm", "fsm/state", "rpc/client",
 		"internal/testenv", // for rpc/chattest
 		"rpc/chatpb",       // for the status of a node
@@ -37,7 +39,9 @@ var allowedImports = map[string][]string{
 	"internal/peer/peerpb": {},
 	"membership":           {"internal/clock", "internal/node"},
 	"membership/cluster":   {},
-	"internal/replica":     {"internal/clock", "internal/limit", "internal/datadir", "internal/replication", "fsm", "fsm/state", "internal/raftlog", "internal/node", "internal/zaplog"},
+	"internal/replica":     {"internal/admission", "internal/clock", "internal/limit", "internal/datadir", "internal/replication", "fsm", "fsm/state", "internal/raftlog", "internal/node", "internal/zaplog"},
+	"internal/maintenance": {"fsm", "fsm/state", "internal/datadir", "internal/node"},
+	"internal/admission":   {"fsm/state", "internal/limit"},
 	"internal/clock":       {"internal/node"},
 	"internal/replication": {},
 	"internal/datadir":     {"fsm", "internal/raftlog", "internal/files", "internal/memdisk", "internal/node"},
@@ -203,6 +207,25 @@ func TestRootPackage_Files(t *testing.T) {
 	got, want := strings.TrimSpace(goList(t, "-f", files, module)), "chat.go options.go options_test.go example_test.go"
 	if got != want {
 		t.Errorf("the root package has the files %s, want %s", got, want)
+	}
+}
+
+// TestReplica_Methods expects that Replica only runs raft, proposes and reads.
+// Periodic work belongs to package maintenance, and other jobs need a type of
+// their own.
+func TestReplica_Methods(t *testing.T) {
+	const maxMethods = 90
+	files := goList(t, "-f", `{{range .GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}`, module+"/internal/replica")
+	method, methods := regexp.MustCompile(`(?m)^func \((\w+ )?\*?Replica\) `), 0
+	for name := range strings.Lines(strings.TrimSpace(files)) {
+		source, err := os.ReadFile(strings.TrimSpace(name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		methods += len(method.FindAll(source, -1))
+	}
+	if methods == 0 || methods > maxMethods {
+		t.Errorf("Replica has %d methods, want 1 to %d", methods, maxMethods)
 	}
 }
 

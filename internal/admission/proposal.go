@@ -1,0 +1,85 @@
+// Package admission decides which commands enter the raft log, and in which
+// order.
+//
+// All accounts share one log, so one account that sends without a pause could
+// delay or crowd out all others. On each node, a [Queue] therefore lets the
+// accounts take turns and joins their commands into batches, one for each log
+// entry. On the leader, a [Limiter] then refuses the commands of accounts that
+// exceed their rates. DESIGN.md gives the reasons for the rules.
+package admission
+
+import (
+	"time"
+
+	"example.com/chat/fsm/state"
+)
+
+// A batch becomes one log entry. Raft reads up to 128 entries at once for a
+// follower, so these limits also bound the memory of the leader.
+const (
+	// MaxBatch limits the sum of [state.Cost] over the commands of a batch.
+	// Most commands cost 1.
+	MaxBatch = 512
+
+	// maxBatchBytes limits the size of the commands of a batch. A larger
+	// command gets a batch of its own.
+	maxBatchBytes = 256 << 10
+)
+
+// Proposal is a command that has no result yet.
+type Proposal struct {
+	Command *state.Command
+
+	// Forwarded is true if another node has sent the command. Such a command is
+	// not forwarded again.
+	Forwarded bool
+
+	// Exempt is true if the rates of accounts do not apply to the command.
+	Exempt bool
+
+	// Done is called once with the outcome. It must not block.
+	Done func(Outcome)
+
+	// Queue.Push sets the fields below.
+	size      int // of the encoded command, in bytes
+	extraWork int // state.Cost minus 1
+	start     time.Time
+}
+
+// Outcome is the result of a proposal, or the reason why there is none.
+type Outcome struct {
+	Result *state.Result
+	Index  uint64 // of the log entry with the command
+	Err    error
+}
+
+// cost returns the share of a log entry that a proposal uses, in bytes. Each
+// command counts as more than its size, because MaxBatch small commands also
+// fill an entry.
+func (p *Proposal) cost() int { return p.size + (1+p.extraWork)*(maxBatchBytes/MaxBatch) }
+
+// SplitBatch divides the batch of a follower into calls to the leader.
+//
+// The leader answers a call only when all its commands are done, and it serves
+// the accounts in turns. A busy account would thus hold back everyone else in
+// the same call. So each account that uses more than an eighth of a log entry
+// has its own part in large, and all other accounts share small. forwarded has
+// the proposals that another node has already forwarded.
+func SplitBatch(batch []*Proposal) (forwarded, small []*Proposal, large map[uint64][]*Proposal) {
+	costs := map[uint64]int{}
+	for _, p := range batch {
+		costs[p.Command.Account] += p.cost()
+	}
+	large = map[uint64][]*Proposal{}
+	for _, p := range batch {
+		switch account := p.Command.Account; {
+		case p.Forwarded:
+			forwarded = append(forwarded, p)
+		case costs[account] > maxBatchBytes/8:
+			large[account] = append(large[account], p)
+		default:
+			small = append(small, p)
+		}
+	}
+	return forwarded, small, large
+}

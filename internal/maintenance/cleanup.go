@@ -1,0 +1,214 @@
+package maintenance
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/fsm/state"
+)
+
+const (
+	// cleanupInterval is the time between two searches for data that must be
+	// removed.
+	cleanupInterval = time.Minute
+
+	// cleanupTurn is the time that one pass may spend on deleted rooms, and
+	// again on erased accounts. Without a limit, an account with millions of
+	// threads would delay the expiry of all messages.
+	cleanupTurn = cleanupInterval / 2
+
+	// pageSize is the number of rooms, threads or messages that one read of the
+	// state examines.
+	pageSize = 1000
+)
+
+// cleanupReplica has the methods of replica.Replica that [Cleanup] uses.
+type cleanupReplica interface {
+	Leading() bool
+	Err() error
+	Linearizable(context.Context) error
+	View() (*state.View, error)
+	ExpiryTime(context.Context) (time.Time, error)
+	ProposeInternal(context.Context, proto.Message) (*state.Result, error)
+}
+
+// Cleanup removes expired messages, reports and guests, and the data of deleted
+// rooms and of erased accounts.
+//
+// One command that removes millions of records would delay all other commands.
+// The leader therefore finds the data in its own state, and removes it with
+// many small commands.
+type Cleanup struct {
+	replica cleanupReplica
+	log     *zap.Logger
+}
+
+// Run makes a pass every minute while this node leads, until ctx ends.
+func (c *Cleanup) Run(ctx context.Context) {
+	ticker := time.NewTicker(cleanupInterval)
+	defer ticker.Stop()
+	progress := cleanupProgress{erased: erasedRooms{}}
+	for nextTick(ctx, ticker) {
+		if !c.replica.Leading() || c.replica.Err() != nil {
+			continue
+		}
+		if err := c.runPass(ctx, &progress); err != nil && ctx.Err() == nil {
+			c.log.Info("cannot remove obsolete data; trying again in a minute", zap.Error(err))
+		}
+	}
+}
+
+// cleanupProgress is what one pass tells the next pass.
+type cleanupProgress struct {
+	erased       erasedRooms
+	lastFullTrim time.Time // when the last complete trimAllRooms began
+}
+
+// erasedRooms has the number of finished rooms for each account whose erasure
+// has begun. The list of an account's rooms does not change until all of these
+// rooms are finished.
+type erasedRooms map[uint64]int
+
+func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error {
+	// A new leader may not have applied the last change of a retention yet.
+	if err := c.replica.Linearizable(ctx); err != nil {
+		return err
+	}
+	if err := c.removeDeletedData(ctx, progress.erased); err != nil {
+		return err
+	}
+	if err := c.removeExpiredData(ctx); err != nil {
+		return err
+	}
+	settings, err := readState(c, (*state.View).Settings)
+	if err != nil {
+		return err
+	}
+	// The retention of the cluster concerns all rooms, so they are examined
+	// only 60 times within this retention. The tick nearest to the due time
+	// counts, because the work above takes a varying time.
+	now, retention := time.Now(), time.Duration(settings.GetRetentionMs())*time.Millisecond
+	if retention == 0 || now.Sub(progress.lastFullTrim) < retention/60-cleanupInterval/2 {
+		return nil
+	}
+	if err := c.trimAllRooms(ctx); err != nil {
+		return err
+	}
+	progress.lastFullTrim = now
+	return nil
+}
+
+// PrepareBackup removes the deleted rooms and erased accounts that
+// [Cleanup.Run] has not reached yet, so that a backup does not contain them. It
+// works on any node. A failure must not prevent the backup, so it is only
+// logged.
+func (c *Cleanup) PrepareBackup(ctx context.Context) {
+	var err error
+	for range 3 { // a command is refused if Run has just finished its room
+		if err = c.removeDeletedData(ctx, erasedRooms{}); err == nil || ctx.Err() != nil {
+			return
+		}
+	}
+	c.log.Warn("the backup may contain deleted rooms or erased accounts; write another one later", zap.Error(err))
+}
+
+// removeDeletedData removes the data of deleted rooms for one cleanupTurn, and
+// the data of erased accounts for another.
+func (c *Cleanup) removeDeletedData(ctx context.Context, erased erasedRooms) error {
+	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
+		rooms, err := readState(c, (*state.View).DeletedRooms)
+		if err != nil {
+			return err
+		}
+		if len(rooms) == 0 {
+			break
+		}
+		for _, room := range rooms {
+			if err := c.propose(ctx, &state.CleanRoom{Room: room}); err != nil {
+				return err
+			}
+		}
+	}
+	accounts, err := readState(c, (*state.View).ErasedAccounts)
+	if err != nil {
+		return err
+	}
+	for _, account := range accounts {
+		end := time.Now().Add(max(cleanupTurn/time.Duration(len(accounts)), time.Second))
+		if err := c.eraseAccount(ctx, account, erased, end); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eraseAccount deletes the messages and reactions of a deleted account in all
+// rooms, and then its other data. After the time end, it leaves further rooms
+// to the next call.
+func (c *Cleanup) eraseAccount(ctx context.Context, account uint64, erased erasedRooms, end time.Time) error {
+	rooms, err := readState(c, func(v *state.View) ([]uint64, error) { return v.FormerRooms(account) })
+	if err != nil {
+		return err
+	}
+	for _, room := range rooms[min(erased[account], len(rooms)):] {
+		if err := c.eraseMessages(ctx, account, room); err != nil {
+			return err
+		}
+		if erased[account]++; time.Now().After(end) {
+			return nil
+		}
+	}
+	delete(erased, account)
+	for {
+		accounts, err := readState(c, (*state.View).ErasedAccounts)
+		if err != nil || !slices.Contains(accounts, account) {
+			return err
+		}
+		if err := c.propose(ctx, &state.CleanAccount{Account: account}); err != nil {
+			return err
+		}
+	}
+}
+
+// eraseMessages deletes the messages and reactions of an account in one room.
+func (c *Cleanup) eraseMessages(ctx context.Context, account, room uint64) error {
+	for next, more := uint64(0), true; more; more = next != 0 {
+		seqs, err := readState(c, func(v *state.View) (seqs []uint64, err error) {
+			if next == 0 {
+				seqs, next, err = v.OldMessagesOf(account, room)
+			} else {
+				seqs, next, err = v.MessagesOf(account, room, next, pageSize)
+			}
+			return seqs, err
+		})
+		if err != nil {
+			return err
+		}
+		for part := range slices.Chunk(seqs, state.MaxDelete) {
+			if err := c.propose(ctx, &state.EraseMessages{Account: account, Room: room, Seqs: part}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// propose executes a command whose result does not matter.
+func (c *Cleanup) propose(ctx context.Context, payload proto.Message) error {
+	_, err := c.replica.ProposeInternal(ctx, payload)
+	return err
+}
+
+// readState calls read with a new view of the state.
+func readState[T any](c *Cleanup, read func(*state.View) (T, error)) (result T, err error) {
+	v, err := c.replica.View()
+	if err != nil {
+		return result, err
+	}
+	defer func() { _ = v.Close() }() // only read
+	return read(v)
+}

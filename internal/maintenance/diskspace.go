@@ -1,0 +1,184 @@
+package maintenance
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm"
+	"example.com/chat/internal/datadir"
+)
+
+const (
+	// diskInterval is the time between two checks of the disk.
+	diskInterval = time.Second
+
+	// maxMinFreeDisk is the largest default of Options.MinFreeDisk.
+	maxMinFreeDisk = 4 << 30
+
+	// leastMinFreeDisk is the smallest default, unless it is more than half of
+	// the disk. The log and the state each write up to 18 MiB at once, and a
+	// node needs 16 MiB to start.
+	leastMinFreeDisk = 64 << 20
+
+	// reclaimInterval is the time between two snapshots that free disk space.
+	reclaimInterval = time.Minute
+
+	// reclaimSnapshots is the number of snapshots that free the space of
+	// removed messages. The flush for the first snapshot lets Pebble delete
+	// tables, but that snapshot may still link those tables.
+	reclaimSnapshots = 2
+
+	// reclaimSpace is the disk space in bytes for a flush of the state and a
+	// flush of the log.
+	reclaimSpace = 32 << 20
+)
+
+// diskReplica has the methods of replica.Replica that [Disk] uses.
+type diskReplica interface {
+	Err() error
+	Done() <-chan struct{}
+	Fail(error)
+	Snapshot() error
+}
+
+// Disk watches the disk of a node. It notices when little space is free, and
+// then frees the space of removed messages. It also replaces files that another
+// program has deleted, and makes the node fail if the whole data directory is
+// gone.
+type Disk struct {
+	replica diskReplica
+	dir     *datadir.Dir
+	fsm     *fsm.FSM
+	log     *zap.Logger
+	minFree int64 // see Options.MinFreeDisk
+
+	low atomic.Bool
+}
+
+// Low reports whether the node had little free disk space at the last check. It
+// does not block.
+func (d *Disk) Low() bool { return d.low.Load() }
+
+// Run checks the disk every second until ctx ends. It does not wait for a disk
+// operation that hangs.
+func (d *Disk) Run(ctx context.Context) {
+	var reclaim sync.WaitGroup
+	defer reclaim.Wait()
+	reclaim.Go(func() { d.reclaimLoop(ctx) })
+
+	ticker := time.NewTicker(diskInterval)
+	defer ticker.Stop()
+	deletedPath := ""
+	check := func() {
+		if err := d.dir.CheckPresent(); err != nil && ctx.Err() == nil {
+			d.replica.Fail(err)
+		}
+		free, total := d.dir.Space()
+		d.low.Store(isLow(free, total, d.minFree, d.Low()))
+		if d.dir.OnDisk() && ctx.Err() == nil && !d.hasFailed() {
+			deletedPath = d.replaceDeletedFiles(ctx, deletedPath)
+		}
+	}
+	for awaitDisk(ctx, check) && nextTick(ctx, ticker) {
+	}
+}
+
+func (d *Disk) hasFailed() bool {
+	select {
+	case <-d.replica.Done():
+		return true
+	default:
+		return false
+	}
+}
+
+// reclaimLoop frees the space of removed messages while the disk is low. New
+// messages would cause the necessary flushes and snapshots, but a cluster with
+// low disks refuses new messages. The log keeps its length, because a follower
+// needs more space to receive a snapshot than to receive entries.
+func (d *Disk) reclaimLoop(ctx context.Context) {
+	ticker := time.NewTicker(reclaimInterval)
+	defer ticker.Stop()
+	// Messages may have been removed before the start.
+	removals, due := uint64(0), reclaimSnapshots
+	for nextTick(ctx, ticker) {
+		if !d.Low() || d.replica.Err() != nil {
+			continue
+		}
+		if n := d.fsm.Removals(); n != removals {
+			removals, due = n, reclaimSnapshots
+		}
+		if due == 0 {
+			continue
+		}
+		var err error
+		if !awaitDisk(ctx, func() { err = d.replaceSnapshots(ctx) }) {
+			return
+		}
+		if err != nil {
+			d.log.Warn("cannot free the space of removed messages; add disk space", zap.Error(err))
+			continue
+		}
+		due--
+	}
+}
+
+// replaceSnapshots compacts the state and takes a snapshot if the disk has
+// space for that, and removes all older snapshots.
+func (d *Disk) replaceSnapshots(ctx context.Context) error {
+	snapshots := d.fsm.Snapshots()
+	if err := snapshots.RemoveOld(); err != nil {
+		return err
+	}
+	free, _ := d.dir.Space()
+	ctx, cancel := context.WithTimeout(ctx, reclaimInterval)
+	defer cancel()
+	compacted, err := d.fsm.Compact(ctx, free-min(free, reclaimSpace))
+	if err != nil {
+		return err
+	}
+	if need := reclaimSpace + d.fsm.CompactionSpace(); !compacted && free < need {
+		return fmt.Errorf("a snapshot needs up to %d MiB, and %d MiB are free", need>>20, free>>20)
+	}
+	if err := d.replica.Snapshot(); err != nil {
+		return err
+	}
+	return snapshots.RemoveOld()
+}
+
+// awaitDisk runs a function that may hang in a disk operation. It returns false
+// if ctx ends first. The function then continues on its own goroutine.
+func awaitDisk(ctx context.Context, f func()) bool {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		f()
+	}()
+	select {
+	case <-done:
+		return ctx.Err() == nil
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// isLow reports whether the free space is less than minFree. A disk that was
+// low needs an eighth more, so that the cluster does not change between
+// refusing and accepting messages every second.
+func isLow(free, total uint64, minFree int64, wasLow bool) bool {
+	if total == 0 || minFree < 0 {
+		return false
+	}
+	if minFree == 0 {
+		minFree = int64(min(max(total/10, min(leastMinFreeDisk, total/2)), maxMinFreeDisk))
+	}
+	if wasLow {
+		minFree += minFree / 8
+	}
+	return free < uint64(minFree)
+}

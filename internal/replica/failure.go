@@ -1,0 +1,84 @@
+package replica
+
+import (
+	"cmp"
+	"fmt"
+	"sync"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/internal/chaterr"
+)
+
+// failure is the permanent failure of a node, which happens at most once.
+type failure struct {
+	done chan struct{} // closed by the first call of set
+	once sync.Once
+	err  error // valid after done is closed
+}
+
+// set records the error of the failure. It returns false, and has no effect, if
+// the node has failed before.
+func (f *failure) set(err error) (first bool) {
+	f.once.Do(func() {
+		f.err, first = err, true
+		close(f.done)
+	})
+	return first
+}
+
+func (f *failure) happened() bool {
+	select {
+	case <-f.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// Fail stops the replica permanently. The process continues. Only the error of
+// the first call is kept. Fail does not wait until raft has shut down.
+//
+// The transport is closed first. Raft sends heartbeats on separate goroutines,
+// so a leader whose disk hangs would otherwise remain the leader, even during
+// its shutdown (hashicorp/raft#503).
+func (r *Replica) Fail(err error) {
+	if r.failure.set(fmt.Errorf("%w: %w", chaterr.ErrFault, err)) {
+		// zap.Error would add the stack traces in Pebble's errors
+		r.log.Error("node failed", zap.String("error", err.Error()))
+		r.spawn(func() {
+			_ = r.stopRaft() // the node already has an error
+			r.options.OnFailure()
+		})
+	}
+}
+
+// Done returns a channel that is closed when the replica has failed.
+func (r *Replica) Done() <-chan struct{} { return r.failure.done }
+
+// Err returns why this node does not serve requests, or nil. The error wraps
+// chaterr.ErrFault. If it also wraps chaterr.ErrDiverged, and Done is open, the
+// state is being replaced, and the node will serve again afterwards.
+func (r *Replica) Err() error {
+	if r.failure.happened() {
+		return r.failure.err
+	}
+	if err := cmp.Or(r.diverged.Load(), r.refusal.Load()); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// SetRefusal makes the replica refuse all commands and linearizable reads, with
+// err wrapped in chaterr.ErrFault. nil ends the refusal. Raft continues, so
+// Done stays open.
+func (r *Replica) SetRefusal(err error) {
+	if err == nil {
+		r.refusal.Store(nil)
+		return
+	}
+	err = fmt.Errorf("%w: %w", chaterr.ErrFault, err)
+	if r.refusal.Swap(&err) == nil {
+		r.log.Error("node refuses all requests", zap.Error(err))
+	}
+}
