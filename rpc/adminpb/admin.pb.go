@@ -92,8 +92,8 @@ type ManagedReport struct {
 	MessageDeleted bool `protobuf:"varint,4,opt,name=message_deleted,json=messageDeleted,proto3" json:"message_deleted,omitempty"`
 	// Not set for an open report.
 	ResolveTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=resolve_time,json=resolveTime,proto3" json:"resolve_time,omitempty"`
-	// The operator who has resolved it. Empty for a caller without an account,
-	// and for a deleted one.
+	// The operator who has resolved the report. Empty if that caller had no
+	// account, or if the account was deleted.
 	Resolver      string `protobuf:"bytes,6,opt,name=resolver,proto3" json:"resolver,omitempty"`
 	Resolution    string `protobuf:"bytes,7,opt,name=resolution,proto3" json:"resolution,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -187,7 +187,7 @@ type Sink struct {
 	// The age of the oldest event that the sink has not processed. It can be a
 	// second too high.
 	Lag *durationpb.Duration `protobuf:"bytes,2,opt,name=lag,proto3" json:"lag,omitempty"`
-	// The age at which events are skipped.
+	// The age at which the sink skips events that it has not processed.
 	MaxLag        *durationpb.Duration `protobuf:"bytes,3,opt,name=max_lag,json=maxLag,proto3" json:"max_lag,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -674,7 +674,8 @@ func (x *CreateTokenRequest) GetLabel() string {
 
 type CreateTokenResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in chat.v1.LoginResponse. The cluster cannot return it again.
+	// As in chat.v1.LoginResponse. The cluster stores only a hash, and cannot
+	// return the token again.
 	Token         string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -821,7 +822,7 @@ type ListRoomsRequest struct {
 	Pattern   string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	PageSize  int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// List only the rooms in which this user has a role, also direct ones.
+	// List only the rooms in which this user has a role, including direct rooms.
 	User          string `protobuf:"bytes,4,opt,name=user,proto3" json:"user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -887,8 +888,8 @@ func (x *ListRoomsRequest) GetUser() string {
 
 type ListRoomsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of the fields that depend on a user, only role and peer are set, and only
-	// with a user.
+	// If the request names a user, role and peer are set for that user. The other
+	// fields that depend on a user are never set.
 	Rooms         []*chatpb.Room `protobuf:"bytes,1,rep,name=rooms,proto3" json:"rooms,omitempty"`
 	NextPageToken string         `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1261,7 +1262,7 @@ type DeleteMessagesRequest struct {
 	Seqs []uint64 `protobuf:"varint,3,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
 	// If the account of a sender is deleted, also erase it, as
 	// DeleteAccountRequest.erase would have done: in all rooms, and in reports.
-	// The message itself may be deleted already.
+	// The message that identifies the sender may already be deleted.
 	EraseDeletedSenders bool `protobuf:"varint,4,opt,name=erase_deleted_senders,json=eraseDeletedSenders,proto3" json:"erase_deleted_senders,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
@@ -1365,7 +1366,7 @@ type ListReportsRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	PageSize  int32                  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string                 `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// List the resolved reports instead of the open ones.
+	// List the resolved reports instead of the open reports.
 	Resolved      bool `protobuf:"varint,3,opt,name=resolved,proto3" json:"resolved,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1651,8 +1652,9 @@ func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
 	return nil
 }
 
-// UpdateSettingsRequest has the fields of chat.v1.Settings. Each duration is 0
-// or at least a minute.
+// UpdateSettingsRequest has new values for the fields of chat.v1.Settings. A
+// field that is not set does not change. Each duration is 0 or at least a
+// minute.
 type UpdateSettingsRequest struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	OperationId  string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -1786,7 +1788,8 @@ func (x *UpdateSettingsResponse) GetSettings() *chatpb.Settings {
 
 type ListAttachmentsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A page can have nine URIs more, because it has all those of a message.
+	// A page has all URIs of its last message, so it can have up to nine URIs
+	// more than this size.
 	PageSize      int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -47,56 +47,84 @@ const (
 //
 // Callers: users whose accounts are operators. Other users get NOT_ALLOWED
 // (PERMISSION_DENIED). The host program and programs with the credentials of
-// the nodes need no account. They create the first operator.
+// the nodes may call all methods without an account, so they can create the
+// first operator.
 //
-// Consistency: All methods see everything that was
-// acknowledged before, and therefore need a leader.
+// Consistency: A user who has lost the rights of an operator must not read
+// anything on a node that lags behind. So all methods see everything that was
+// acknowledged before, and need a leader for that.
 //
 // Privacy: No method returns messages, except for the copies in reports. But an
-// operator can read a room after SetRole, and can act as a user after
-// UpdateAccount. Neither is secret: the members see the new member, the
-// sessions of the user end, the sinks of the host program receive an event, and
-// the node writes each change to its audit log. Passwords and tokens that an
-// operator has created stay valid when the operator loses the rights; the audit
-// log names their accounts. ListAttachments returns the URIs of all rooms, so a
-// URI alone should not give access to a file.
+// operator can read a room after joining it with SetRole, and can act as a user
+// after setting a password with UpdateAccount. Neither stays secret: the
+// members see the new member, the sessions of the user end, the sinks of the
+// host program receive an event, and the node writes each change to its audit
+// log.
+//
+// Passwords and tokens that an operator has created stay valid after the
+// operator has lost the rights. The audit log names the accounts concerned.
+//
+// ListAttachments returns the URIs of the attachments in all rooms, so a URI
+// alone should not give access to a file.
 type AdminServiceClient interface {
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
 	// name.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
-	// CreateAccount creates the account of a person or a bot, also if the
+	// CreateAccount creates the account of a person or a bot, even if the
 	// registration is closed.
 	//
-	// Reasons: NAME_TAKEN (ALREADY_EXISTS). With a password: HOST_ACCOUNTS and
-	// TLS_REQUIRED as for chat.v1.AccountService.Register. Retry: safe; the
-	// password of the first attempt counts.
+	// Reasons:
+	//
+	//   - NAME_TAKEN (ALREADY_EXISTS).
+	//   - INVALID (INVALID_ARGUMENT) for a bot with a password.
+	//   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the host program
+	//     authenticates the users itself or has reserved the name.
+	//   - TLS_REQUIRED for a password, as for chat.v1.AccountService.Register.
+	//
+	// Retry: safe. If a retry has another password, the account keeps the
+	// password of the first attempt.
 	CreateAccount(ctx context.Context, in *CreateAccountRequest, opts ...grpc.CallOption) (*CreateAccountResponse, error)
 	// UpdateAccount changes the fields of an account that are set in the request.
-	// All its sessions end if it is disabled, or gets a password or another kind.
-	// A guest then loses its access for good, and still expires. A bot has no
-	// password: an account that becomes one loses its password.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if a guest
-	// would be an operator or become a person without a password, or if a bot or
-	// a guest would have a password; and those of CreateAccount for a password.
+	// All sessions of the account end if the account is disabled, or gets a
+	// password or another kind. A guest cannot log in again, so a guest whose
+	// session ends loses access for good, and its account still expires. An
+	// account that becomes a bot loses its password.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_USER (NOT_FOUND).
+	//   - INVALID (INVALID_ARGUMENT) if a guest would become an operator, if a
+	//     guest would become a person without a password, or if a bot or a guest
+	//     would have a password.
+	//   - HOST_ACCOUNTS and TLS_REQUIRED for a password, as for CreateAccount.
+	//
 	// Retry: as for CreateAccount.
 	UpdateAccount(ctx context.Context, in *UpdateAccountRequest, opts ...grpc.CallOption) (*UpdateAccountResponse, error)
-	// CreateToken creates a session for a bot. It does not expire, but it ends
-	// like other sessions: for example by UpdateAccountRequest.end_sessions, or
-	// when the bot has 32 newer ones.
+	// CreateToken creates a session for a bot. The session does not expire. It
+	// ends in the same ways as other sessions, for example through
+	// UpdateAccountRequest.end_sessions, or when the bot has 32 newer sessions.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if the
-	// account is not a bot, ACCOUNT_DISABLED (PERMISSION_DENIED), and those of
-	// CreateAccount for a password. Retry: possible, but each success creates a
-	// session.
+	// Reasons:
+	//
+	//   - NO_SUCH_USER (NOT_FOUND), ACCOUNT_DISABLED (PERMISSION_DENIED).
+	//   - INVALID (INVALID_ARGUMENT) if the account is not a bot.
+	//   - HOST_ACCOUNTS and TLS_REQUIRED, as for a password in CreateAccount.
+	//
+	// Retry: possible, but each success creates a session.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
 	// DeleteAccount deletes an account, like
 	// chat.v1.AccountService.DeleteAccount. A user of the host program gets a new
-	// account with the next call; disable the account to prevent that. A deleted
-	// account has no name. To erase it later, use
-	// DeleteMessagesRequest.erase_deleted_senders with one of its messages.
+	// account with the user's next call. To lock such a user out, disable the
+	// account instead.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND). Retry: safe.
+	// A deleted account has no name, so this method cannot erase it later. For
+	// that, use DeleteMessagesRequest.erase_deleted_senders with one of its
+	// messages.
+	//
+	// Reasons: NO_SUCH_USER (NOT_FOUND).
+	//
+	// Retry: safe.
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
 	// ListRooms lists all public and private rooms, or the rooms of one user,
 	// oldest first.
@@ -107,36 +135,49 @@ type AdminServiceClient interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
-	// SetRole adds, removes, bans, silences or promotes a user in a room, without
-	// an invitation. With a new owner, the former one becomes a moderator. In a
-	// room without an owner, the next new member who is not a guest becomes it,
-	// whatever role is requested, unless the room has a hidden history. A private
-	// room is deleted with its last member.
+	// SetRole adds, removes, bans, demotes or promotes a user in a room. Adding a
+	// user needs no invitation. If a user becomes the owner, the former owner
+	// becomes a moderator. A private room is deleted when its last member is
+	// removed.
 	//
-	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
-	// (FAILED_PRECONDITION), LIMIT (RESOURCE_EXHAUSTED) if the user is in 1,000
-	// rooms, INVALID (INVALID_ARGUMENT) if the owner would stay with a lower
-	// role: name another owner first. Retry: safe.
+	// If the room has no owner, a user who is added becomes the owner, whatever
+	// role is requested. This does not apply to a guest, or to a room with a
+	// hidden history.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+	//     (FAILED_PRECONDITION).
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the user is already a member of 1,000
+	//     public and private rooms.
+	//   - INVALID (INVALID_ARGUMENT) if the owner would remain a member with a
+	//     lower role. Name another owner first.
+	//
+	// Retry: safe.
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
 	// DeleteRoom deletes a room with its messages and threads.
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+	//
 	// Retry: safe.
 	DeleteRoom(ctx context.Context, in *DeleteRoomRequest, opts ...grpc.CallOption) (*DeleteRoomResponse, error)
 	// DeleteMessages deletes messages of any room or thread for everybody. Copies
 	// in reports remain.
 	//
-	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND); then no message is deleted. Retry:
-	// safe.
+	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND). The call then deletes no message.
+	//
+	// Retry: safe.
 	DeleteMessages(ctx context.Context, in *DeleteMessagesRequest, opts ...grpc.CallOption) (*DeleteMessagesResponse, error)
 	// ListReports lists the reports of the last 30 days, oldest first. A page has
-	// at most 20.
+	// at most 20 reports.
 	ListReports(ctx context.Context, in *ListReportsRequest, opts ...grpc.CallOption) (*ListReportsResponse, error)
-	// ResolveReport marks a report as resolved. It has no effect on one that is
-	// resolved already.
+	// ResolveReport marks a report as resolved. It has no effect on a report that
+	// is already resolved.
 	//
-	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the
-	// reports again. Retry: safe.
+	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
+	// reports again.
+	//
+	// Retry: safe.
 	ResolveReport(ctx context.Context, in *ResolveReportRequest, opts ...grpc.CallOption) (*ResolveReportResponse, error)
 	// GetSettings returns the settings of the cluster.
 	GetSettings(ctx context.Context, in *GetSettingsRequest, opts ...grpc.CallOption) (*GetSettingsResponse, error)
@@ -145,13 +186,15 @@ type AdminServiceClient interface {
 	// Retry: safe.
 	UpdateSettings(ctx context.Context, in *UpdateSettingsRequest, opts ...grpc.CallOption) (*UpdateSettingsResponse, error)
 	// ListAttachments lists the URIs to which messages refer, so that a file
-	// store can remove other files. A URI can occur several times. Messages that
-	// are sent or edited after the first page may be missing, so the store must
-	// keep the files of these. The list has neither avatars nor the files to
-	// which only a report refers.
+	// store can remove the files that no message needs. A URI can occur several
+	// times.
+	//
+	// The store must keep some files that are not in the list. Messages that are
+	// sent or edited after the first page may be missing. The list also has no
+	// avatars, and no files to which only a report refers.
 	ListAttachments(ctx context.Context, in *ListAttachmentsRequest, opts ...grpc.CallOption) (*ListAttachmentsResponse, error)
-	// ListSinks returns the progress of the sinks of the host program. Their
-	// errors are findings of ClusterService.
+	// ListSinks returns the progress of the sinks of the host program.
+	// ClusterService reports the errors of sinks as findings.
 	ListSinks(ctx context.Context, in *ListSinksRequest, opts ...grpc.CallOption) (*ListSinksResponse, error)
 }
 
@@ -333,56 +376,84 @@ func (c *adminServiceClient) ListSinks(ctx context.Context, in *ListSinksRequest
 //
 // Callers: users whose accounts are operators. Other users get NOT_ALLOWED
 // (PERMISSION_DENIED). The host program and programs with the credentials of
-// the nodes need no account. They create the first operator.
+// the nodes may call all methods without an account, so they can create the
+// first operator.
 //
-// Consistency: All methods see everything that was
-// acknowledged before, and therefore need a leader.
+// Consistency: A user who has lost the rights of an operator must not read
+// anything on a node that lags behind. So all methods see everything that was
+// acknowledged before, and need a leader for that.
 //
 // Privacy: No method returns messages, except for the copies in reports. But an
-// operator can read a room after SetRole, and can act as a user after
-// UpdateAccount. Neither is secret: the members see the new member, the
-// sessions of the user end, the sinks of the host program receive an event, and
-// the node writes each change to its audit log. Passwords and tokens that an
-// operator has created stay valid when the operator loses the rights; the audit
-// log names their accounts. ListAttachments returns the URIs of all rooms, so a
-// URI alone should not give access to a file.
+// operator can read a room after joining it with SetRole, and can act as a user
+// after setting a password with UpdateAccount. Neither stays secret: the
+// members see the new member, the sessions of the user end, the sinks of the
+// host program receive an event, and the node writes each change to its audit
+// log.
+//
+// Passwords and tokens that an operator has created stay valid after the
+// operator has lost the rights. The audit log names the accounts concerned.
+//
+// ListAttachments returns the URIs of the attachments in all rooms, so a URI
+// alone should not give access to a file.
 type AdminServiceServer interface {
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
 	// name.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
-	// CreateAccount creates the account of a person or a bot, also if the
+	// CreateAccount creates the account of a person or a bot, even if the
 	// registration is closed.
 	//
-	// Reasons: NAME_TAKEN (ALREADY_EXISTS). With a password: HOST_ACCOUNTS and
-	// TLS_REQUIRED as for chat.v1.AccountService.Register. Retry: safe; the
-	// password of the first attempt counts.
+	// Reasons:
+	//
+	//   - NAME_TAKEN (ALREADY_EXISTS).
+	//   - INVALID (INVALID_ARGUMENT) for a bot with a password.
+	//   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the host program
+	//     authenticates the users itself or has reserved the name.
+	//   - TLS_REQUIRED for a password, as for chat.v1.AccountService.Register.
+	//
+	// Retry: safe. If a retry has another password, the account keeps the
+	// password of the first attempt.
 	CreateAccount(context.Context, *CreateAccountRequest) (*CreateAccountResponse, error)
 	// UpdateAccount changes the fields of an account that are set in the request.
-	// All its sessions end if it is disabled, or gets a password or another kind.
-	// A guest then loses its access for good, and still expires. A bot has no
-	// password: an account that becomes one loses its password.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if a guest
-	// would be an operator or become a person without a password, or if a bot or
-	// a guest would have a password; and those of CreateAccount for a password.
+	// All sessions of the account end if the account is disabled, or gets a
+	// password or another kind. A guest cannot log in again, so a guest whose
+	// session ends loses access for good, and its account still expires. An
+	// account that becomes a bot loses its password.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_USER (NOT_FOUND).
+	//   - INVALID (INVALID_ARGUMENT) if a guest would become an operator, if a
+	//     guest would become a person without a password, or if a bot or a guest
+	//     would have a password.
+	//   - HOST_ACCOUNTS and TLS_REQUIRED for a password, as for CreateAccount.
+	//
 	// Retry: as for CreateAccount.
 	UpdateAccount(context.Context, *UpdateAccountRequest) (*UpdateAccountResponse, error)
-	// CreateToken creates a session for a bot. It does not expire, but it ends
-	// like other sessions: for example by UpdateAccountRequest.end_sessions, or
-	// when the bot has 32 newer ones.
+	// CreateToken creates a session for a bot. The session does not expire. It
+	// ends in the same ways as other sessions, for example through
+	// UpdateAccountRequest.end_sessions, or when the bot has 32 newer sessions.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if the
-	// account is not a bot, ACCOUNT_DISABLED (PERMISSION_DENIED), and those of
-	// CreateAccount for a password. Retry: possible, but each success creates a
-	// session.
+	// Reasons:
+	//
+	//   - NO_SUCH_USER (NOT_FOUND), ACCOUNT_DISABLED (PERMISSION_DENIED).
+	//   - INVALID (INVALID_ARGUMENT) if the account is not a bot.
+	//   - HOST_ACCOUNTS and TLS_REQUIRED, as for a password in CreateAccount.
+	//
+	// Retry: possible, but each success creates a session.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
 	// DeleteAccount deletes an account, like
 	// chat.v1.AccountService.DeleteAccount. A user of the host program gets a new
-	// account with the next call; disable the account to prevent that. A deleted
-	// account has no name. To erase it later, use
-	// DeleteMessagesRequest.erase_deleted_senders with one of its messages.
+	// account with the user's next call. To lock such a user out, disable the
+	// account instead.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND). Retry: safe.
+	// A deleted account has no name, so this method cannot erase it later. For
+	// that, use DeleteMessagesRequest.erase_deleted_senders with one of its
+	// messages.
+	//
+	// Reasons: NO_SUCH_USER (NOT_FOUND).
+	//
+	// Retry: safe.
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
 	// ListRooms lists all public and private rooms, or the rooms of one user,
 	// oldest first.
@@ -393,36 +464,49 @@ type AdminServiceServer interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
-	// SetRole adds, removes, bans, silences or promotes a user in a room, without
-	// an invitation. With a new owner, the former one becomes a moderator. In a
-	// room without an owner, the next new member who is not a guest becomes it,
-	// whatever role is requested, unless the room has a hidden history. A private
-	// room is deleted with its last member.
+	// SetRole adds, removes, bans, demotes or promotes a user in a room. Adding a
+	// user needs no invitation. If a user becomes the owner, the former owner
+	// becomes a moderator. A private room is deleted when its last member is
+	// removed.
 	//
-	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
-	// (FAILED_PRECONDITION), LIMIT (RESOURCE_EXHAUSTED) if the user is in 1,000
-	// rooms, INVALID (INVALID_ARGUMENT) if the owner would stay with a lower
-	// role: name another owner first. Retry: safe.
+	// If the room has no owner, a user who is added becomes the owner, whatever
+	// role is requested. This does not apply to a guest, or to a room with a
+	// hidden history.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+	//     (FAILED_PRECONDITION).
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the user is already a member of 1,000
+	//     public and private rooms.
+	//   - INVALID (INVALID_ARGUMENT) if the owner would remain a member with a
+	//     lower role. Name another owner first.
+	//
+	// Retry: safe.
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)
 	// DeleteRoom deletes a room with its messages and threads.
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+	//
 	// Retry: safe.
 	DeleteRoom(context.Context, *DeleteRoomRequest) (*DeleteRoomResponse, error)
 	// DeleteMessages deletes messages of any room or thread for everybody. Copies
 	// in reports remain.
 	//
-	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND); then no message is deleted. Retry:
-	// safe.
+	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND). The call then deletes no message.
+	//
+	// Retry: safe.
 	DeleteMessages(context.Context, *DeleteMessagesRequest) (*DeleteMessagesResponse, error)
 	// ListReports lists the reports of the last 30 days, oldest first. A page has
-	// at most 20.
+	// at most 20 reports.
 	ListReports(context.Context, *ListReportsRequest) (*ListReportsResponse, error)
-	// ResolveReport marks a report as resolved. It has no effect on one that is
-	// resolved already.
+	// ResolveReport marks a report as resolved. It has no effect on a report that
+	// is already resolved.
 	//
-	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the
-	// reports again. Retry: safe.
+	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
+	// reports again.
+	//
+	// Retry: safe.
 	ResolveReport(context.Context, *ResolveReportRequest) (*ResolveReportResponse, error)
 	// GetSettings returns the settings of the cluster.
 	GetSettings(context.Context, *GetSettingsRequest) (*GetSettingsResponse, error)
@@ -431,13 +515,15 @@ type AdminServiceServer interface {
 	// Retry: safe.
 	UpdateSettings(context.Context, *UpdateSettingsRequest) (*UpdateSettingsResponse, error)
 	// ListAttachments lists the URIs to which messages refer, so that a file
-	// store can remove other files. A URI can occur several times. Messages that
-	// are sent or edited after the first page may be missing, so the store must
-	// keep the files of these. The list has neither avatars nor the files to
-	// which only a report refers.
+	// store can remove the files that no message needs. A URI can occur several
+	// times.
+	//
+	// The store must keep some files that are not in the list. Messages that are
+	// sent or edited after the first page may be missing. The list also has no
+	// avatars, and no files to which only a report refers.
 	ListAttachments(context.Context, *ListAttachmentsRequest) (*ListAttachmentsResponse, error)
-	// ListSinks returns the progress of the sinks of the host program. Their
-	// errors are findings of ClusterService.
+	// ListSinks returns the progress of the sinks of the host program.
+	// ClusterService reports the errors of sinks as findings.
 	ListSinks(context.Context, *ListSinksRequest) (*ListSinksResponse, error)
 	mustEmbedUnimplementedAdminServiceServer()
 }

@@ -727,7 +727,7 @@ func (x *DiagnoseResponse) GetStatus() *ClusterStatus {
 
 type RemoveServersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// At least one.
+	// The servers to remove. At least one is required.
 	NodeIds []string `protobuf:"bytes,1,rep,name=node_ids,json=nodeIds,proto3" json:"node_ids,omitempty"`
 	// Change nothing, and only return the steps.
 	PlanOnly      bool `protobuf:"varint,2,opt,name=plan_only,json=planOnly,proto3" json:"plan_only,omitempty"`

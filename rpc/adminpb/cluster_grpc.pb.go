@@ -56,22 +56,33 @@ type ClusterServiceClient interface {
 	// leader then removes one server after the other, also servers that do not
 	// answer. A new leader continues the removal.
 	//
-	// Reasons: NO_SUCH_SERVER (NOT_FOUND); QUORUM_AT_RISK (FAILED_PRECONDITION)
-	// if most of the remaining voters would not answer. Nothing has changed in
-	// both cases. Retry: safe, but it fails with NO_SUCH_SERVER once the removal
-	// is complete.
+	// Reasons, after which nothing has changed:
+	//
+	//   - NO_SUCH_SERVER (NOT_FOUND).
+	//   - QUORUM_AT_RISK (FAILED_PRECONDITION) if most of the remaining voters
+	//     would not answer.
+	//
+	// Retry: harmless, but a retry fails with NO_SUCH_SERVER once the removal is
+	// complete.
 	RemoveServers(ctx context.Context, in *RemoveServersRequest, opts ...grpc.CallOption) (*RemoveServersResponse, error)
 	// KeepServers cancels the removal of servers. A server that was already
 	// removed may then join again with its data.
 	//
 	// Reasons: NO_SUCH_SERVER (NOT_FOUND) if a server is neither in the cluster
-	// nor among the last 1,000 removed servers. Retry: safe.
+	// nor among the last 1,000 removed servers.
+	//
+	// Retry: harmless.
 	KeepServers(ctx context.Context, in *KeepServersRequest, opts ...grpc.CallOption) (*KeepServersResponse, error)
 	// TransferLeadership makes a voter the leader, and returns when it leads.
 	//
-	// Reasons: NO_SUCH_SERVER (NOT_FOUND); INVALID (INVALID_ARGUMENT) if the
-	// server is no voter or does not answer. Retry: safe, but without a node ID
-	// each success changes the leader.
+	// Reasons:
+	//
+	//   - NO_SUCH_SERVER (NOT_FOUND).
+	//   - INVALID (INVALID_ARGUMENT) if the server is not a voter or does not
+	//     answer.
+	//
+	// Retry: harmless with a node ID. Without a node ID, each success changes the
+	// leader.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
 }
 
@@ -163,22 +174,33 @@ type ClusterServiceServer interface {
 	// leader then removes one server after the other, also servers that do not
 	// answer. A new leader continues the removal.
 	//
-	// Reasons: NO_SUCH_SERVER (NOT_FOUND); QUORUM_AT_RISK (FAILED_PRECONDITION)
-	// if most of the remaining voters would not answer. Nothing has changed in
-	// both cases. Retry: safe, but it fails with NO_SUCH_SERVER once the removal
-	// is complete.
+	// Reasons, after which nothing has changed:
+	//
+	//   - NO_SUCH_SERVER (NOT_FOUND).
+	//   - QUORUM_AT_RISK (FAILED_PRECONDITION) if most of the remaining voters
+	//     would not answer.
+	//
+	// Retry: harmless, but a retry fails with NO_SUCH_SERVER once the removal is
+	// complete.
 	RemoveServers(context.Context, *RemoveServersRequest) (*RemoveServersResponse, error)
 	// KeepServers cancels the removal of servers. A server that was already
 	// removed may then join again with its data.
 	//
 	// Reasons: NO_SUCH_SERVER (NOT_FOUND) if a server is neither in the cluster
-	// nor among the last 1,000 removed servers. Retry: safe.
+	// nor among the last 1,000 removed servers.
+	//
+	// Retry: harmless.
 	KeepServers(context.Context, *KeepServersRequest) (*KeepServersResponse, error)
 	// TransferLeadership makes a voter the leader, and returns when it leads.
 	//
-	// Reasons: NO_SUCH_SERVER (NOT_FOUND); INVALID (INVALID_ARGUMENT) if the
-	// server is no voter or does not answer. Retry: safe, but without a node ID
-	// each success changes the leader.
+	// Reasons:
+	//
+	//   - NO_SUCH_SERVER (NOT_FOUND).
+	//   - INVALID (INVALID_ARGUMENT) if the server is not a voter or does not
+	//     answer.
+	//
+	// Retry: harmless with a node ID. Without a node ID, each success changes the
+	// leader.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()
 }

@@ -96,7 +96,7 @@ const (
 // The host program can set other rates.
 //
 // Consistency: By default, a call reads the state of the answering node, which
-// may lag behind the leader. Metadata asks for a newer state:
+// may lag behind the leader. Metadata selects the state that a call reads:
 //
 //   - "chat-index: N" makes the node wait until it has applied the log entry N.
 //     To see its own changes on all nodes, a client sends the largest
@@ -621,7 +621,7 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 // The host program can set other rates.
 //
 // Consistency: By default, a call reads the state of the answering node, which
-// may lag behind the leader. Metadata asks for a newer state:
+// may lag behind the leader. Metadata selects the state that a call reads:
 //
 //   - "chat-index: N" makes the node wait until it has applied the log entry N.
 //     To see its own changes on all nodes, a client sends the largest

@@ -90,8 +90,8 @@ export type ManagedReport = Message<"chat.admin.v1.ManagedReport"> & {
   resolveTime?: Timestamp | undefined;
 
   /**
-   * The operator who has resolved it. Empty for a caller without an account,
-   * and for a deleted one.
+   * The operator who has resolved the report. Empty if that caller had no
+   * account, or if the account was deleted.
    *
    * @generated from field: string resolver = 6;
    */
@@ -131,7 +131,7 @@ export type Sink = Message<"chat.admin.v1.Sink"> & {
   lag?: Duration | undefined;
 
   /**
-   * The age at which events are skipped.
+   * The age at which the sink skips events that it has not processed.
    *
    * @generated from field: google.protobuf.Duration max_lag = 3;
    */
@@ -354,7 +354,8 @@ export const CreateTokenRequestSchema: GenMessage<CreateTokenRequest> = /*@__PUR
  */
 export type CreateTokenResponse = Message<"chat.admin.v1.CreateTokenResponse"> & {
   /**
-   * As in chat.v1.LoginResponse. The cluster cannot return it again.
+   * As in chat.v1.LoginResponse. The cluster stores only a hash, and cannot
+   * return the token again.
    *
    * @generated from field: string token = 1;
    */
@@ -433,7 +434,7 @@ export type ListRoomsRequest = Message<"chat.admin.v1.ListRoomsRequest"> & {
   pageToken: string;
 
   /**
-   * List only the rooms in which this user has a role, also direct ones.
+   * List only the rooms in which this user has a role, including direct rooms.
    *
    * @generated from field: string user = 4;
    */
@@ -452,8 +453,8 @@ export const ListRoomsRequestSchema: GenMessage<ListRoomsRequest> = /*@__PURE__*
  */
 export type ListRoomsResponse = Message<"chat.admin.v1.ListRoomsResponse"> & {
   /**
-   * Of the fields that depend on a user, only role and peer are set, and only
-   * with a user.
+   * If the request names a user, role and peer are set for that user. The other
+   * fields that depend on a user are never set.
    *
    * @generated from field: repeated chat.v1.Room rooms = 1;
    */
@@ -634,7 +635,7 @@ export type DeleteMessagesRequest = Message<"chat.admin.v1.DeleteMessagesRequest
   /**
    * If the account of a sender is deleted, also erase it, as
    * DeleteAccountRequest.erase would have done: in all rooms, and in reports.
-   * The message itself may be deleted already.
+   * The message that identifies the sender may already be deleted.
    *
    * @generated from field: bool erase_deleted_senders = 4;
    */
@@ -676,7 +677,7 @@ export type ListReportsRequest = Message<"chat.admin.v1.ListReportsRequest"> & {
   pageToken: string;
 
   /**
-   * List the resolved reports instead of the open ones.
+   * List the resolved reports instead of the open reports.
    *
    * @generated from field: bool resolved = 3;
    */
@@ -785,8 +786,9 @@ export const GetSettingsResponseSchema: GenMessage<GetSettingsResponse> = /*@__P
   messageDesc(file_chat_admin_v1_admin, 28);
 
 /**
- * UpdateSettingsRequest has the fields of chat.v1.Settings. Each duration is 0
- * or at least a minute.
+ * UpdateSettingsRequest has new values for the fields of chat.v1.Settings. A
+ * field that is not set does not change. Each duration is 0 or at least a
+ * minute.
  *
  * @generated from message chat.admin.v1.UpdateSettingsRequest
  */
@@ -855,7 +857,8 @@ export const UpdateSettingsResponseSchema: GenMessage<UpdateSettingsResponse> = 
  */
 export type ListAttachmentsRequest = Message<"chat.admin.v1.ListAttachmentsRequest"> & {
   /**
-   * A page can have nine URIs more, because it has all those of a message.
+   * A page has all URIs of its last message, so it can have up to nine URIs
+   * more than this size.
    *
    * @generated from field: int32 page_size = 1;
    */
@@ -933,19 +936,25 @@ export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE_
  *
  * Callers: users whose accounts are operators. Other users get NOT_ALLOWED
  * (PERMISSION_DENIED). The host program and programs with the credentials of
- * the nodes need no account. They create the first operator.
+ * the nodes may call all methods without an account, so they can create the
+ * first operator.
  *
- * Consistency: All methods see everything that was
- * acknowledged before, and therefore need a leader.
+ * Consistency: A user who has lost the rights of an operator must not read
+ * anything on a node that lags behind. So all methods see everything that was
+ * acknowledged before, and need a leader for that.
  *
  * Privacy: No method returns messages, except for the copies in reports. But an
- * operator can read a room after SetRole, and can act as a user after
- * UpdateAccount. Neither is secret: the members see the new member, the
- * sessions of the user end, the sinks of the host program receive an event, and
- * the node writes each change to its audit log. Passwords and tokens that an
- * operator has created stay valid when the operator loses the rights; the audit
- * log names their accounts. ListAttachments returns the URIs of all rooms, so a
- * URI alone should not give access to a file.
+ * operator can read a room after joining it with SetRole, and can act as a user
+ * after setting a password with UpdateAccount. Neither stays secret: the
+ * members see the new member, the sessions of the user end, the sinks of the
+ * host program receive an event, and the node writes each change to its audit
+ * log.
+ *
+ * Passwords and tokens that an operator has created stay valid after the
+ * operator has lost the rights. The audit log names the accounts concerned.
+ *
+ * ListAttachments returns the URIs of the attachments in all rooms, so a URI
+ * alone should not give access to a file.
  *
  * @generated from service chat.admin.v1.AdminService
  */
@@ -962,12 +971,19 @@ export const AdminService: GenService<{
     output: typeof ListAccountsResponseSchema;
   },
   /**
-   * CreateAccount creates the account of a person or a bot, also if the
+   * CreateAccount creates the account of a person or a bot, even if the
    * registration is closed.
    *
-   * Reasons: NAME_TAKEN (ALREADY_EXISTS). With a password: HOST_ACCOUNTS and
-   * TLS_REQUIRED as for chat.v1.AccountService.Register. Retry: safe; the
-   * password of the first attempt counts.
+   * Reasons:
+   *
+   *   - NAME_TAKEN (ALREADY_EXISTS).
+   *   - INVALID (INVALID_ARGUMENT) for a bot with a password.
+   *   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the host program
+   *     authenticates the users itself or has reserved the name.
+   *   - TLS_REQUIRED for a password, as for chat.v1.AccountService.Register.
+   *
+   * Retry: safe. If a retry has another password, the account keeps the
+   * password of the first attempt.
    *
    * @generated from rpc chat.admin.v1.AdminService.CreateAccount
    */
@@ -978,13 +994,20 @@ export const AdminService: GenService<{
   },
   /**
    * UpdateAccount changes the fields of an account that are set in the request.
-   * All its sessions end if it is disabled, or gets a password or another kind.
-   * A guest then loses its access for good, and still expires. A bot has no
-   * password: an account that becomes one loses its password.
    *
-   * Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if a guest
-   * would be an operator or become a person without a password, or if a bot or
-   * a guest would have a password; and those of CreateAccount for a password.
+   * All sessions of the account end if the account is disabled, or gets a
+   * password or another kind. A guest cannot log in again, so a guest whose
+   * session ends loses access for good, and its account still expires. An
+   * account that becomes a bot loses its password.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_USER (NOT_FOUND).
+   *   - INVALID (INVALID_ARGUMENT) if a guest would become an operator, if a
+   *     guest would become a person without a password, or if a bot or a guest
+   *     would have a password.
+   *   - HOST_ACCOUNTS and TLS_REQUIRED for a password, as for CreateAccount.
+   *
    * Retry: as for CreateAccount.
    *
    * @generated from rpc chat.admin.v1.AdminService.UpdateAccount
@@ -995,14 +1018,17 @@ export const AdminService: GenService<{
     output: typeof UpdateAccountResponseSchema;
   },
   /**
-   * CreateToken creates a session for a bot. It does not expire, but it ends
-   * like other sessions: for example by UpdateAccountRequest.end_sessions, or
-   * when the bot has 32 newer ones.
+   * CreateToken creates a session for a bot. The session does not expire. It
+   * ends in the same ways as other sessions, for example through
+   * UpdateAccountRequest.end_sessions, or when the bot has 32 newer sessions.
    *
-   * Reasons: NO_SUCH_USER (NOT_FOUND), INVALID (INVALID_ARGUMENT) if the
-   * account is not a bot, ACCOUNT_DISABLED (PERMISSION_DENIED), and those of
-   * CreateAccount for a password. Retry: possible, but each success creates a
-   * session.
+   * Reasons:
+   *
+   *   - NO_SUCH_USER (NOT_FOUND), ACCOUNT_DISABLED (PERMISSION_DENIED).
+   *   - INVALID (INVALID_ARGUMENT) if the account is not a bot.
+   *   - HOST_ACCOUNTS and TLS_REQUIRED, as for a password in CreateAccount.
+   *
+   * Retry: possible, but each success creates a session.
    *
    * @generated from rpc chat.admin.v1.AdminService.CreateToken
    */
@@ -1014,11 +1040,16 @@ export const AdminService: GenService<{
   /**
    * DeleteAccount deletes an account, like
    * chat.v1.AccountService.DeleteAccount. A user of the host program gets a new
-   * account with the next call; disable the account to prevent that. A deleted
-   * account has no name. To erase it later, use
-   * DeleteMessagesRequest.erase_deleted_senders with one of its messages.
+   * account with the user's next call. To lock such a user out, disable the
+   * account instead.
    *
-   * Reasons: NO_SUCH_USER (NOT_FOUND). Retry: safe.
+   * A deleted account has no name, so this method cannot erase it later. For
+   * that, use DeleteMessagesRequest.erase_deleted_senders with one of its
+   * messages.
+   *
+   * Reasons: NO_SUCH_USER (NOT_FOUND).
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.admin.v1.AdminService.DeleteAccount
    */
@@ -1053,16 +1084,25 @@ export const AdminService: GenService<{
     output: typeof ListMembersResponseSchema;
   },
   /**
-   * SetRole adds, removes, bans, silences or promotes a user in a room, without
-   * an invitation. With a new owner, the former one becomes a moderator. In a
-   * room without an owner, the next new member who is not a guest becomes it,
-   * whatever role is requested, unless the room has a hidden history. A private
-   * room is deleted with its last member.
+   * SetRole adds, removes, bans, demotes or promotes a user in a room. Adding a
+   * user needs no invitation. If a user becomes the owner, the former owner
+   * becomes a moderator. A private room is deleted when its last member is
+   * removed.
    *
-   * Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
-   * (FAILED_PRECONDITION), LIMIT (RESOURCE_EXHAUSTED) if the user is in 1,000
-   * rooms, INVALID (INVALID_ARGUMENT) if the owner would stay with a lower
-   * role: name another owner first. Retry: safe.
+   * If the room has no owner, a user who is added becomes the owner, whatever
+   * role is requested. This does not apply to a guest, or to a room with a
+   * hidden history.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+   *     (FAILED_PRECONDITION).
+   *   - LIMIT (RESOURCE_EXHAUSTED) if the user is already a member of 1,000
+   *     public and private rooms.
+   *   - INVALID (INVALID_ARGUMENT) if the owner would remain a member with a
+   *     lower role. Name another owner first.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.admin.v1.AdminService.SetRole
    */
@@ -1075,6 +1115,7 @@ export const AdminService: GenService<{
    * DeleteRoom deletes a room with its messages and threads.
    *
    * Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+   *
    * Retry: safe.
    *
    * @generated from rpc chat.admin.v1.AdminService.DeleteRoom
@@ -1088,8 +1129,9 @@ export const AdminService: GenService<{
    * DeleteMessages deletes messages of any room or thread for everybody. Copies
    * in reports remain.
    *
-   * Reasons: NO_SUCH_MESSAGE (NOT_FOUND); then no message is deleted. Retry:
-   * safe.
+   * Reasons: NO_SUCH_MESSAGE (NOT_FOUND). The call then deletes no message.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.admin.v1.AdminService.DeleteMessages
    */
@@ -1100,7 +1142,7 @@ export const AdminService: GenService<{
   },
   /**
    * ListReports lists the reports of the last 30 days, oldest first. A page has
-   * at most 20.
+   * at most 20 reports.
    *
    * @generated from rpc chat.admin.v1.AdminService.ListReports
    */
@@ -1110,11 +1152,13 @@ export const AdminService: GenService<{
     output: typeof ListReportsResponseSchema;
   },
   /**
-   * ResolveReport marks a report as resolved. It has no effect on one that is
-   * resolved already.
+   * ResolveReport marks a report as resolved. It has no effect on a report that
+   * is already resolved.
    *
-   * Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report; list the
-   * reports again. Retry: safe.
+   * Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
+   * reports again.
+   *
+   * Retry: safe.
    *
    * @generated from rpc chat.admin.v1.AdminService.ResolveReport
    */
@@ -1147,10 +1191,12 @@ export const AdminService: GenService<{
   },
   /**
    * ListAttachments lists the URIs to which messages refer, so that a file
-   * store can remove other files. A URI can occur several times. Messages that
-   * are sent or edited after the first page may be missing, so the store must
-   * keep the files of these. The list has neither avatars nor the files to
-   * which only a report refers.
+   * store can remove the files that no message needs. A URI can occur several
+   * times.
+   *
+   * The store must keep some files that are not in the list. Messages that are
+   * sent or edited after the first page may be missing. The list also has no
+   * avatars, and no files to which only a report refers.
    *
    * @generated from rpc chat.admin.v1.AdminService.ListAttachments
    */
@@ -1160,8 +1206,8 @@ export const AdminService: GenService<{
     output: typeof ListAttachmentsResponseSchema;
   },
   /**
-   * ListSinks returns the progress of the sinks of the host program. Their
-   * errors are findings of ClusterService.
+   * ListSinks returns the progress of the sinks of the host program.
+   * ClusterService reports the errors of sinks as findings.
    *
    * @generated from rpc chat.admin.v1.AdminService.ListSinks
    */

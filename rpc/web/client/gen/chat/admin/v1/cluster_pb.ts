@@ -353,7 +353,7 @@ export const DiagnoseResponseSchema: GenMessage<DiagnoseResponse> = /*@__PURE__*
  */
 export type RemoveServersRequest = Message<"chat.admin.v1.RemoveServersRequest"> & {
   /**
-   * At least one.
+   * The servers to remove. At least one is required.
    *
    * @generated from field: repeated string node_ids = 1;
    */
@@ -588,10 +588,14 @@ export const ClusterService: GenService<{
    * leader then removes one server after the other, also servers that do not
    * answer. A new leader continues the removal.
    *
-   * Reasons: NO_SUCH_SERVER (NOT_FOUND); QUORUM_AT_RISK (FAILED_PRECONDITION)
-   * if most of the remaining voters would not answer. Nothing has changed in
-   * both cases. Retry: safe, but it fails with NO_SUCH_SERVER once the removal
-   * is complete.
+   * Reasons, after which nothing has changed:
+   *
+   *   - NO_SUCH_SERVER (NOT_FOUND).
+   *   - QUORUM_AT_RISK (FAILED_PRECONDITION) if most of the remaining voters
+   *     would not answer.
+   *
+   * Retry: harmless, but a retry fails with NO_SUCH_SERVER once the removal is
+   * complete.
    *
    * @generated from rpc chat.admin.v1.ClusterService.RemoveServers
    */
@@ -605,7 +609,9 @@ export const ClusterService: GenService<{
    * removed may then join again with its data.
    *
    * Reasons: NO_SUCH_SERVER (NOT_FOUND) if a server is neither in the cluster
-   * nor among the last 1,000 removed servers. Retry: safe.
+   * nor among the last 1,000 removed servers.
+   *
+   * Retry: harmless.
    *
    * @generated from rpc chat.admin.v1.ClusterService.KeepServers
    */
@@ -617,9 +623,14 @@ export const ClusterService: GenService<{
   /**
    * TransferLeadership makes a voter the leader, and returns when it leads.
    *
-   * Reasons: NO_SUCH_SERVER (NOT_FOUND); INVALID (INVALID_ARGUMENT) if the
-   * server is no voter or does not answer. Retry: safe, but without a node ID
-   * each success changes the leader.
+   * Reasons:
+   *
+   *   - NO_SUCH_SERVER (NOT_FOUND).
+   *   - INVALID (INVALID_ARGUMENT) if the server is not a voter or does not
+   *     answer.
+   *
+   * Retry: harmless with a node ID. Without a node ID, each success changes the
+   * leader.
    *
    * @generated from rpc chat.admin.v1.ClusterService.TransferLeadership
    */
