@@ -26,7 +26,8 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) (responses []any) {
 	responses = make([]any, len(logs))
 	defer func() {
 		if p := recover(); p != nil {
-			f.fail(fmt.Errorf("applying entries %d to %d panicked: %v\n%s", logs[0].Index, logs[len(logs)-1].Index, p, debug.Stack()))
+			f.fail(fmt.Errorf("applying entries %d to %d panicked: %v\n%s",
+				logs[0].Index, logs[len(logs)-1].Index, p, debug.Stack()))
 		}
 		if err := f.Err(); err != nil {
 			for i := range responses {
@@ -72,7 +73,8 @@ func (f *FSM) applyLogs(logs []*raft.Log, responses []any) error {
 	}
 	f.publishStatus()
 	for _, p := range b.Panics() {
-		f.options.Logger.Error("skipped a command that panicked", zap.Uint64("entry", p.Entry), zap.Uint64("command", p.Command),
+		f.options.Logger.Error("skipped a command that panicked",
+			zap.Uint64("entry", p.Entry), zap.Uint64("command", p.Command),
 			zap.Stringer("kind", p.Kind), zap.String("cause", p.Cause))
 	}
 	if len(events) > 0 {

@@ -183,13 +183,16 @@ func removeWhenUnused(s *store) { s.retire("") }
 // replaceState replaces the current state with a copy of the state in a
 // snapshot. Then it calls retireOld with the old store.
 func (f *FSM) replaceState(from *storedSnapshot, retireOld func(*store)) error {
-	if ownCluster, otherCluster := f.ClusterID(), from.manifest.ClusterId; ownCluster != "" && otherCluster != ownCluster {
-		return fmt.Errorf("a snapshot of cluster %q cannot replace the state of cluster %q: %w", otherCluster, ownCluster, chaterr.ErrOtherCluster)
+	ownCluster, otherCluster := f.ClusterID(), from.manifest.ClusterId
+	if ownCluster != "" && otherCluster != ownCluster {
+		return fmt.Errorf("a snapshot of cluster %q cannot replace the state of cluster %q: %w",
+			otherCluster, ownCluster, chaterr.ErrOtherCluster)
 	}
 	old := f.store
 	dir := nextStateDir(old.dir)
 	if err := linkState(f.fs, from, dir, f.options.MaxLevel, f.options.Logger); err != nil {
-		return errors.Join(fmt.Errorf("install the state in %s: %w", from.stateDir(), err), f.fs.RemoveAll(dir+tempSuffix))
+		err = fmt.Errorf("install the state in %s: %w", from.stateDir(), err)
+		return errors.Join(err, f.fs.RemoveAll(dir+tempSuffix))
 	}
 	if err := f.openState(dir); err != nil {
 		// otherwise the next attempt would find the directory

@@ -80,7 +80,8 @@ func (r *snapshotReader) OmitFiles(list []byte) int64 {
 	for _, f := range snap.manifest.Files {
 		if kept[f.Name] != "" {
 			// If the file cannot be read, the stream reports the error.
-			if name, err := hashFile(snap.fs, filepath.Join(snap.stateDir(), f.Name), f); err == nil && name == kept[f.Name] {
+			name, err := hashFile(snap.fs, filepath.Join(snap.stateDir(), f.Name), f)
+			if err == nil && name == kept[f.Name] {
 				names = append(names, name)
 				continue
 			}
@@ -89,7 +90,8 @@ func (r *snapshotReader) OmitFiles(list []byte) int64 {
 	}
 	if len(names) > 0 {
 		omitted := strings.Join(names, "\n")
-		r.head = slices.Concat(binary.BigEndian.AppendUint32([]byte(keptMagic), uint32(len(omitted))), []byte(omitted), snap.streamHead)
+		start := binary.BigEndian.AppendUint32([]byte(keptMagic), uint32(len(omitted)))
+		r.head = slices.Concat(start, []byte(omitted), snap.streamHead)
 		r.files = rest.Files
 	}
 	return streamSize(r.head, rest)
@@ -140,7 +142,9 @@ func (s *Snapshots) receiveKeeping(r io.Reader, dir string) (*fsmpb.Snapshot, er
 
 // completeKeptFiles receives the files that are not omitted, and verifies the
 // others. It returns the names of all files of m in keptDir.
-func (s *Snapshots) completeKeptFiles(r io.Reader, m *fsmpb.Snapshot, omitted map[string]string) (names []string, err error) {
+func (s *Snapshots) completeKeptFiles(
+	r io.Reader, m *fsmpb.Snapshot, omitted map[string]string,
+) (names []string, err error) {
 	names = make([]string, len(m.Files))
 	for i, f := range m.Files {
 		if names[i] = omitted[f.Name]; names[i] == "" {

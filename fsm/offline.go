@@ -25,7 +25,8 @@ import (
 // entry. raft must not be running.
 func (f *FSM) ResetForNewCluster(c state.NewCluster, servers raft.Configuration, index, term uint64) error {
 	if index < f.state.Applied() {
-		return fmt.Errorf("the state contains entry %d, so the new cluster cannot start at entry %d", f.state.Applied(), index)
+		return fmt.Errorf("the state contains entry %d, so the new cluster cannot start at entry %d",
+			f.state.Applied(), index)
 	}
 	if err := f.state.ResetForNewCluster(c); err != nil {
 		return err
@@ -115,13 +116,15 @@ func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult)
 		reportDir(dir, err)
 	}
 	for _, entry := range names {
-		if path := filepath.Join(dir, entry.Name()); strings.HasPrefix(entry.Name(), stateDirPrefix) && !strings.HasSuffix(path, tempSuffix) {
+		path := filepath.Join(dir, entry.Name())
+		if strings.HasPrefix(entry.Name(), stateDirPrefix) && !strings.HasSuffix(path, tempSuffix) {
 			st, records, err := checkRecords(path, nil, log)
 			if err != nil {
 				reportDir(path, err)
 				continue
 			}
-			result.Clusters, result.Applied, result.Records = append(result.Clusters, st.ClusterID()), st.Applied(), records
+			result.Clusters = append(result.Clusters, st.ClusterID())
+			result.Applied, result.Records = st.Applied(), records
 			result.TimeMS, result.Term = st.TimeMS(), st.Term()
 		}
 	}
@@ -163,7 +166,8 @@ func checkRecords(dir string, m *fsmpb.Snapshot, log *zap.Logger) (st *state.Sta
 			if info, err := os.Stat(filepath.Join(dir, f.Name)); err != nil {
 				return nil, 0, fmt.Errorf("%w: %w", chaterr.ErrCorrupt, err)
 			} else if uint64(info.Size()) != f.Size {
-				return nil, 0, fmt.Errorf("%s: %w: %d bytes, the manifest says %d", f.Name, chaterr.ErrCorrupt, info.Size(), f.Size)
+				return nil, 0, fmt.Errorf("%s: %w: %d bytes, the manifest says %d",
+					f.Name, chaterr.ErrCorrupt, info.Size(), f.Size)
 			}
 		}
 		if err := verifyState(diskFS, dir, m, state.CurrentLevel, log); err != nil {

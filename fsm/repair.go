@@ -35,7 +35,8 @@ func (f *FSM) Repair() error {
 	if err := removeDivergedDirs(f.fs, f.options.Dir); err != nil {
 		return err
 	}
-	divergedDir := filepath.Join(f.options.Dir, divergedDirPrefix+strings.TrimPrefix(filepath.Base(old.dir), stateDirPrefix))
+	number := strings.TrimPrefix(filepath.Base(old.dir), stateDirPrefix)
+	divergedDir := filepath.Join(f.options.Dir, divergedDirPrefix+number)
 	if err := f.replaceState(newest, func(s *store) { s.retire(divergedDir) }); err != nil {
 		return err
 	}

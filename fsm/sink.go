@@ -18,7 +18,9 @@ import (
 
 // Create starts a snapshot. The snapshot exists after the sink is closed
 // without an error.
-func (s *Snapshots) Create(_ raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+func (s *Snapshots) Create(
+	_ raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64, _ raft.Transport,
+) (raft.SnapshotSink, error) {
 	return s.create(index, term, c, configIndex)
 }
 
@@ -28,7 +30,8 @@ func (s *Snapshots) create(index, term uint64, c raft.Configuration, configIndex
 	name := fmt.Sprintf("%016x-%016x-%d-%d", term, index, time.Now().UnixMilli(), s.sinkCount)
 	s.mu.Unlock()
 	k := &sink{snapshots: s, dir: filepath.Join(s.dir, name), manifest: &fsmpb.Snapshot{
-		Format: streamFormat, Index: index, Term: term, Configuration: raft.EncodeConfiguration(c), ConfigurationIndex: configIndex,
+		Format: streamFormat, Index: index, Term: term,
+		Configuration: raft.EncodeConfiguration(c), ConfigurationIndex: configIndex,
 	}}
 	return k, s.fs.MkdirAll(k.tempDir(), 0o700)
 }
@@ -168,7 +171,9 @@ func (k *sink) Close() error {
 	k.snapshots.mu.Lock()
 	// A newer snapshot may have come from a leader in the meantime, so this one
 	// is not always the last.
-	at, _ := slices.BinarySearchFunc(k.snapshots.list, snap, func(a, b *storedSnapshot) int { return strings.Compare(a.dir, b.dir) })
+	at, _ := slices.BinarySearchFunc(k.snapshots.list, snap, func(a, b *storedSnapshot) int {
+		return strings.Compare(a.dir, b.dir)
+	})
 	k.snapshots.list = slices.Insert(k.snapshots.list, at, snap)
 	onDurable := k.snapshots.onDurable
 	k.snapshots.mu.Unlock()

@@ -71,7 +71,8 @@ func hasUnknownFields[M proto.Message](m M) bool {
 	case *Member:
 		nested = m.Settings != nil && hasUnknownFields(m.Settings)
 	case *Message:
-		nested = slices.ContainsFunc(m.Attachments, hasUnknownFields) || slices.ContainsFunc(m.Reactions, hasUnknownFields)
+		nested = slices.ContainsFunc(m.Attachments, hasUnknownFields) ||
+			slices.ContainsFunc(m.Reactions, hasUnknownFields)
 	case *Operation:
 		nested = m.Result != nil && hasUnknownFields(m.Result)
 	case *SinkEvents:

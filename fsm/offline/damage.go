@@ -75,7 +75,8 @@ func (l logRange) LastIndex() (uint64, error)  { return l.last, nil }
 // the entries before the first one in the log.
 func checkSnapshotPresent(first, snapshot uint64) error {
 	if first > snapshot+1 {
-		return fmt.Errorf("%w: the log begins at entry %d, but the snapshots end at entry %d", ErrCorrupt, first, snapshot)
+		return fmt.Errorf("%w: the log begins at entry %d, but the snapshots end at entry %d",
+			ErrCorrupt, first, snapshot)
 	}
 	return nil
 }

@@ -41,7 +41,8 @@ func (t *tx) addAccount(name, passwordHash string) (id uint64, a *fsmpb.Account,
 	if t.has(nameKey(keyName, name)) {
 		return 0, nil, newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
 	}
-	id, a = t.newID(), &fsmpb.Account{Name: name, PasswordHash: passwordHash, PasswordVersion: 1, CreateTimeMs: t.batch.meta.TimeMs}
+	id = t.newID()
+	a = &fsmpb.Account{Name: name, PasswordHash: passwordHash, PasswordVersion: 1, CreateTimeMs: t.batch.meta.TimeMs}
 	t.setID(nameKey(keyName, name), id)
 	t.put(key(keyAccount, id), a)
 	return id, a, nil
@@ -89,7 +90,8 @@ func (t *tx) updateAccount(c *UpdateAccount) *Result {
 // change to its sessions.
 func (t *tx) recordAccount(account uint64, a *fsmpb.Account, profile *fsmpb.Profile) *Result {
 	e := Event{Kind: AccountChanged, Account: account, Object: newAccount(account, a, profile)}
-	p := t.recordAccountChange(&fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Account{Account: true}}, cursor.At(profile.ChangeIndex, profile.ChangeNumber), e)
+	change := &fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Account{Account: true}}
+	p := t.recordAccountChange(change, cursor.At(profile.ChangeIndex, profile.ChangeNumber), e)
 	profile.ChangeIndex, profile.ChangeNumber = p.Index, p.Number
 	t.put(key(keyProfile, account), profile)
 	t.put(key(keyAccount, account), a)
@@ -191,7 +193,8 @@ type Privacy struct{ HidePresence, HideReadMarkers, RefuseNewContacts bool }
 
 func newAccount(id uint64, a *fsmpb.Account, p *fsmpb.Profile) Account {
 	return Account{
-		id, a.Name, a.PasswordHash, a.PasswordVersion, a.CreateTimeMs, a.LoginTimeMs, p.DisplayName, p.AvatarUri, p.Data,
+		id, a.Name, a.PasswordHash, a.PasswordVersion, a.CreateTimeMs, a.LoginTimeMs,
+		p.DisplayName, p.AvatarUri, p.Data,
 		Privacy{a.HidePresence, a.HideReadMarkers, a.RefuseNewContacts}, kindOf(a), a.Operator, a.Disabled,
 	}
 }
@@ -227,7 +230,9 @@ func (v *View) SeesPresence(viewer, account uint64) (bool, error) {
 // Accounts calls f for each account whose name matches and comes after
 // afterName, sorted by name, until f returns false. It examines at most limit
 // names. next is the afterName for the following call, and empty at the end.
-func (v *View) Accounts(afterName string, limit int, match func(name string) bool, f func(Account) bool) (next string, err error) {
+func (v *View) Accounts(
+	afterName string, limit int, match func(name string) bool, f func(Account) bool,
+) (next string, err error) {
 	return v.scanNames(keyName, afterName, limit, match, func(id uint64) bool {
 		a := v.account(id)
 		return a == nil || f(newAccount(id, a, v.profile(id)))

@@ -86,7 +86,8 @@ func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 	}
 	m := t.member(account, c.Room)
 	switch old := roleOf(rec, account, m); {
-	case c.Role < RoleBanned || c.Role > RoleOwner || c.Role == RoleInvited, old == RoleOwner && c.Role >= RoleReader && c.Role < RoleOwner:
+	case c.Role < RoleBanned || c.Role > RoleOwner || c.Role == RoleInvited,
+		old == RoleOwner && c.Role >= RoleReader && c.Role < RoleOwner:
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
 	case old < RoleReader && c.Role >= RoleReader:
 		if !t.incrementRoomCount(account) {

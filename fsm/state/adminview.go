@@ -64,7 +64,9 @@ func (v *View) Reports(resolved bool, above uint64, limit int, f func(ManagedRep
 
 // Attachments lists the attachments of each message, from a certain message of
 // a room on, in all rooms and threads. limit counts rooms.
-func (v *View) Attachments(room, seq uint64, limit int, f func([]*Attachment) bool) (nextRoom, nextSeq uint64, err error) {
+func (v *View) Attachments(
+	room, seq uint64, limit int, f func([]*Attachment) bool,
+) (nextRoom, nextSeq uint64, err error) {
 	v.scan(key(keyRoom, room), []byte{keyRoom + 1}, func(k, _ []byte) bool {
 		if id := lastNumber(k); id != room {
 			room, seq = id, 0

@@ -33,7 +33,8 @@ func (t *tx) blockAccount(c *BlockAccount) *Result {
 	t.put(key(keyAccount, t.account), a)
 	profile := t.profile(t.account)
 	change := &fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Blocks{Blocks: true}}
-	p := t.recordAccountChange(change, cursor.At(profile.BlocksIndex, profile.BlocksNumber), Event{Kind: BlocksChanged, Account: t.account})
+	e := Event{Kind: BlocksChanged, Account: t.account}
+	p := t.recordAccountChange(change, cursor.At(profile.BlocksIndex, profile.BlocksNumber), e)
 	profile.BlocksIndex, profile.BlocksNumber = p.Index, p.Number
 	t.put(key(keyProfile, t.account), profile)
 	return &Result{Account: t.account}
@@ -62,7 +63,8 @@ func (t *tx) acceptsContact(account uint64) bool {
 	if account == t.account {
 		return true
 	}
-	return !t.blocks(account, t.account) && (!t.activeAccount(account).GetRefuseNewContacts() || t.has(directKey(account, t.account)))
+	return !t.blocks(account, t.account) &&
+		(!t.activeAccount(account).GetRefuseNewContacts() || t.has(directKey(account, t.account)))
 }
 
 // isBlockedByPeer reports whether a room is direct, and its other account

@@ -131,7 +131,10 @@ func (e *exportPage) addRoom() (done bool) {
 		return true
 	}
 	if e.at.Seq == 0 {
-		r := Room{ID: e.at.ID, Kind: rec.Kind, Parent: rec.Parent, RootSeq: rec.RootSeq, Role: roleOf(parent, e.owner, parentMember), ReadSeq: m.ReadSeq, Settings: m.Settings}
+		r := Room{
+			ID: e.at.ID, Kind: rec.Kind, Parent: rec.Parent, RootSeq: rec.RootSeq,
+			Role: roleOf(parent, e.owner, parentMember), ReadSeq: m.ReadSeq, Settings: m.Settings,
+		}
 		if rec.Kind == DirectRoom {
 			r.Peer = e.accountName(directPeer(rec, e.owner))
 		} else if isVisible(parent, parentMember) {
@@ -200,7 +203,8 @@ func (e *exportPage) addBlock() (done bool) {
 
 func (e *exportPage) addReport() (done bool) {
 	var rec fsmpb.Report
-	if !e.has(key(keyList, e.owner, listReports, e.at.ID)) || !e.get(key(keyReport, e.at.ID), &rec) || rec.Reporter != e.owner {
+	if !e.has(key(keyList, e.owner, listReports, e.at.ID)) ||
+		!e.get(key(keyReport, e.at.ID), &rec) || rec.Reporter != e.owner {
 		return true
 	}
 	return e.add(OwnReport{rec.Room, rec.Seq, rec.TimeMs, rec.Reason})

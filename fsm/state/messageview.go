@@ -65,8 +65,10 @@ type ChangedMessage struct {
 // newMessage converts a record. name returns the name of an account.
 func newMessage(room, seq uint64, m *fsmpb.Message, name func(uint64) string) Message {
 	out := Message{
-		Position: cursor.At(m.Index, m.Number), Room: room, Seq: seq, Sender: name(m.Sender), Text: m.Text, TimeMS: m.TimeMs,
-		Revision: m.Revision, UpdateTimeMS: m.UpdateTimeMs, DeleteTimeMS: m.DeleteTimeMs, ReplyTo: m.ReplyTo, MentionsEveryone: m.MentionsEveryone,
+		Position: cursor.At(m.Index, m.Number), Room: room, Seq: seq, Sender: name(m.Sender),
+		Text: m.Text, TimeMS: m.TimeMs,
+		Revision: m.Revision, UpdateTimeMS: m.UpdateTimeMs, DeleteTimeMS: m.DeleteTimeMs,
+		ReplyTo: m.ReplyTo, MentionsEveryone: m.MentionsEveryone,
 		Silent: m.Silent, Attachments: m.Attachments, Data: m.Data, Reactions: m.Reactions, PinTimeMS: m.PinTimeMs,
 		Thread: m.Thread, ThreadReplies: m.ThreadReplies, ThreadReplyTimeMS: m.ThreadReplyTimeMs,
 	}
@@ -119,7 +121,9 @@ func (v *View) newFilterIterator(filter Filter, account, room, first, last uint6
 // accounts. It examines at most limit messages, including skipped ones. next is
 // the first message that was not examined or for which f returned false. It is
 // 0 at the end.
-func (v *View) Messages(account, room, first, last uint64, filter Filter, descending bool, limit int, f func(Message) bool) (next uint64, err error) {
+func (v *View) Messages(
+	account, room, first, last uint64, filter Filter, descending bool, limit int, f func(Message) bool,
+) (next uint64, err error) {
 	a, refusal := v.access(account, room)
 	if refusal != nil {
 		return 0, cmp.Or(v.err, Err(refusal))
@@ -228,9 +232,12 @@ func (r *reader) ownReactions(account, room, seq uint64, m *fsmpb.Message) []str
 // is greater than above, sorted by ID, until f returns false. It examines at
 // most limit accounts. next is the value of above for the following call, and 0
 // at the end.
-func (v *View) Reactions(room, seq, above uint64, limit int, f func(name string, keys []string) bool) (next uint64, err error) {
+func (v *View) Reactions(
+	room, seq, above uint64, limit int, f func(name string, keys []string) bool,
+) (next uint64, err error) {
 	prefix := key(keyReactions, room, seq)
-	more := v.scanLimited(append(key(keyReactions, room, seq, above), 0), prefixEnd(prefix), limit, func(k, value []byte) bool {
+	lower, upper := append(key(keyReactions, room, seq, above), 0), prefixEnd(prefix)
+	more := v.scanLimited(lower, upper, limit, func(k, value []byte) bool {
 		next = keyNumber(k, 2)
 		var own fsmpb.Reactions
 		return v.decode(k, value, &own) && f(v.accountName(next), own.Keys)
@@ -248,7 +255,9 @@ type SavedMessage struct{ Room, Seq uint64 }
 // the given one, sorted by room. It includes messages that the account can no
 // longer read.
 func (v *View) SavedMessages(account uint64, after SavedMessage, limit int) (saved []SavedMessage, err error) {
-	v.scan(append(key(keyList, account, listSaved, after.Room, after.Seq), 0), prefixEnd(key(keyList, account, listSaved)), func(k, _ []byte) bool {
+	lower := append(key(keyList, account, listSaved, after.Room, after.Seq), 0)
+	upper := prefixEnd(key(keyList, account, listSaved))
+	v.scan(lower, upper, func(k, _ []byte) bool {
 		saved = append(saved, SavedMessage{keyNumber(k, 2), keyNumber(k, 3)})
 		return len(saved) < limit
 	})
@@ -272,7 +281,8 @@ func (v *View) countUnread(room uint64, rec *fsmpb.Room, account uint64, m *fsmp
 		found := map[uint64]bool{}
 		for _, prefix := range prefixes {
 			n := 0
-			v.scan(binary.BigEndian.AppendUint64(slices.Clone(prefix), read+1), prefixEnd(prefix), func(k, _ []byte) bool {
+			lower, upper := binary.BigEndian.AppendUint64(slices.Clone(prefix), read+1), prefixEnd(prefix)
+			v.scan(lower, upper, func(k, _ []byte) bool {
 				found[lastNumber(k)] = true
 				n++
 				return n < maxUncounted

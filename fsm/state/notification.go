@@ -58,7 +58,8 @@ func (t *tx) clearUnreadMark(a *access) {
 func (t *tx) recordSettings(a *access) Position {
 	m := a.member
 	change := &fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Settings{Settings: a.room}}
-	p := t.recordAccountChange(change, cursor.At(m.SettingsIndex, m.SettingsNumber), newSettingsEvent(a.account, a.room, a.rec, m))
+	e := newSettingsEvent(a.account, a.room, a.rec, m)
+	p := t.recordAccountChange(change, cursor.At(m.SettingsIndex, m.SettingsNumber), e)
 	m.SettingsIndex, m.SettingsNumber = p.Index, p.Number
 	return p
 }

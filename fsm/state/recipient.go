@@ -29,7 +29,9 @@ type Recipient struct {
 // than above, without those that are online. It examines at most limit members,
 // or the mentioned ones. next is the value of above for the following call, and
 // 0 at the end.
-func (v *View) Recipients(room, seq, above uint64, limit int, online func(account uint64) bool) (recipients []Recipient, next uint64, err error) {
+func (v *View) Recipients(
+	room, seq, above uint64, limit int, online func(account uint64) bool,
+) (recipients []Recipient, next uint64, err error) {
 	rec, m := v.room(room), v.message(room, seq)
 	if rec == nil || m == nil || m.Silent || m.DeleteTimeMs != 0 {
 		return nil, 0, v.err
@@ -47,7 +49,8 @@ func (v *View) Recipients(room, seq, above uint64, limit int, online func(accoun
 		if refusal != nil || !a.selects(m, mentioned) || seq <= a.member.ReadSeq || v.account(account).GetDisabled() {
 			continue
 		}
-		if name := v.accountName(account); name != "" && !v.blocks(account, m.Sender) && !v.has(key(keyHide, account, room, seq)) {
+		name := v.accountName(account)
+		if name != "" && !v.blocks(account, m.Sender) && !v.has(key(keyHide, account, room, seq)) {
 			recipients = append(recipients, Recipient{name, mentioned, v.pushTokens(account)})
 		}
 	}
@@ -61,7 +64,8 @@ func (v *View) audience(room uint64, rec *fsmpb.Room, above uint64, limit int) (
 	if rec.Kind == Thread {
 		prefix = key(keyList, room, listFollowers)
 	}
-	more := v.scanLimited(binary.BigEndian.AppendUint64(prefix, above+1), prefixEnd(prefix), limit, func(k, _ []byte) bool {
+	lower, upper := binary.BigEndian.AppendUint64(prefix, above+1), prefixEnd(prefix)
+	more := v.scanLimited(lower, upper, limit, func(k, _ []byte) bool {
 		next = lastNumber(k)
 		accounts = append(accounts, next)
 		return true
@@ -76,7 +80,8 @@ func (v *View) audience(room uint64, rec *fsmpb.Room, above uint64, limit int) (
 // message.
 func (a *access) selects(m *fsmpb.Message, mentioned bool) bool {
 	level := a.notificationLevel()
-	return (level == NotifyAll || level == NotifyMentions && mentioned) && m.TimeMs >= a.member.Settings.GetMuteEndTimeMs()
+	return (level == NotifyAll || level == NotifyMentions && mentioned) &&
+		m.TimeMs >= a.member.Settings.GetMuteEndTimeMs()
 }
 
 // notificationLevel returns the level that is in effect. A thread has no
@@ -123,6 +128,8 @@ func (v *View) Badge(account uint64) (int, error) {
 		return true
 	}
 	v.scanPrefix(key(keyMember, account), func(k, _ []byte) bool { return addRoom(lastNumber(k)) })
-	v.scanPrefix(key(keyFollowed, account), func(_, thread []byte) bool { return addRoom(binary.BigEndian.Uint64(thread)) })
+	v.scanPrefix(key(keyFollowed, account), func(_, thread []byte) bool {
+		return addRoom(binary.BigEndian.Uint64(thread))
+	})
 	return int(min(badge, maxBadge)), v.err
 }

@@ -37,7 +37,10 @@ func (t *tx) reportMessage(c *ReportMessage) *Result {
 		if original == nil || original.DeleteTimeMs != 0 {
 			continue
 		}
-		copied := &fsmpb.Message{TimeMs: original.TimeMs, Sender: original.Sender, Revision: original.Revision, Text: truncateText(original.Text, maxContextText)}
+		copied := &fsmpb.Message{
+			TimeMs: original.TimeMs, Sender: original.Sender, Revision: original.Revision,
+			Text: truncateText(original.Text, maxContextText),
+		}
 		if seq == c.Seq {
 			copied.Text, copied.Attachments, copied.Data = original.Text, original.Attachments, original.Data
 		}

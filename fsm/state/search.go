@@ -42,7 +42,8 @@ func (v *View) SearchRoom(account, room uint64) (SearchRoom, error) {
 // first to last. It examines at most limit memberships, including those that
 // have ended. reached is the ID up to which the result is complete.
 func (v *View) SearchRooms(account, first, last uint64, limit int) (rooms []SearchRoom, reached uint64) {
-	more := first <= last && v.scanLimited(key(keyMember, account, first), prefixEnd(key(keyMember, account, last)), limit, func(k, value []byte) bool {
+	lower, upper := key(keyMember, account, first), prefixEnd(key(keyMember, account, last))
+	more := first <= last && v.scanLimited(lower, upper, limit, func(k, value []byte) bool {
 		reached = lastNumber(k)
 		var m fsmpb.Member
 		if v.decode(k, value, &m) && !m.Left {
@@ -66,7 +67,8 @@ func (v *View) LastThread(room SearchRoom, lastRoot uint64) (thread SearchRoom, 
 		return thread, 0
 	}
 	lower := key(keyList, room.ID, listThreads, room.FirstRoot)
-	it, err := v.store.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: prefixEnd(key(keyList, room.ID, listThreads, lastRoot))})
+	upper := prefixEnd(key(keyList, room.ID, listThreads, lastRoot))
+	it, err := v.store.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if !v.noError(lower, err) {
 		return thread, 0
 	}
@@ -112,7 +114,8 @@ func (v *View) SentAt(room, seq uint64) (p Position, timeMS int64) {
 // members, and returns their count. The result may be incomplete if the count
 // equals limit.
 func (v *View) ChangedMessages(room, afterIndex uint64, limit int) (seqs []uint64, examined int) {
-	v.scanLimited(key(keyRoomEvent, room, afterIndex+1), prefixEnd(key(keyRoomEvent, room)), limit, func(k, value []byte) bool {
+	lower, upper := key(keyRoomEvent, room, afterIndex+1), prefixEnd(key(keyRoomEvent, room))
+	v.scanLimited(lower, upper, limit, func(k, value []byte) bool {
 		examined++
 		var e fsmpb.RoomEvent
 		if v.decode(k, value, &e) && e.GetMessage() != 0 {

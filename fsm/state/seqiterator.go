@@ -25,7 +25,8 @@ func (v *View) newSeqIterator(prefix []byte, first, last uint64, descending bool
 	if first > last || v.err != nil {
 		return s
 	}
-	lower, upper := binary.BigEndian.AppendUint64(slices.Clone(prefix), first), binary.BigEndian.AppendUint64(prefix, last)
+	lower := binary.BigEndian.AppendUint64(slices.Clone(prefix), first)
+	upper := binary.BigEndian.AppendUint64(prefix, last)
 	var err error
 	if s.iter, err = v.store.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: append(upper, 0)}); err != nil {
 		v.setError(prefix, err)

@@ -26,7 +26,8 @@ func (t *tx) removeServers(c *RemoveServers) *Result {
 	}
 	servers := t.removedServers()
 	for _, id := range c.ServerIds {
-		servers = append(withoutServer(servers, id), &fsmpb.RemovedServer{ServerId: id, Operator: c.Operator, TimeMs: t.batch.meta.TimeMs})
+		mark := &fsmpb.RemovedServer{ServerId: id, Operator: c.Operator, TimeMs: t.batch.meta.TimeMs}
+		servers = append(withoutServer(servers, id), mark)
 	}
 	t.putRemovedServers(servers[max(0, len(servers)-MaxRemovedServers):])
 	return &Result{}
@@ -58,5 +59,6 @@ func withoutServer(servers []*fsmpb.RemovedServer, id string) []*fsmpb.RemovedSe
 }
 
 func validServerIDs(ids []string) bool {
-	return len(ids) > 0 && len(ids) <= MaxRemove && !slices.ContainsFunc(ids, func(id string) bool { return !validServerID(id) })
+	return len(ids) > 0 && len(ids) <= MaxRemove &&
+		!slices.ContainsFunc(ids, func(id string) bool { return !validServerID(id) })
 }

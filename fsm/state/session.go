@@ -130,7 +130,8 @@ func (r *reader) sessionExpired(account uint64, createdMS, nowMS int64) bool {
 // hash of the token. ok is false if the session has ended or is expired.
 func (v *View) Session(tokenHash []byte) (a Actor, ok bool, err error) {
 	var s fsmpb.Session
-	if !v.get(append([]byte{keyToken}, tokenHash...), &s) || v.sessionExpired(s.Account, s.CreateTimeMs, v.meta.TimeMs) {
+	if !v.get(append([]byte{keyToken}, tokenHash...), &s) ||
+		v.sessionExpired(s.Account, s.CreateTimeMs, v.meta.TimeMs) {
 		return a, false, v.err
 	}
 	return Actor{s.Account, s.Session}, true, v.err

@@ -37,7 +37,8 @@ func (v *View) SeesSignal(viewer, sender, room uint64, isMarker bool) (name stri
 	a, senderRefusal := v.access(sender, room)
 	from := v.activeAccount(sender)
 	switch {
-	case viewerRefusal != nil || senderRefusal != nil || from == nil || v.blocks(viewer, sender) || v.blocks(sender, viewer):
+	case viewerRefusal != nil || senderRefusal != nil || from == nil,
+		v.blocks(viewer, sender) || v.blocks(sender, viewer):
 		return "", false, v.err
 	case isMarker:
 		sees = !from.HideReadMarkers && !v.account(viewer).GetHideReadMarkers()

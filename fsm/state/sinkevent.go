@@ -110,7 +110,10 @@ func (v *View) SinkEvents(s *Sink, after Position, limit int) (events []SinkEven
 }
 
 func (v *View) newSinkEvent(p Position, kind Kind, timeMS int64) SinkEvent {
-	return SinkEvent{Event: Event{Position: p, Kind: kind, TimeMS: timeMS}, Cursor: cursor.Cursor{Cluster: v.meta.ClusterId, Position: p}}
+	return SinkEvent{
+		Event:  Event{Position: p, Kind: kind, TimeMS: timeMS},
+		Cursor: cursor.Cursor{Cluster: v.meta.ClusterId, Position: p},
+	}
 }
 
 // loadObject adds the object of a reference to an event. It returns false if

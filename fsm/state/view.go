@@ -73,7 +73,9 @@ func (v *View) scanLimited(lower, upper []byte, limit int, f func(k, value []byt
 // scanIDs is scanLimited for records whose keys consist of a prefix and an ID
 // that is greater than above. next is the value of above for the following
 // call, and 0 at the end.
-func (v *View) scanIDs(prefix []byte, above uint64, limit int, f func(id uint64, value []byte) bool) (next uint64, err error) {
+func (v *View) scanIDs(
+	prefix []byte, above uint64, limit int, f func(id uint64, value []byte) bool,
+) (next uint64, err error) {
 	lower := append(binary.BigEndian.AppendUint64(prefix, above), 0)
 	more := v.scanLimited(lower, prefixEnd(prefix), limit, func(k, value []byte) bool {
 		next = lastNumber(k)
@@ -88,7 +90,9 @@ func (v *View) scanIDs(prefix []byte, above uint64, limit int, f func(id uint64,
 // scanNames is scanLimited for records whose keys are names and whose values
 // are IDs. It starts after afterName and calls f only for names that match.
 // next is the afterName for the following call, and empty at the end.
-func (v *View) scanNames(letter byte, afterName string, limit int, match func(name string) bool, f func(id uint64) bool) (next string, err error) {
+func (v *View) scanNames(
+	letter byte, afterName string, limit int, match func(name string) bool, f func(id uint64) bool,
+) (next string, err error) {
 	lower := append(nameKey(letter, afterName), 0)
 	more := v.scanLimited(lower, []byte{letter + 1}, limit, func(k, id []byte) bool {
 		next = string(k[1:])

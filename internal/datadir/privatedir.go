@@ -46,9 +46,11 @@ func ensurePrivateDir(path string) error {
 		return nil
 	}
 	if !isData {
-		return fmt.Errorf("%s is accessible to other users, and contains files that are not from a node; use a new directory inside it, which the node creates", path)
+		return fmt.Errorf("%s is accessible to other users, and contains files that are not from a node; "+
+			"use a new directory inside it, which the node creates", path)
 	}
-	return fmt.Errorf("%s contains password hashes and messages, but its mode %v gives access to other users: set it to 700 with chmod",
+	return fmt.Errorf("%s contains password hashes and messages, but its mode %v gives access to other users: "+
+		"set it to 700 with chmod",
 		path, info.Mode().Perm())
 }
 

@@ -46,7 +46,8 @@ func CheckNoReplacement(dir string) error {
 	}
 	step := "delete it, and repeat the command"
 	if _, err := os.Lstat(dir + AsideSuffix + "-1"); err == nil {
-		step += fmt.Sprintf("; if the command was a recovery and %s is missing, first give that name to the newest %s-*", dir, dir+AsideSuffix)
+		step += fmt.Sprintf("; if the command was a recovery and %s is missing, "+
+			"first give that name to the newest %s-*", dir, dir+AsideSuffix)
 	}
 	return fmt.Errorf("%s: %w: a restore or a recovery is not finished; wait for its end or, if it was interrupted, %s",
 		dir+ReplacementSuffix, fs.ErrExist, step)

@@ -49,7 +49,8 @@ type session struct{ account, id uint64 }
 // NewGenerator returns a generator for an empty state.
 func NewGenerator(seed uint64) *Generator {
 	return &Generator{
-		Rand: rand.New(rand.NewPCG(seed, 0)), rooms: map[uint64][]uint64{}, passwords: map[uint64]uint64{}, messages: map[uint64]uint64{},
+		Rand:  rand.New(rand.NewPCG(seed, 0)),
+		rooms: map[uint64][]uint64{}, passwords: map[uint64]uint64{}, messages: map[uint64]uint64{},
 	}
 }
 
@@ -112,21 +113,29 @@ func (g *Generator) adminPayload() proto.Message {
 	case n == 1 || n == 2:
 		return &fsmpb.AdminDeleteRoom{Room: pick(g, g.publicRooms)}
 	case n < 7:
-		return &fsmpb.AdminUpdateAccount{Name: name, Create: *sometimes(), Kind: fsmpb.AccountKind(1 + g.IntN(3)), Disabled: sometimes(), EndSessions: true}
+		return &fsmpb.AdminUpdateAccount{
+			Name: name, Create: *sometimes(), Kind: fsmpb.AccountKind(1 + g.IntN(3)),
+			Disabled: sometimes(), EndSessions: true,
+		}
 	case n < 11:
 		return &fsmpb.AdminUpdateAccount{Name: name, Operator: new(g.IntN(3) > 0), Disabled: new(false)}
 	case n < 17:
 		return &fsmpb.AdminCreateToken{Name: name, TokenHash: g.tokenHash()}
 	case n < 20:
-		return &fsmpb.AdminDeleteMessages{Room: room, Seqs: []uint64{1 + g.Uint64N(g.messages[room]+1)}, EraseDeletedSenders: n > 17}
+		return &fsmpb.AdminDeleteMessages{
+			Room: room, Seqs: []uint64{1 + g.Uint64N(g.messages[room]+1)}, EraseDeletedSenders: n > 17,
+		}
 	case n < 24:
 		return &fsmpb.AdminResolveReport{Report: g.lastReport, Resolution: "done"}
 	case n < 28:
 		return &fsmpb.AdminUpdateSettings{Settings: &fsmpb.Settings{
-			EditWindowMs: new(300_000 * g.Int64N(2)), DeleteWindowMs: new(300_000 * g.Int64N(2)), GuestsAllowed: new(g.IntN(4) > 0), RegistrationClosed: sometimes(),
+			EditWindowMs: new(300_000 * g.Int64N(2)), DeleteWindowMs: new(300_000 * g.Int64N(2)),
+			GuestsAllowed: new(g.IntN(4) > 0), RegistrationClosed: sometimes(),
 		}}
 	default:
-		return &fsmpb.AdminSetRole{Room: cmp.Or(pick(g, g.publicRooms)*g.Uint64N(2), room), Name: name, Role: 1 + fsmpb.Role(g.IntN(8))}
+		return &fsmpb.AdminSetRole{
+			Room: cmp.Or(pick(g, g.publicRooms)*g.Uint64N(2), room), Name: name, Role: 1 + fsmpb.Role(g.IntN(8)),
+		}
 	}
 }
 
@@ -197,7 +206,10 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 2:
 		return &fsmpb.ChangePassword{PasswordHash: "another hash", PasswordVersion: g.passwordVersion(account)}
 	case 3, 4:
-		return &fsmpb.CreateRoom{Name: fmt.Sprint("room", g.IntN(9)), Kind: fsmpb.RoomKind(2*g.IntN(2)) + fsmpb.RoomKind(g.IntN(2)), Topic: text}
+		return &fsmpb.CreateRoom{
+			Name: fmt.Sprint("room", g.IntN(9)),
+			Kind: fsmpb.RoomKind(2*g.IntN(2)) + fsmpb.RoomKind(g.IntN(2)), Topic: text,
+		}
 	case 5, 6, 7, 8:
 		if g.IntN(8) > 0 {
 			room = pick(g, g.publicRooms)
@@ -219,13 +231,17 @@ func (g *Generator) payload(account uint64) proto.Message {
 		return &fsmpb.UpdateRoom{Room: room, Topic: &text}
 	case 31:
 		name := fmt.Sprint("room", g.IntN(9))
-		return &fsmpb.UpdateRoom{Room: room, Name: &name, Rules: &fsmpb.Rules{Send: fsmpb.Role(4 + g.IntN(4)), Invite: fsmpb.Role(g.IntN(8))}}
+		return &fsmpb.UpdateRoom{Room: room, Name: &name, Rules: &fsmpb.Rules{
+			Send: fsmpb.Role(4 + g.IntN(4)), Invite: fsmpb.Role(g.IntN(8)),
+		}}
 	case 53:
 		if g.IntN(2) == 0 {
 			return &fsmpb.DeleteRoom{Room: room}
 		}
 		retention := int64(60_000 * g.IntN(2))
-		return &fsmpb.UpdateRoom{Room: room, Rules: &fsmpb.Rules{RetentionMs: &retention, GuestsAllowed: true, ThreadReply: fsmpb.Role(4 + g.IntN(4))}}
+		return &fsmpb.UpdateRoom{Room: room, Rules: &fsmpb.Rules{
+			RetentionMs: &retention, GuestsAllowed: true, ThreadReply: fsmpb.Role(4 + g.IntN(4)),
+		}}
 	case 32, 33, 34, 35, 36:
 		return &fsmpb.UpdateMessage{Room: room, Seq: seq(), Text: text, Mentions: []string{g.userName()}}
 	case 37, 38, 39:
@@ -239,13 +255,19 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 48:
 		return &fsmpb.RecordRefusal{}
 	case 49, 50, 51, 52:
-		m := &fsmpb.SendMessage{Target: &fsmpb.SendMessage_Room{Room: room}, Mentions: []string{g.userName()}, Silent: g.IntN(3) == 0, Data: text}
+		m := &fsmpb.SendMessage{
+			Target:   &fsmpb.SendMessage_Room{Room: room},
+			Mentions: []string{g.userName()}, Silent: g.IntN(3) == 0, Data: text,
+		}
 		if g.IntN(2) == 0 {
 			m.MentionsEveryone, m.ReplyTo, m.Attachments = true, seq(), []*fsmpb.Attachment{{Uri: text}}
 		}
 		return m
 	case 54, 55, 56, 57, 58, 59:
-		return &fsmpb.SendMessage{Target: &fsmpb.SendMessage_Room{Room: room}, ThreadRoot: seq(), Text: text, Mentions: []string{g.userName()}}
+		return &fsmpb.SendMessage{
+			Target:     &fsmpb.SendMessage_Room{Room: room},
+			ThreadRoot: seq(), Text: text, Mentions: []string{g.userName()},
+		}
 	case 60, 61, 62:
 		settings := &fsmpb.NotificationSettings{Level: fsmpb.NotificationLevel(g.IntN(5)), MarkedUnread: g.IntN(2) == 0}
 		return &fsmpb.UpdateNotificationSettings{Room: room, Settings: settings}
