@@ -16,12 +16,12 @@ import (
 func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
 // ApplyBatch applies log entries and writes them to the state in one Pebble
-// batch. The response to a command entry is the []*state.Result of its
-// commands. The response to an entry that was not applied is an error.
+// batch. It returns one response for each entry. Pass the response to an entry
+// with commands to [Results].
 //
-// After a fault ApplyBatch applies nothing. raft continues to count entries as
-// applied, but the state stays at the last entry before the fault, and
-// continues there after a restart.
+// After a fault, ApplyBatch applies nothing. Raft still counts further entries
+// as applied, but the state stays at the last entry before the fault, and
+// continues from there after a restart.
 func (f *FSM) ApplyBatch(logs []*raft.Log) (responses []any) {
 	responses = make([]any, len(logs))
 	defer func() {
@@ -87,7 +87,8 @@ func (f *FSM) applyLogs(logs []*raft.Log, responses []any) error {
 	return nil
 }
 
-// Results returns the results in a response of ApplyBatch, or its error.
+// Results converts a response of [FSM.ApplyBatch] to the results of the
+// commands in the entry. It returns an error if the entry was not applied.
 func Results(response any) ([]*state.Result, error) {
 	switch a := response.(type) {
 	case []*state.Result:

@@ -22,9 +22,10 @@ func (o optionalWAL) Open(name string, opts ...vfs.OpenOption) (vfs.File, error)
 	return f, err
 }
 
-// Incomplete returns the directory of a snapshot from which another program has
-// deleted files, or "". It ignores read errors. The snapshots must be on the
-// disk of the machine.
+// Incomplete looks for a snapshot from which another program has deleted files.
+// It returns the directory of such a snapshot, or "" if all snapshots are
+// complete. It ignores read errors. The snapshots must be on the disk of the
+// machine.
 func (s *Snapshots) Incomplete() string {
 	s.mu.Lock()
 	list := slices.Clone(s.list)

@@ -16,8 +16,9 @@ func (f *FSM) Removals() uint64 {
 	return f.state.Removals()
 }
 
-// CompactionSpace estimates the disk space in bytes for the compaction of level
-// 0 that the next flush can start. It is 0 if none is due.
+// CompactionSpace estimates how many bytes of disk space Pebble needs if the
+// next flush starts a compaction of its level 0. The result is 0 if no such
+// compaction is due.
 func (f *FSM) CompactionSpace() uint64 {
 	s, ok := f.acquireStore()
 	if !ok {
@@ -36,10 +37,14 @@ func (f *FSM) CompactionSpace() uint64 {
 	return uint64(levels[0].TablesSize)
 }
 
-// Compact rewrites the state if at least half of it was removed and the rest
-// fits into space bytes, and reports whether it did. Pebble itself deletes
-// removed ranges from the lower levels, but not from level 0, which has most of
-// a small state.
+// Compact frees the disk space of removed records, and reports whether it has
+// done so. Pebble itself deletes removed ranges from its lower levels, but not
+// from level 0, which holds most of a small state.
+//
+// Compact has to write the remaining records again. It therefore does nothing
+// unless they take less than half of the size of the state, less than space
+// bytes, and less than 256 MiB. It fails while a view that is older than the
+// call is open.
 func (f *FSM) Compact(ctx context.Context, space uint64) (bool, error) {
 	s, ok := f.acquireStore()
 	if !ok {

@@ -1,6 +1,11 @@
-// Package fsm connects raft to the replicated state. It applies log entries to
-// package state in batches, takes and installs snapshots, and publishes the
-// events of committed entries.
+// Package fsm connects raft to the replicated state. Host programs do not need
+// this package, and its API can change in any version.
+//
+// An [FSM] applies the entries of the raft log to package state in batches, and
+// publishes the events that they cause. [Snapshots] stores the snapshots of the
+// state, and sends and receives them. DESIGN.md describes the files, and what
+// happens after a crash. Package fsm/offline works on the data of stopped
+// nodes.
 package fsm
 
 import (
@@ -46,27 +51,34 @@ type Options struct {
 	// MaxLevel is the highest feature level that the node supports. 0 means
 	// [state.CurrentLevel]. Only tests of upgrades set another level.
 	MaxLevel uint32
-	// Publish receives the events of each batch that has any, in log order. It
-	// is called on raft's goroutine and must not block. After a restart it may
-	// receive events again.
+	// Publish receives the events of each batch, in log order. It is not called
+	// for a batch without events. It runs on raft's goroutine and must not
+	// block. After a restart, entries are applied again, so Publish may receive
+	// their events again.
 	Publish func([]state.Event)
-	// Skipped is called after a snapshot has replaced the state. Publish does
-	// not receive the events of the entries in between.
+	// Skipped is called after a snapshot has replaced the state. Publish never
+	// receives the events of the entries that the snapshot has skipped.
 	Skipped func()
 	// Fault is called, perhaps more than once, when the FSM stops because of an
 	// error: the disk failed, data is damaged, or a newer version wrote the
 	// log. It must not block.
 	Fault func(error)
-	// ObserveApply receives the time that each batch of entries has taken, and
-	// the time of its slowest entry. The latter includes the commit of the
-	// whole batch.
+	// ObserveApply receives two durations for each batch of entries: that of
+	// the whole batch, and that of its slowest entry plus the commit of the
+	// batch.
 	ObserveApply func(batch, slowestEntry time.Duration)
 }
 
-// FSM implements raft.BatchingFSM. raft calls Apply, ApplyBatch, Snapshot and
-// Restore. All other methods are safe for concurrent use, except those that
-// require that raft is not running. An FSM has no background goroutines except
-// those of Pebble.
+// FSM is the state machine that raft drives. It implements [raft.BatchingFSM].
+// Only raft calls [FSM.Apply], [FSM.ApplyBatch], [FSM.Snapshot] and
+// [FSM.Restore]. All other methods are safe for concurrent use, unless their
+// comment requires that raft is not running. An FSM has no background
+// goroutines except those of Pebble.
+//
+// A fault is an error after which the state cannot be trusted or cannot
+// continue, such as a failed disk, damaged data, or an entry of a newer
+// version. After the first fault, the FSM applies no entries and returns no
+// views or snapshots. [FSM.Err] returns this fault.
 type FSM struct {
 	options        Options
 	fs             files.FS
@@ -89,11 +101,14 @@ var (
 	_ raft.BatchingFSM = (*FSM)(nil)
 )
 
-// Open opens the state in o.Dir, or creates one. If the state is behind the
-// newest snapshot, because the process died before it installed the snapshot,
-// Open installs it. raft would not: with NoSnapshotRestoreOnStart it assumes
-// that the entries of the newest snapshot are applied (restoreSnapshot in
-// raft's api.go).
+// Open opens the state in o.Dir, or creates an empty state. It fails with
+// [chaterr.ErrUpgradeNeeded] if a newer version has written the directory.
+//
+// A process can die after it has received a snapshot, and before it has
+// installed the snapshot. Raft would not notice that: with
+// NoSnapshotRestoreOnStart, it assumes that the entries of the newest snapshot
+// are applied (restoreSnapshot in raft's api.go). So Open installs the newest
+// snapshot if the state is behind it.
 func Open(o Options) (*FSM, error) {
 	o.MaxLevel = cmp.Or(o.MaxLevel, state.CurrentLevel)
 	f := &FSM{options: o, fs: files.FS{FS: cmp.Or[vfs.FS](o.FS, files.Disk)}}
@@ -195,7 +210,7 @@ func (f *FSM) replaceState(from *storedSnapshot, retireOld func(*store)) error {
 		return errors.Join(err, f.fs.RemoveAll(dir+tempSuffix))
 	}
 	if err := f.openState(dir); err != nil {
-		// otherwise the next attempt would find the directory
+		// The next attempt uses the same name, so the directory must not stay.
 		return errors.Join(err, f.fs.RemoveAll(dir))
 	}
 	retireOld(old)
@@ -205,8 +220,9 @@ func (f *FSM) replaceState(from *storedSnapshot, retireOld func(*store)) error {
 // Snapshots returns the snapshot store for raft.
 func (f *FSM) Snapshots() *Snapshots { return f.snapshots }
 
-// View returns a view of the current state. The caller must close it. The error
-// is chaterr.ErrClosed or wraps chaterr.ErrFault.
+// View returns a view of the current state. The caller must close the view.
+// View fails with [chaterr.ErrClosed] after [FSM.Close], and with the error of
+// [FSM.Err] after a fault.
 func (f *FSM) View() (*state.View, error) {
 	if err := f.Err(); err != nil {
 		return nil, err
@@ -230,17 +246,19 @@ func (f *FSM) TimeMS() int64 { return f.timeMS.Load() }
 // applied yet.
 func (f *FSM) Applied() uint64 { return f.applied.get() }
 
-// WaitApplied waits until the state contains the command at index. The error is
-// the cause of ctx or wraps chaterr.ErrFault.
+// WaitApplied waits until the state contains the log entry at index. If ctx
+// ends first, it returns the cause of ctx. If a fault occurs first, it returns
+// the error of [FSM.Err].
 func (f *FSM) WaitApplied(ctx context.Context, index uint64) error {
 	return f.applied.wait(ctx, index, f.fault.Load().occurred, f.Err)
 }
 
-// Err returns the first fault, wrapped in chaterr.ErrFault, or nil if there was
-// none.
+// Err returns the first fault, wrapped in [chaterr.ErrFault], or nil if there
+// was none.
 func (f *FSM) Err() error { return f.fault.Load().err() }
 
-// Fail stops the FSM as a fault of its own does. It does not block.
+// Fail stops the FSM because of a fault that the caller has found elsewhere,
+// for example in the raft log. It does not block.
 func (f *FSM) Fail(err error) { f.fail(err) }
 
 // fail records a fault. From then on the FSM applies nothing and returns no
@@ -282,10 +300,10 @@ func (f *FSM) flushStore(s *store, timeout <-chan time.Time) error {
 	return waitFor(done)
 }
 
-// Close writes the memtables to disk, so that the next start need not replay
-// entries, and closes the state. It waits until all views are closed. After a
-// fault, and for a disk that hangs, it waits a few seconds at most. raft must
-// be shut down before.
+// Close writes the state to disk, so that the next start need not replay
+// entries, and then closes the state. Shut raft down first. Close waits until
+// all views are closed. After a fault, and if the disk hangs, it waits only
+// some seconds and then returns an error.
 func (f *FSM) Close() error {
 	f.mu.Lock()
 	s, stores := f.store, f.stores

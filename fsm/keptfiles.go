@@ -62,17 +62,18 @@ func hashFile(fs files.FS, path string, f *fsmpb.Snapshot_File) (string, error) 
 
 func (s *Snapshots) keptDir() string { return filepath.Join(filepath.Dir(s.dir), keptDirName) }
 
-// KeptFiles returns the list of the files that have arrived of a snapshot whose
-// transfer failed. The leader passes it to OmitFiles of the snapshot's reader.
+// KeptFiles lists the files that this node has kept from a failed transfer of a
+// snapshot. The leader passes the list to the method OmitFiles of its snapshot
+// reader, so that the next transfer omits these files.
 func (s *Snapshots) KeptFiles() []byte {
 	names, _ := s.fs.SortedNames(s.keptDir()) // usually there is no such directory
 	return []byte(strings.Join(names, "\n"))
 }
 
-// OmitFiles removes the files from the stream that the receiver has, and
-// returns the size of the stream in bytes. list is the receiver's
-// [Snapshots.KeptFiles]. OmitFiles reads the listed files. It must be called
-// before the stream is read.
+// OmitFiles removes from the stream the files that the receiver already has,
+// and returns the new size of the stream in bytes. list is the receiver's
+// [Snapshots.KeptFiles]. OmitFiles reads the listed files to compare their
+// checksums. Call it before the stream is read.
 func (r *snapshotReader) OmitFiles(list []byte) int64 {
 	snap, kept := r.snapshot, parseKeptList(list)
 	var names []string

@@ -64,8 +64,9 @@ func EntryTimeMS(data []byte) int64 {
 // diskFS accesses the directories of FSMs that are not open.
 var diskFS = files.FS{FS: files.Disk}
 
-// CopyDir copies the directory of an FSM that is not open. It links tables
-// instead of copying them where possible. It omits the directories in skip.
+// CopyDir copies the directory of an FSM that is not open. Pebble never changes
+// a table, so CopyDir creates hard links to tables where the file system allows
+// it. It omits the directories whose paths are in skip.
 func CopyDir(from, to string, skip ...string) error {
 	return filepath.WalkDir(from, func(path string, e os.DirEntry, err error) error {
 		if slices.Contains(skip, path) {
@@ -88,20 +89,27 @@ func CopyDir(from, to string, skip ...string) error {
 	})
 }
 
-// CheckResult is the result of Check.
+// CheckResult describes what [Check] could read in the directory of an FSM.
 type CheckResult struct {
-	Clusters   []string // IDs in the state and in the snapshots
-	Applied    uint64   // last entry that the state contains; 0 if there is no state
-	Term       uint64   // of that entry
-	Unreadable []string // directories with problems
-	TimeMS     int64    // latest time of the state and the snapshots, in milliseconds since 1970
-	Records    int      // number of records in the state
-	Snapshots  int
-	// Snapshot is the index of the newest snapshot, and Configuration is the
-	// raft configuration in it. Snapshot is 0 if there is none.
-	Snapshot      uint64
-	SnapshotTerm  uint64 // term of the last entry in the newest snapshot
-	Configuration raft.Configuration
+	Clusters   []string // cluster IDs in the state and in the snapshots
+	Unreadable []string // directories of states and snapshots with problems
+
+	// Applied and Term are the index and the term of the last entry that the
+	// state contains. Both are 0 if there is no readable state.
+	Applied, Term uint64
+
+	// TimeMS is the latest log time in the state and in the snapshots, in
+	// milliseconds since 1970.
+	TimeMS int64
+
+	Records   int // number of records in the state
+	Snapshots int // number of readable snapshots
+
+	// Snapshot and SnapshotTerm are the index and the term of the newest
+	// readable snapshot, and Configuration is the raft configuration in that
+	// snapshot. Snapshot is 0 if there is none.
+	Snapshot, SnapshotTerm uint64
+	Configuration          raft.Configuration
 }
 
 // Check reads all data in the directory of an FSM that is not open. It changes
@@ -186,13 +194,13 @@ func checkRecords(dir string, m *fsmpb.Snapshot, log *zap.Logger) (st *state.Sta
 	return st, records, err
 }
 
-// Backup describes a backup.
+// Backup describes a backup that [CheckBackup] has read.
 type Backup struct {
 	ClusterID   string
-	Index, Term uint64
-	Applied     uint64
-	Servers     []raft.Server
-	Records     int
+	Index, Term uint64        // of the entry by which raft knew the snapshot
+	Applied     uint64        // the state contains at least this entry
+	Servers     []raft.Server // raft configuration at Index
+	Records     int           // number of records
 }
 
 // CheckBackup reads a whole backup. It unpacks the backup in the directory tmp,

@@ -15,17 +15,20 @@ import (
 // are kept for examination. Only the last one is kept.
 const divergedDirPrefix = "diverged-"
 
-// Repair replaces a diverged state with the newest snapshot and ends the fault.
-// The snapshot must come from another node and be newer than the state. Repair
-// keeps the old state in a directory of its own. It removes all older
-// snapshots, because they may have diverged too. raft must not be running.
+// Repair replaces a diverged state with the newest snapshot, and ends the
+// fault. The snapshot must come from another node and be newer than the state.
+// Raft must not be running.
+//
+// Repair keeps the old state for examination; see [FSM.DivergedDir]. It removes
+// all older snapshots, because they may have diverged too.
 func (f *FSM) Repair() error {
 	newest, ok := f.snapshots.newest()
 	if !ok || newest.manifest.AppliedIndex <= f.state.Applied() {
 		return errors.New("no snapshot is newer than the state")
 	}
 	old := f.store
-	// so that the kept directory has the whole state
+	// Flush the old state, so that the directory that is kept contains all of
+	// it.
 	if done, err := old.db.AsyncFlush(); err == nil {
 		select {
 		case <-done:

@@ -36,9 +36,10 @@ func (s *Snapshots) create(index, term uint64, c raft.Configuration, configIndex
 	return k, s.fs.MkdirAll(k.tempDir(), 0o700)
 }
 
-// Import reads a snapshot that another node has sent outside of raft. When
-// Import returns without an error, the snapshot exists and FSM.Repair can
-// install it.
+// Import stores a backup, or a snapshot that another node has sent outside of
+// raft, as a snapshot. [FSM.Repair] or [FSM.InstallNewestSnapshot] can then
+// install it. Import fails with [chaterr.ErrCorrupt] if the data is damaged or
+// incomplete.
 func (s *Snapshots) Import(r io.Reader) error {
 	m, err := readManifest(r)
 	if err != nil {
@@ -196,7 +197,7 @@ func (k *sink) makeDurable() error {
 	if err := k.snapshots.fs.WriteFile(filepath.Join(k.tempDir(), "manifest"), head); err != nil {
 		return err
 	}
-	// otherwise a crash could leave a snapshot without a manifest
+	// Without this sync, a crash could leave a snapshot without a manifest.
 	if err := k.snapshots.fs.SyncDir(k.tempDir()); err != nil {
 		return err
 	}

@@ -8,9 +8,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Snapshot returns at once. Persist does the work while raft continues to apply
-// entries. Therefore the data may contain entries after the one that raft names
-// the snapshot by. ApplyBatch skips these entries when raft sends them again.
+// Snapshot starts a snapshot and returns at once. Persist does the work later,
+// while raft continues to apply entries. The snapshot may therefore contain
+// more entries than raft believes. That is harmless, because [FSM.ApplyBatch]
+// skips entries that the state already contains.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.Err(); err != nil {
 		return nil, err // raft counts entries as applied that the state does not contain

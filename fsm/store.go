@@ -89,7 +89,8 @@ func storeOptions() *pebble.Options {
 	o.CacheSize = 2*int64(o.MemTableSize) + blockCacheBytes
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // most operation IDs are new
 	for i := range o.Levels {
-		// soon rewritten
+		// Only the last level is compressed, because the tables of the other
+		// levels are soon rewritten.
 		o.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }
 	}
 	o.Levels[len(o.Levels)-1].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }

@@ -8,10 +8,10 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// RemoveUnfinished removes the parts of states and snapshots that a crash has
-// left in a node's state directory. Open does that as well; a caller needs it
-// when the disk is too full for Open. Unlike Open, it also removes the
-// [Snapshots.KeptFiles].
+// RemoveUnfinished frees disk space in the directory of an FSM that is not
+// open. It removes the parts of states and snapshots that a crash has left.
+// [Open] does that as well, but the disk may be too full for a node to get that
+// far. Unlike Open, RemoveUnfinished also removes the [Snapshots.KeptFiles].
 func RemoveUnfinished(fs files.FS, dir string) error {
 	errs := []error{fs.RemoveAll(filepath.Join(dir, keptDirName))}
 	for _, parent := range []string{dir, filepath.Join(dir, "snapshots")} {

@@ -1,11 +1,12 @@
 // Package fsmpb contains the schema of the raft log and of the records in the
-// state, and functions that encode and decode them.
+// state, and functions that encode and decode them. Host programs do not need
+// this package, and its API can change in any version.
 //
-// google.golang.org/protobuf encodes most types, by reflection. The log entry
-// and the records that every message reads or writes have generated code
-// without reflection (vtprotobuf), which saves a fifth of the CPU time of
-// applying a message. .buf/buf.gen.yaml lists them. Both encode a value to the
-// same bytes.
+// Most types are encoded by reflection, with google.golang.org/protobuf. The
+// log entry, and the records that every message reads or writes, also have
+// generated code without reflection (vtprotobuf). That code saves a fifth of
+// the CPU time of applying a message. .buf/buf.gen.yaml lists these types. Both
+// ways encode a value to the same bytes.
 package fsmpb
 
 import (
@@ -43,8 +44,8 @@ func Unmarshal(b []byte, m proto.Message) error {
 			return nil
 		}
 	}
-	// also accepts what UnmarshalVT does not, such as a known field of another
-	// type
+	// Unmarshal accepts more than UnmarshalVT, such as a known field that
+	// has another type.
 	return proto.Unmarshal(b, m)
 }
 

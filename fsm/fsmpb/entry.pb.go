@@ -662,8 +662,8 @@ type Command struct {
 	// KIND_SEND_MESSAGE.
 	Payload []byte `protobuf:"bytes,5,opt,name=payload,proto3" json:"payload,omitempty"`
 	// Hash of the command that the caller asked for, if the host program has
-	// changed or refused it. So the state recognizes a retry, although its
-	// payload can differ.
+	// changed or refused that command. The state recognizes a retry by this hash,
+	// because the payloads of the attempts can differ.
 	Intent        []byte `protobuf:"bytes,6,opt,name=intent,proto3" json:"intent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1823,9 +1823,9 @@ func (x *DeleteRoom) GetRoom() uint64 {
 	return 0
 }
 
-// TrimRoom removes the messages of a room below first_seq, but only some of
-// them if there are very many. The leader proposes it when messages have
-// expired.
+// TrimRoom removes the messages of a room below first_seq. The leader proposes
+// it when messages have expired. One command removes only some hundred
+// messages, so the leader repeats it if there are more.
 type TrimRoom struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
@@ -2052,8 +2052,8 @@ type Rules struct {
 	SlowModeMs int64 `protobuf:"varint,7,opt,name=slow_mode_ms,json=slowModeMs,proto3" json:"slow_mode_ms,omitempty"`
 	// Whether members cannot read the messages from before they joined.
 	HideHistory bool `protobuf:"varint,8,opt,name=hide_history,json=hideHistory,proto3" json:"hide_history,omitempty"`
-	// Time after which messages are removed. 0 for never, and unset for the time
-	// of the cluster.
+	// Age at which messages are removed. 0 means never. If the field is not set,
+	// the retention in the Settings of the cluster applies.
 	RetentionMs *int64 `protobuf:"varint,9,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
 	// Messages in the threads of the room. Default: the same as send.
 	ThreadReply Role `protobuf:"varint,10,opt,name=thread_reply,json=threadReply,proto3,enum=chat.fsm.v1.Role" json:"thread_reply,omitempty"`
@@ -2517,8 +2517,8 @@ type DeleteMessages struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
 	Seqs  []uint64               `protobuf:"varint,2,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
-	// Whether the host program acts as the caller. Then the caller's own messages
-	// are deleted also after it has left the room.
+	// Whether the host program acts as the caller. The caller's own messages are
+	// then deleted even if the caller has left the room.
 	ByHost        bool `protobuf:"varint,3,opt,name=by_host,json=byHost,proto3" json:"by_host,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2706,8 +2706,8 @@ func (x *PinMessage) GetRemove() bool {
 	return false
 }
 
-// SaveMessage saves a message for the caller, or removes it from the saved
-// ones.
+// SaveMessage adds a message to the saved messages of the caller, or removes it
+// from them.
 type SaveMessage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
@@ -2874,8 +2874,9 @@ func (x *DeleteReports) GetReports() []uint64 {
 	return nil
 }
 
-// RegisterSink creates a sink, or resumes a suspended one, for the events of
-// all later entries. Of another sink, it changes only max_lag_ms.
+// RegisterSink creates a sink, or resumes a suspended sink. The sink then
+// receives the events of all later entries. If the sink is active already, the
+// command changes only max_lag_ms.
 type RegisterSink struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -3099,9 +3100,10 @@ func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
 	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
 }
 
-// RecordRefusal ends an operation that the host program has refused. Then no
-// earlier attempt of it can succeed any more. If one has succeeded already, the
-// command has the result of that attempt.
+// RecordRefusal ends an operation that the host program has refused. An earlier
+// attempt of the operation may still be on its way to the log, and cannot
+// succeed after this command. If an attempt has succeeded already, the command
+// has the result of that attempt.
 type RecordRefusal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields

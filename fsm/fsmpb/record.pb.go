@@ -409,7 +409,7 @@ type Account struct {
 	// Number of rooms that count towards the account's limit: those that it has
 	// created or joined, without direct rooms.
 	Rooms uint32 `protobuf:"varint,7,opt,name=rooms,proto3" json:"rooms,omitempty"`
-	// Number of accounts that this one blocks.
+	// Number of accounts that this account blocks.
 	Blocks uint32 `protobuf:"varint,8,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	// How often the account has begun to follow a thread.
 	Follows           uint64      `protobuf:"varint,9,opt,name=follows,proto3" json:"follows,omitempty"`
@@ -419,7 +419,7 @@ type Account struct {
 	Kind              AccountKind `protobuf:"varint,13,opt,name=kind,proto3,enum=chat.fsm.v1.AccountKind" json:"kind,omitempty"`
 	Operator          bool        `protobuf:"varint,14,opt,name=operator,proto3" json:"operator,omitempty"`
 	Disabled          bool        `protobuf:"varint,15,opt,name=disabled,proto3" json:"disabled,omitempty"`
-	// How often another account has made this one follow a thread.
+	// How often another account has made this account follow a thread.
 	FollowsByOthers uint64 `protobuf:"varint,16,opt,name=follows_by_others,json=followsByOthers,proto3" json:"follows_by_others,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -567,7 +567,8 @@ func (x *Account) GetFollowsByOthers() uint64 {
 	return 0
 }
 
-// Profile contains data of an account that sending a message does not need.
+// Profile contains the data of an account that is not needed to send a message.
+// It is a separate record, so that Account stays small.
 type Profile struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	DisplayName string                 `protobuf:"bytes,1,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
@@ -925,7 +926,8 @@ func (x *Room) GetDeleteTimeMs() int64 {
 	return 0
 }
 
-// RoomDetails contains data of a room that sending a message does not need.
+// RoomDetails contains the data of a room that is not needed to send a message.
+// It is a separate record, because each message writes Room again.
 type RoomDetails struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	DisplayName string                 `protobuf:"bytes,1,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
@@ -1242,8 +1244,8 @@ type Message struct {
 	ChangeNumber uint32 `protobuf:"varint,18,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
 	// The first accounts that reacted, also if they have removed their reactions.
 	Reactors []uint64 `protobuf:"varint,19,rep,packed,name=reactors,proto3" json:"reactors,omitempty"`
-	// Thread of the message, its number of messages without deleted ones, and the
-	// time of its last message. They remain when this message
+	// ID of the thread of the message, number of its replies that are not
+	// deleted, and time of its last reply. These fields remain when the message
 	// is deleted.
 	Thread            uint64 `protobuf:"varint,20,opt,name=thread,proto3" json:"thread,omitempty"`
 	ThreadReplies     uint64 `protobuf:"varint,21,opt,name=thread_replies,json=threadReplies,proto3" json:"thread_replies,omitempty"`

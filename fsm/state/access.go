@@ -13,8 +13,8 @@ import (
 type access struct {
 	account, room uint64
 	rec           *fsmpb.Room
-	// with the read marker; in a thread, Left means that the account does not
-	// follow it
+	// member has the read marker. In a thread, member.Left means that the
+	// account does not follow the thread.
 	member *fsmpb.Member
 
 	// The fields below determine the permissions. For a thread, they belong to

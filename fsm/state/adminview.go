@@ -6,13 +6,13 @@ import (
 	"example.com/chat/fsm/fsmpb"
 )
 
-// The lists in this file are for operators. Like the other lists of a View,
-// they call f until it returns false, examine at most limit records, and return
-// the start of the following call, which is 0 at the end.
+// The lists in this file are for operators.
 
-// ManagedRooms lists the public and private rooms with IDs greater than above.
-// If account is not 0, it lists the rooms in which this account has a role
-// instead. The rooms contain no message.
+// ManagedRooms calls f for each public or private room whose ID is greater than
+// above, until f returns false. If account is not 0, it calls f for the rooms
+// in which this account has a role instead. The rooms have no LastMessage.
+// ManagedRooms examines at most limit rooms. next is the value of above for the
+// following call, and 0 at the end.
 func (v *View) ManagedRooms(account, above uint64, limit int, f func(Room) bool) (next uint64, err error) {
 	prefix := key(keyRoom)
 	if account != 0 {
@@ -45,7 +45,10 @@ type ManagedReport struct {
 	Resolution     string
 }
 
-// Reports lists the open or the resolved reports with IDs greater than above.
+// Reports calls f for each report whose ID is greater than above, until f
+// returns false. resolved selects the resolved or the open reports. Reports
+// examines at most limit reports. next is the value of above for the following
+// call, and 0 at the end.
 func (v *View) Reports(resolved bool, above uint64, limit int, f func(ManagedReport) bool) (next uint64, err error) {
 	return v.scanIDs(key(keyReport), above, limit, func(id uint64, value []byte) bool {
 		var rec fsmpb.Report
@@ -62,8 +65,11 @@ func (v *View) Reports(resolved bool, above uint64, limit int, f func(ManagedRep
 	})
 }
 
-// Attachments lists the attachments of each message, from a certain message of
-// a room on, in all rooms and threads. limit counts rooms.
+// Attachments calls f with the attachments of each message that has some, until
+// f returns false. It goes through all rooms and threads in the order of their
+// IDs, and begins at message seq of room. It examines at most limit rooms.
+// nextRoom and nextSeq are the start of the following call; nextRoom is 0 at
+// the end.
 func (v *View) Attachments(
 	room, seq uint64, limit int, f func([]*Attachment) bool,
 ) (nextRoom, nextSeq uint64, err error) {

@@ -98,8 +98,8 @@ func (r *reader) blockedAccounts(account uint64) Blocks {
 // deleted.
 func (v *View) Blocks(account uint64) (Blocks, error) { return v.cachedBlocks(account), v.err }
 
-// IsBlockedBy reports whether another account blocks an account. It also
-// returns true if the state cannot be read.
+// IsBlockedBy reports whether other blocks account. It also returns true if the
+// state cannot be read.
 func (v *View) IsBlockedBy(account, other uint64) bool {
 	return v.blocks(other, account) || v.err != nil
 }

@@ -1,8 +1,9 @@
 package state
 
-// Cost returns the work that a command can cause, also if it is refused, as a
-// multiple of the work to change one message. It does not read the state. Rates
-// and turns use it, so it can change without a new level.
+// Cost estimates the work that a command can cause, even if the command is
+// refused. The unit is the work to change one message. Cost does not read the
+// state. Only the rates of accounts and the queue before the log use the
+// estimate, so it can change without a new feature level.
 func Cost(c *Command) int {
 	k := commandKinds[c.Kind]
 	switch {

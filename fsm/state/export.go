@@ -20,11 +20,15 @@ const (
 	exportHiddenCost = 4 << 10
 )
 
-// ExportCursor is the start of a page of an export. No value gives access to
-// the data of other accounts.
+// ExportCursor is the start of a page of [View.Export]. The zero value is the
+// start of the first page. A client may forge a cursor, because no cursor gives
+// access to the data of other accounts.
 type ExportCursor struct {
-	Index   uint64 // of the log; later messages are omitted, so that the export ends
-	Section uint8
+	// Index is the log index at the first page. Later messages are omitted, so
+	// that the export ends.
+	Index uint64
+
+	Section uint8  // the kind of data that comes next
 	ID, Seq uint64 // of the next record in the section
 }
 
@@ -49,7 +53,7 @@ type OwnReport struct {
 	Reason    string
 }
 
-// exportPage is the state of one call of View.Export.
+// exportPage is the state of one call of [View.Export].
 type exportPage struct {
 	*View
 	owner  uint64
@@ -184,7 +188,7 @@ func (e *exportPage) addMessage(room, seq uint64, m *fsmpb.Message) {
 	if m.Sender == e.owner {
 		e.budget -= (1 + len(m.Mentions)) * exportLookupCost
 		own := newMessage(room, seq, m, e.accountName)
-		// they are from others
+		// Reactions, pins and replies are the data of other accounts.
 		own.Reactions, own.PinTimeMS, own.Thread, own.ThreadReplies, own.ThreadReplyTimeMS = nil, 0, 0, 0, 0
 		e.add(own)
 	}

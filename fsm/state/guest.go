@@ -66,14 +66,16 @@ func (r *reader) isGuest(account uint64) bool { return kindOf(r.account(account)
 // IsGuest reports whether an account is that of a guest.
 func (v *View) IsGuest(account uint64) (bool, error) { return v.isGuest(account), v.err }
 
-// NeedsRenewal reports whether a node should propose RenewGuest for an account
-// that makes a call.
+// NeedsRenewal reports whether a node should propose [RenewGuest] for an
+// account that makes a call, so that the account of a guest does not expire
+// while it is in use.
 func (v *View) NeedsRenewal(account uint64, nowMS int64) bool {
 	a := v.account(account)
 	return kindOf(a) == Guest && max(nowMS, v.meta.TimeMs)-a.LoginTimeMs > guestRenewalInterval.Milliseconds()
 }
 
-// ExpiredGuests returns up to limit accounts for ExpireGuest. nowMS may be
+// ExpiredGuests returns up to limit accounts of guests that have expired at
+// nowMS, so that the leader can propose [ExpireGuest] for them. nowMS may be
 // later than log time.
 func (v *View) ExpiredGuests(nowMS int64, limit int) (accounts []uint64, err error) {
 	v.scanPrefix(key(keyList, 0, listGuests), func(k, _ []byte) bool {

@@ -8,8 +8,8 @@ import "example.com/chat/fsm/fsmpb"
 const (
 	listPinned = iota + 1 // of a room
 	listFiles             // of a room: messages with attachments
-	// of a room: messages that do not count as unread, because they are silent
-	// or deleted
+	// listUncounted belongs to a room, and has the messages that do not count
+	// as unread, because they are silent or deleted.
 	listUncounted
 	listEveryone // of a room: messages that mention everyone
 	listMentions // of an account: messages that mention it

@@ -17,18 +17,20 @@ const (
 	maxBadge, maxBadgeReads = 100, 5000
 )
 
-// Recipient is an account to notify of a message. Package chat has the same
-// type with comments.
+// Recipient is an account to notify of a message.
 type Recipient struct {
-	User       string
-	Mentioned  bool
-	PushTokens []string
+	User       string   // name of the account
+	Mentioned  bool     // the message mentions the account or everyone
+	PushTokens []string // of its sessions, without duplicates
 }
 
-// Recipients returns the accounts to notify of a message whose IDs are greater
-// than above, without those that are online. It examines at most limit members,
-// or the mentioned ones. next is the value of above for the following call, and
-// 0 at the end.
+// Recipients returns one page of the accounts to notify of message seq in a
+// room. It omits the accounts for which online returns true.
+//
+// The page has only accounts whose IDs are greater than above. next is the
+// value of above for the following call, and 0 at the end. Recipients examines
+// at most limit members. In a room with more than 1,000 members, it examines
+// only the mentioned accounts, unless the message mentions everyone.
 func (v *View) Recipients(
 	room, seq, above uint64, limit int, online func(account uint64) bool,
 ) (recipients []Recipient, next uint64, err error) {
@@ -107,10 +109,11 @@ func (v *View) pushTokens(account uint64) (tokens []string) {
 	return tokens
 }
 
-// Badge returns the number of unread messages of an account that the
-// notification levels of their rooms select, up to 100. Its cost is limited, so
-// it can miss rooms of an account that has very many. It replaces the function
-// of StopWhen.
+// Badge returns the number of unread messages that should notify an account,
+// according to its notification level in each room. It stops counting at 100.
+// It also limits the records that it reads, so it can miss rooms of an account
+// that has very many rooms. Badge replaces the function that [View.StopWhen]
+// has set.
 func (v *View) Badge(account uint64) (int, error) {
 	badge, reads := uint64(0), 0
 	v.StopWhen(func() error { reads++; return nil })

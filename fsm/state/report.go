@@ -127,8 +127,9 @@ func (t *tx) deleteReports(c *DeleteReports) *Result {
 	return &Result{}
 }
 
-// ExpiredReports returns reports for one DeleteReports. nowMS may be later than
-// log time.
+// ExpiredReports returns the IDs of reports that have expired at nowMS, as many
+// as one [DeleteReports] command should contain. nowMS may be later than log
+// time.
 func (v *View) ExpiredReports(nowMS int64) (reports []uint64, err error) {
 	v.scanPrefix(key(keyReport), func(k, value []byte) bool {
 		var rec fsmpb.Report

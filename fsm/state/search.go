@@ -10,7 +10,7 @@ import (
 )
 
 // The methods below are for package search, which makes thousands of small
-// reads. Most of them report errors through View.Err.
+// reads. Most of them report errors through [View.Err].
 
 // SearchRoom describes the part of a room or thread that an account may search.
 type SearchRoom struct {
@@ -60,8 +60,8 @@ func (v *View) SearchRooms(account, first, last uint64, limit int) (rooms []Sear
 }
 
 // LastThread returns the last readable thread of a room whose root message has
-// a number up to lastRoot, and this number. root is 0 if there is no such
-// thread.
+// a number of at most lastRoot. root is the number of this root message, or 0
+// if there is no such thread.
 func (v *View) LastThread(room SearchRoom, lastRoot uint64) (thread SearchRoom, root uint64) {
 	if room.FirstRoot > lastRoot || !v.canRead() {
 		return thread, 0
@@ -111,8 +111,8 @@ func (v *View) SentAt(room, seq uint64) (p Position, timeMS int64) {
 
 // ChangedMessages returns the numbers of the messages of a room that have
 // changed after a log index. It examines at most limit changes of messages and
-// members, and returns their count. The result may be incomplete if the count
-// equals limit.
+// members, and returns in examined how many these were. If examined equals
+// limit, the result may be incomplete.
 func (v *View) ChangedMessages(room, afterIndex uint64, limit int) (seqs []uint64, examined int) {
 	lower, upper := key(keyRoomEvent, room, afterIndex+1), prefixEnd(key(keyRoomEvent, room))
 	v.scanLimited(lower, upper, limit, func(k, value []byte) bool {
@@ -126,10 +126,11 @@ func (v *View) ChangedMessages(room, afterIndex uint64, limit int) (seqs []uint6
 	return seqs, examined
 }
 
-// StoreID returns a comparable value that differs between the views before and
-// after a node has replaced its store.
+// StoreID identifies the store that the view reads. A snapshot can replace the
+// store of a node, and caches of the old store are then invalid. The result is
+// comparable, and differs between the views before and after a replacement.
 func (v *View) StoreID() any { return v.db }
 
-// Err returns the first error of a read. After it, all records appear to be
-// missing.
+// Err returns the error of the first read that has failed. After such an error,
+// all records appear to be missing.
 func (v *View) Err() error { return v.err }

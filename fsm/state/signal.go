@@ -7,13 +7,14 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// MaxSignalMembers is the number of members up to which a room has signals.
-// Signals are not part of the state, which only decides who may send and
-// receive them.
+// MaxSignalMembers is the number of members up to which a room has signals,
+// such as the news that a member is typing. Signals do not pass through the
+// log. The state only decides who may send and receive them.
 const MaxSignalMembers = 100
 
 // CheckSignal returns an error if an account may not send signals to a room.
-// Otherwise it returns the result of Parent.
+// Otherwise it returns the room whose members may receive the signals: the
+// parent of a thread, or else the room itself.
 func (v *View) CheckSignal(account, room uint64) (parent uint64, err error) {
 	a, refusal := v.access(account, room)
 	switch {

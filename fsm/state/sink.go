@@ -53,8 +53,8 @@ func (t *tx) advanceSink(c *AdvanceSink) *Result {
 	}
 	if p := cursor.At(c.Index, c.Number); !s.Suspended && !sinkPosition(s).After(p) {
 		setSinkPosition(s, p)
-		// the sink has received EventsSkipped, or the events before they were
-		// skipped
+		// The sink no longer needs to learn of a gap: it has received either
+		// EventsSkipped, or the events themselves before they were skipped.
 		s.GapTimeMs = 0
 	}
 	return t.putSinks(all)
@@ -125,7 +125,8 @@ func sinkPosition(s *Sink) Position       { return cursor.At(s.Index, s.Number) 
 func setSinkPosition(s *Sink, p Position) { s.Index, s.Number = p.Index, p.Number }
 func addGap(s *Sink, timeMS int64)        { s.GapTimeMs = min(cmp.Or(s.GapTimeMs, timeMS), timeMS) }
 
-// Sink returns nil if a sink is suspended or was never registered.
+// Sink returns the sink with a name. The result is nil if the sink is suspended
+// or was never registered.
 func (v *View) Sink(name string) (*Sink, error) {
 	if s := findSink(v.sinks(), name); !s.GetSuspended() {
 		return s, v.err

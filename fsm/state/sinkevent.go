@@ -74,10 +74,10 @@ type SinkEvent struct {
 	CurrentRoom *Room // nil if the event has no room
 }
 
-// SinkEvents returns the events that follow both the stored position of a sink
-// and after. It examines at most limit events, and omits those whose objects no
-// longer exist. last is the position of the last examined event, or after if
-// there is none.
+// SinkEvents returns the events that come after both the stored position of the
+// sink s and the position after. It examines at most limit events, and omits
+// the events whose objects no longer exist. last is the position of the last
+// examined event. If there is no such event, last equals after.
 func (v *View) SinkEvents(s *Sink, after Position, limit int) (events []SinkEvent, last Position, err error) {
 	last = after
 	if stored := sinkPosition(s); stored.After(after) {

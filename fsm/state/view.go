@@ -8,10 +8,12 @@ import (
 	"example.com/chat/fsm/fsmpb"
 )
 
-// View is the state after one entry. It never changes. The store cannot remove
-// old data while a View is open, so open one for each call and close it. A View
-// is not safe for concurrent use. After an error, all methods return this
-// error.
+// View reads the state as it was after one log entry. Later entries do not
+// change what a View returns. The store cannot remove old data while a View is
+// open, so open a View for each call of a client, and close it afterwards.
+//
+// A View is not safe for concurrent use. After a read has failed, all methods
+// return the error of this read.
 type View struct {
 	reader
 	meta     *fsmpb.Meta
@@ -110,7 +112,8 @@ func (v *View) Applied() uint64 { return v.meta.Index }
 // TimeMS returns the log time in milliseconds since 1970.
 func (v *View) TimeMS() int64 { return v.meta.TimeMs }
 
-// ClusterID returns an empty string until the cluster is formed.
+// ClusterID returns the ID of the cluster. It is empty until the cluster is
+// formed.
 func (v *View) ClusterID() string { return v.meta.ClusterId }
 
 // Records calls f for every record, sorted by key, until f returns false. key

@@ -36,10 +36,11 @@ func ensurePrivateDir(path string) error {
 	if err != nil {
 		return err
 	}
-	// created first
+	// raft.db is the first file that a node creates in its directory.
 	isData := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "raft.db") })
 	if len(entries) == 0 || isData && info.Mode().Perm()&0o007 == 0 {
-		// another user owns it, for example if it is the root of a volume
+		// Chmod fails if another user owns the directory, for example if it is
+		// the root of a volume.
 		if err := os.Chmod(path, 0o700); err != nil {
 			return fmt.Errorf("%v; use a new directory inside it, which the node creates", err)
 		}
@@ -54,7 +55,8 @@ func ensurePrivateDir(path string) error {
 		path, info.Mode().Perm())
 }
 
-// CreateDir creates a directory and its missing parents, durably.
+// CreateDir durably creates a directory and its missing parents. Only the owner
+// has access to them.
 func CreateDir(path string) error {
 	parent := filepath.Dir(path)
 	if _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist) {
