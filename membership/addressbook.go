@@ -50,7 +50,7 @@ func (b *AddressBook) serverAddr(id string) (addr string, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s, ok := findByNodeID(b.servers, id)
-	if n, alive := b.alive[id]; alive && (!ok || cmp.Or(n.ServerID, n.ID) == s.ServerID) {
+	if n, alive := b.alive[id]; alive && (!ok || n.ServerID == s.ServerID) {
 		return n.Address, true
 	}
 	return s.Address, ok && s.Address != ""

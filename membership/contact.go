@@ -69,11 +69,9 @@ func (m *Membership) contactServer(s node.Server, c contact) contact {
 		c.caughtUpSince, c.behindSince = time.Time{}, time.Time{}
 		return c
 	}
-	c.info, c.lastAnswer, c.unanswered, c.clockError = info, time.Now(), 0, 0
+	_, now := m.options.Raft.Clock()
+	c.info, c.lastAnswer, c.unanswered, c.clockError = info, time.Now(), 0, info.Clock.Sub(now)
 	c.lags = m.progress.lag(info.Applied) > 0
-	if _, now := m.options.Raft.Clock(); !info.Clock.IsZero() {
-		c.clockError = info.Clock.Sub(now)
-	}
 	switch {
 	case info.Applied >= m.target:
 		c.behindSince = time.Time{}

@@ -139,7 +139,7 @@ func TestCalls_RoundTrip(t *testing.T) {
 		same([]any{index, err}, []any{uint64(43), nil})
 		hash, err := a.Mark(ctx, node.Server{ID: "b", ServerID: "b", Address: "b"}, 44)
 		same([]any{hash, err}, []any{uint64(44 | 1<<63), nil})
-		term, err := a.CurrentTerm(ctx, node.Server{ID: "b", Address: "b"})
+		term, err := a.CurrentTerm(ctx, node.Server{ID: "b", ServerID: "b", Address: "b"})
 		same([]any{term, err}, []any{uint64(44), nil})
 		other := node.Server{ID: "b", ServerID: "b/another data directory", Address: "b"}
 		_, err = a.CurrentTerm(ctx, other)
@@ -216,7 +216,7 @@ func TestCalls_Strangers(t *testing.T) {
 				t.Errorf("%s: got %v", name, err)
 			}
 		}
-		if _, err := a.CurrentTerm(ctx, node.Server{ID: "b", Address: "b"}); err != nil {
+		if _, err := a.CurrentTerm(ctx, node.Server{ID: "b", ServerID: "b", Address: "b"}); err != nil {
 			t.Errorf("current term: %v", err)
 		}
 	})
@@ -246,7 +246,7 @@ func TestCalls_Errors(t *testing.T) {
 			ctx := withTimeout(t, time.Second)
 			_, _, forward := a.Forward(ctx, "b", "b", nil)
 			_, readIndex := a.ReadIndex(ctx, "b", "b")
-			_, term := a.CurrentTerm(ctx, node.Server{ID: "b", Address: "b"})
+			_, term := a.CurrentTerm(ctx, node.Server{ID: "b", ServerID: "b", Address: "b"})
 			_, _, promise := a.Promise(ctx, "b", "b", "x")
 			adopt := a.Adopt(ctx, "b", "b", "x", node.Cluster{})
 			_, join := a.Join(ctx, "b", "b", node.Info{}, false)

@@ -37,7 +37,7 @@ func (a *faultyPeers) CurrentTerm(ctx context.Context, v node.Server) (uint64, e
 	id := v.ID
 	if a.sim.bugs.countNonvoters && (id == "n1" || id == "n2" || id == "n3") {
 		for _, m := range a.sim.machines[3:] { // see demoteExtraVoters
-			if term, err := a.Calls.CurrentTerm(ctx, node.Server{ID: m.id, Address: m.addr}); err == nil {
+			if term, err := a.Calls.CurrentTerm(ctx, node.Server{ID: m.id, ServerID: m.id, Address: m.addr}); err == nil {
 				return term, nil
 			}
 		}

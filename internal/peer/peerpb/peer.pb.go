@@ -221,11 +221,8 @@ type ForwardRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Encoded as in the log.
 	Commands [][]byte `protobuf:"bytes,1,rep,name=commands,proto3" json:"commands,omitempty"`
-	// The sender supports ForwardResponse.errors. For other senders, the call
-	// fails if one command fails.
-	AcceptsErrors bool `protobuf:"varint,2,opt,name=accepts_errors,json=acceptsErrors,proto3" json:"accepts_errors,omitempty"`
 	// The indices of the commands to which no rates apply.
-	Exempt        []uint32 `protobuf:"varint,3,rep,packed,name=exempt,proto3" json:"exempt,omitempty"`
+	Exempt        []uint32 `protobuf:"varint,2,rep,packed,name=exempt,proto3" json:"exempt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -265,13 +262,6 @@ func (x *ForwardRequest) GetCommands() [][]byte {
 		return x.Commands
 	}
 	return nil
-}
-
-func (x *ForwardRequest) GetAcceptsErrors() bool {
-	if x != nil {
-		return x.AcceptsErrors
-	}
-	return false
 }
 
 func (x *ForwardRequest) GetExempt() []uint32 {
@@ -1171,15 +1161,13 @@ type Node struct {
 	// The feature level of the node's program.
 	Level        uint32 `protobuf:"varint,7,opt,name=level,proto3" json:"level,omitempty"`
 	AppliedIndex uint64 `protobuf:"varint,8,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// The ID of the node with its data directory in raft's configuration. Nodes
-	// of earlier versions leave it empty; their server ID is id.
+	// The ID of the node with its data directory in raft's configuration.
 	ServerId string `protobuf:"bytes,9,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
 	// True if the node must not become a voter.
 	ReadReplica bool `protobuf:"varint,10,opt,name=read_replica,json=readReplica,proto3" json:"read_replica,omitempty"`
 	// The largest number of voters in the node's options.
 	MaxVoters uint32 `protobuf:"varint,11,opt,name=max_voters,json=maxVoters,proto3" json:"max_voters,omitempty"`
-	// The wall clock of the node's machine, in milliseconds since 1970. Nodes of
-	// earlier versions leave it empty.
+	// The wall clock of the node's machine, in milliseconds since 1970.
 	TimeMs int64 `protobuf:"varint,12,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// The names and values of options that should be the same on all nodes.
 	Options string `protobuf:"bytes,13,opt,name=options,proto3" json:"options,omitempty"`
@@ -1530,11 +1518,10 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\x04from\x18\x04 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x05 \x01(\tR\x02to\x12\x18\n" +
 	"\apurpose\x18\x06 \x01(\tR\apurpose\x12\x14\n" +
-	"\x05nonce\x18\a \x01(\fR\x05nonce\"k\n" +
+	"\x05nonce\x18\a \x01(\fR\x05nonce\"D\n" +
 	"\x0eForwardRequest\x12\x1a\n" +
-	"\bcommands\x18\x01 \x03(\fR\bcommands\x12%\n" +
-	"\x0eaccepts_errors\x18\x02 \x01(\bR\racceptsErrors\x12\x16\n" +
-	"\x06exempt\x18\x03 \x03(\rR\x06exempt\"u\n" +
+	"\bcommands\x18\x01 \x03(\fR\bcommands\x12\x16\n" +
+	"\x06exempt\x18\x02 \x03(\rR\x06exempt\"u\n" +
 	"\x0fForwardResponse\x12\x18\n" +
 	"\aresults\x18\x01 \x03(\fR\aresults\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x122\n" +
