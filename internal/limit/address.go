@@ -5,13 +5,14 @@ import (
 	"net/netip"
 )
 
-// ParseAddr returns the IP address of a connection. It returns false if there
-// is none, for example for a Unix socket.
+// ParseAddr returns the IP address in a network address, with or without a
+// port. It returns false if there is no IP address, for example for a Unix
+// socket.
 func ParseAddr(a net.Addr) (netip.Addr, bool) {
 	if a == nil {
 		return netip.Addr{}, false
 	}
-	// middleware for HTTP may remove the port
+	// HTTP middleware may have removed the port.
 	if addr, err := netip.ParseAddr(a.String()); err == nil {
 		return addr.Unmap(), true
 	}
@@ -19,9 +20,10 @@ func ParseAddr(a net.Addr) (netip.Addr, bool) {
 	return addr.Addr().Unmap(), err == nil
 }
 
-// NetworkOf returns the part of an address that identifies a caller: the IPv4
-// address, or the IPv6 /48 network, because one customer of a provider can
-// control all of it. For the zero Addr it returns the zero Prefix.
+// NetworkOf returns the part of an address that identifies a caller. For IPv4,
+// that is the whole address. For IPv6, it is the /48 network, because one
+// customer of a provider can control all addresses in such a network. For the
+// zero Addr, NetworkOf returns the zero Prefix.
 func NetworkOf(a netip.Addr) netip.Prefix {
 	bits := 48
 	if a = a.Unmap().WithZone(""); a.Is4() {

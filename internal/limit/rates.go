@@ -5,15 +5,18 @@ import (
 	"time"
 )
 
-// maxCallers is the number of callers that Rates and Backoff remember. Another
-// caller replaces any of them.
+// maxCallers is the number of callers that a [Rates] or a [Backoff] remembers.
+// Beyond that number, a new caller replaces an arbitrary caller, so that many
+// callers cannot exhaust the memory.
 const maxCallers = 65_536
 
 // Rates limits how often each caller does something. It is safe for concurrent
 // use.
 //
-// It stores one time for each caller (the generic cell rate algorithm): when
-// the caller would have used up nothing any more.
+// Rates uses the generic cell rate algorithm, which stores only one time for
+// each caller. Each event moves that time forward by a fixed interval. An event
+// is refused if it would move the time further into the future than the burst
+// allows.
 type Rates[K comparable] struct {
 	interval, burst time.Duration // interval is 0 without a limit
 
@@ -21,8 +24,9 @@ type Rates[K comparable] struct {
 	usedUntil map[K]time.Time
 }
 
-// NewRates allows n events in each period, and as many at once as are allowed
-// in the time burst. A negative n disables the limit.
+// NewRates returns a limit of n events in each period. A caller that has been
+// idle may use the events of the time burst at once. If n is 0 or negative,
+// there is no limit.
 func NewRates[K comparable](n int, period, burst time.Duration) *Rates[K] {
 	r := &Rates[K]{burst: burst, usedUntil: map[K]time.Time{}}
 	if n > 0 {
@@ -31,12 +35,14 @@ func NewRates[K comparable](n int, period, burst time.Duration) *Rates[K] {
 	return r
 }
 
-// Take counts an event of a caller. If the caller had too many, it does not
-// count the event, and returns the time until the next one is allowed.
+// Take counts an event of a caller, and returns 0. If the caller has had too
+// many events, Take counts nothing, and returns the time until the next event
+// is allowed.
 func (r *Rates[K]) Take(caller K) (wait time.Duration) { return r.TakeN(caller, 1) }
 
-// TakeN counts n events at once. If they are more than the burst allows, the
-// caller must wait until none counts any more.
+// TakeN is like [Rates.Take] for n events at once. More events than the burst
+// holds are allowed, too, but only when none of the earlier events of the
+// caller counts any more.
 func (r *Rates[K]) TakeN(caller K, n int) (wait time.Duration) {
 	if r.interval == 0 {
 		return 0
@@ -57,11 +63,11 @@ func (r *Rates[K]) TakeN(caller K, n int) (wait time.Duration) {
 	return 0
 }
 
-// Count counts an event that has already happened, even if the caller had too
-// many.
+// Count counts an event that has already happened, even if the caller has had
+// too many events.
 func (r *Rates[K]) Count(caller K) { r.CountN(caller, 1) }
 
-// CountN is Count for n events.
+// CountN is like [Rates.Count] for n events.
 func (r *Rates[K]) CountN(caller K, n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -73,8 +79,8 @@ func (r *Rates[K]) CountN(caller K, n int) {
 	r.usedUntil[caller] = until.Add(time.Duration(n) * r.interval)
 }
 
-// Wait returns the time until the events of a caller no longer exceed the
-// burst, or 0.
+// Wait returns how long the counted events of a caller will still exceed the
+// burst. It returns 0 if they do not exceed the burst.
 func (r *Rates[K]) Wait(caller K) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -85,7 +91,7 @@ func (r *Rates[K]) Wait(caller K) time.Duration {
 	return max(0, time.Until(until)-r.burst)
 }
 
-// Return undoes a Take.
+// Return gives a caller back one event that [Rates.Take] has counted.
 func (r *Rates[K]) Return(caller K) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,6 +100,7 @@ func (r *Rates[K]) Return(caller K) {
 	}
 }
 
+// makeRoom deletes arbitrary callers until there is room for one more.
 func makeRoom[K comparable, V any](callers map[K]V) {
 	for other := range callers {
 		if len(callers) < maxCallers {
@@ -107,14 +114,14 @@ const (
 	// freeFailures is the number of failures before the first wait.
 	freeFailures = 5
 	maxBackoff   = time.Minute
-	// forgetTime is the time without a failure after which earlier ones do not
-	// count.
+	// forgetTime is the time without a failure after which the count of a
+	// caller begins again.
 	forgetTime = time.Hour
 )
 
-// Backoff makes a caller wait after repeated failures: after the fifth one for
-// a second, and then twice as long after each further one, up to a minute. It
-// is safe for concurrent use.
+// Backoff makes a caller wait after repeated failures. After the fifth failure,
+// the caller waits for a second. Each further failure doubles the wait, up to a
+// minute. Backoff is safe for concurrent use.
 type Backoff[K comparable] struct {
 	mu       sync.Mutex // guards failures
 	failures map[K]failures
@@ -128,7 +135,7 @@ type failures struct {
 // NewBackoff returns a Backoff without failures.
 func NewBackoff[K comparable]() *Backoff[K] { return &Backoff[K]{failures: map[K]failures{}} }
 
-// Wait returns the time until the next attempt of a caller, or 0.
+// Wait returns the time until a caller may try again, or 0 if it may try now.
 func (b *Backoff[K]) Wait(caller K) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -1,7 +1,13 @@
-// Package limit bounds the use of shared resources by single callers, such as
-// users or network addresses. Shares and Turns need no configured share: while
-// nobody else needs a resource, one caller can use all of it. Rates and Backoff
-// limit what causes permanent costs, and the guessing of passwords.
+// Package limit keeps a single caller, such as an account or a network address,
+// from using up what all callers share.
+//
+//   - [Shares] bounds the number of requests that hold a resource.
+//   - [Turns] lets callers use a resource one after the other.
+//   - [Rates] limits actions that have lasting costs, such as new messages.
+//   - [Backoff] slows down the guessing of passwords.
+//
+// Shares and Turns need no configured share for each caller: while nobody else
+// needs a resource, one caller can use all of it.
 package limit
 
 import (
@@ -63,10 +69,12 @@ func NewShares[K comparable](max int) *Shares[K] {
 	return &Shares[K]{max: max, shares: map[K]*share[K]{}}
 }
 
-// Add adds a request. The caller must call remove when the request ends, also
-// after an eviction. If the request takes the place of another one, Add calls
-// the function evict of that one. It returns false if the request itself is
-// refused.
+// Add adds a request of a caller. ok is false if there are too many requests
+// and this request is the one that loses its place. Otherwise remove must be
+// called when the request ends, even if the request was evicted meanwhile.
+//
+// If a later request takes the place of this request, the call of Add for the
+// later request runs evict.
 func (s *Shares[K]) Add(caller K, evict func()) (remove func(), ok bool) {
 	r := &request{evict: evict}
 	own, evicted := s.add(caller, r)
@@ -83,8 +91,8 @@ func (s *Shares[K]) Add(caller K, evict func()) (remove func(), ok bool) {
 	}, true
 }
 
-// add returns the share of the caller, and the request that was removed for the
-// new one, or nil.
+// add returns the share of the caller, and the request that has lost its place
+// because of r. evicted is nil if there was room, and may be r itself.
 func (s *Shares[K]) add(caller K, r *request) (own *share[K], evicted *request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,9 +9,10 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// Turns lets callers use a resource in turns: a request waits for those that
-// run, and for one of each other caller, but not for all that came before. It
-// is safe for concurrent use.
+// Turns lets callers use a resource in turns. In a plain queue, a caller with a
+// thousand requests would delay everybody behind them. Here, a request waits
+// only for the requests that are running, and for one request of each other
+// caller. Turns is safe for concurrent use.
 type Turns[K comparable] struct {
 	slots     int // number of requests that run at a time
 	perCaller int // number of requests of one caller that run at a time
@@ -20,7 +21,7 @@ type Turns[K comparable] struct {
 	mu      sync.Mutex // guards the fields below
 	running int
 	queues  map[K]*turnQueue
-	order   []*turnQueue // those with waiting requests; the next turn first
+	order   []*turnQueue // the queues with waiting requests, next turn first
 }
 
 // turnQueue contains the requests of one caller.
@@ -29,15 +30,17 @@ type turnQueue struct {
 	waiting []chan struct{} // closed when the request may run
 }
 
-// NewTurns returns a Turns that runs up to slots requests at a time, and up to
-// perCaller of one caller. At most maxWaiting others wait.
+// NewTurns returns a Turns that runs up to slots requests at a time, and of
+// these up to perCaller requests of one caller. At most maxWaiting further
+// requests wait for their turn.
 func NewTurns[K comparable](slots, perCaller, maxWaiting int) *Turns[K] {
 	return &Turns[K]{slots: slots, perCaller: perCaller, waiting: NewShares[K](maxWaiting), queues: map[K]*turnQueue{}}
 }
 
-// Do calls run when it is the turn of the caller. It fails with
-// chaterr.ErrOverloaded if too many requests wait and this caller has the most,
-// and with the cause of ctx if that ends before the turn.
+// Do waits for the turn of a caller, calls run, and returns the error of run.
+// If too many requests wait and this caller has the most, Do may fail with
+// [chaterr.ErrOverloaded] instead. If ctx ends before the turn, Do returns the
+// cause of ctx.
 func (t *Turns[K]) Do(ctx context.Context, caller K, run func() error) error {
 	turn := t.enqueue(caller)
 	if err := t.wait(ctx, caller, turn); err != nil {
@@ -78,10 +81,11 @@ func (t *Turns[K]) wait(ctx context.Context, caller K, turn <-chan struct{}) err
 	defer remove()
 	select {
 	case <-turn:
-		// otherwise, the requests pass the processor on to each other, ahead of
-		// the heartbeats of raft
+		// Without yielding, the requests would pass the processor on to each
+		// other, ahead of the heartbeats of raft.
 		runtime.Gosched()
-		return context.Cause(ctx) // select chooses at random if ctx has ended, too
+		// If ctx has ended, too, select has chosen this case at random.
+		return context.Cause(ctx)
 	case <-evicted:
 		return chaterr.ErrOverloaded
 	case <-ctx.Done():
@@ -97,7 +101,8 @@ func (t *Turns[K]) leave(caller K, turn chan struct{}) {
 	if i := slices.Index(q.waiting, turn); i < 0 {
 		q.running--
 		t.running--
-		if k := slices.Index(t.order, q); k >= 0 { // callers that have arrived meanwhile come first
+		// Callers that have arrived while this request ran come first.
+		if k := slices.Index(t.order, q); k >= 0 {
 			t.order = append(slices.Delete(t.order, k, k+1), q)
 		}
 	} else if q.waiting = slices.Delete(q.waiting, i, i+1); len(q.waiting) == 0 {

@@ -23,7 +23,7 @@ func (c *Calls) Backup(ctx context.Context, id, addr string, w io.Writer) error 
 func (c *Calls) receiveBackup(ctx context.Context, id, addr string, req *peerpb.BackupRequest, w io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx) // ends the stream if w fails
 	defer cancel()
-	// the tunnel uses TLS
+	// The tunnel has TLS, so this connection needs none.
 	conn, err := grpcdial.New(id+"@"+addr, nil, func(context.Context, string) (net.Conn, error) {
 		conn, err := c.backups.dial(func(node string) (*Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, resumeTimeout)
@@ -31,7 +31,8 @@ func (c *Calls) receiveBackup(ctx context.Context, id, addr string, req *peerpb.
 			return c.tunnels.Dial(ctx, Backup, cmp.Or(node, id), addr)
 		})
 		if err != nil {
-			// without the status in err, which gRPC would misinterpret
+			// Keep only the text. gRPC would take a status in err for the
+			// result of the call.
 			return nil, errors.New(err.Error())
 		}
 		return conn, nil

@@ -14,9 +14,9 @@ import (
 var errTransportClosed = errors.New("raft transport closed")
 
 // checkRPC refuses calls that no correct raft sends. raft does not validate
-// calls: some of them would make it panic or damage its log. The handshake has
-// proved that the caller is a member, but a defective member must not be able
-// to end the host's process.
+// calls, and some invalid calls would make raft panic or damage its log. The
+// handshake has proved that the caller is a member, but even a defective member
+// must not be able to end the process of the host program.
 func checkRPC(command any) error {
 	var err error
 	switch c := command.(type) {
@@ -24,7 +24,8 @@ func checkRPC(command any) error {
 		err = checkEntries(c)
 	case *raft.InstallSnapshotRequest:
 		if c.Term == 0 || c.LastLogIndex == 0 || c.LastLogTerm == 0 || c.LastLogTerm > c.Term || c.Size <= 0 {
-			err = fmt.Errorf("snapshot of entry %d of term %d, %d bytes, in term %d", c.LastLogIndex, c.LastLogTerm, c.Size, c.Term)
+			err = fmt.Errorf("snapshot of entry %d of term %d, %d bytes, in term %d",
+				c.LastLogIndex, c.LastLogTerm, c.Size, c.Term)
 		} else {
 			err = checkConfiguration(c.Configuration)
 		}
@@ -74,8 +75,9 @@ func checkEntries(r *raft.AppendEntriesRequest) error {
 	return nil
 }
 
-// checkConfiguration also refuses data on which raft.DecodeConfiguration
-// panics.
+// checkConfiguration requires an encoded configuration with at least one voter
+// and without duplicates. It also refuses data on which
+// [raft.DecodeConfiguration] panics.
 func checkConfiguration(data []byte) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -86,7 +88,8 @@ func checkConfiguration(data []byte) (err error) {
 	ids, addrs := map[raft.ServerID]bool{}, map[raft.ServerAddress]bool{}
 	for _, s := range raft.DecodeConfiguration(data).Servers {
 		if s.ID == "" || s.Address == "" || ids[s.ID] || addrs[s.Address] || s.Suffrage > raft.Staging {
-			return fmt.Errorf("configuration with invalid or duplicate server %q at %q, suffrage %d", s.ID, s.Address, s.Suffrage)
+			return fmt.Errorf("configuration with invalid or duplicate server %q at %q, suffrage %d",
+				s.ID, s.Address, s.Suffrage)
 		}
 		ids[s.ID], addrs[s.Address] = true, true
 		if s.Suffrage == raft.Voter {

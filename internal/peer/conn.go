@@ -19,21 +19,22 @@ import (
 	"example.com/chat/internal/peer/peerpb"
 )
 
-// maxFrameSize is the largest frame that a node accepts, far less than the 4
-// MiB that a gRPC server with default options receives.
+// maxFrameSize is the size in bytes of the largest frame that a node accepts.
+// It is far below the 4 MiB that a gRPC server with default options receives.
 const maxFrameSize = 64 << 10
 
-// frameSize is the most data that Write sends in a frame. With the overhead
-// of protobuf and TLS, such a frame fits into a buffer of 32 KiB. For larger messages gRPC uses
-// buffers of 1 MiB, and clears them each time on both sides
-// (mem/buffer_pool.go, defaultBufferPoolSizeExponents).
+// frameSize is the largest number of bytes that [Conn.Write] puts into one
+// frame. With the overhead of protobuf and TLS, such a frame still fits into a
+// buffer of 32 KiB. For larger messages, gRPC uses buffers of 1 MiB, and clears
+// the whole buffer for each message on both nodes (mem/buffer_pool.go,
+// defaultBufferPoolSizeExponents).
 const frameSize = 32<<10 - 16 - frameOverhead
 
-// bufferedFrames is the capacity of the buffers in each direction. Each frame
-// passes through several goroutines; without buffers, each of them waits until
-// the next one is scheduled on a busy processor. Unauthenticated callers can
-// fill such buffers, too; maxPendingHandshakes limits the number of these
-// callers.
+// bufferedFrames is the number of frames that a [Conn] queues in each
+// direction. Each frame passes through several goroutines. Without queues, each
+// goroutine would wait until the next goroutine gets a processor. Strangers can
+// fill these queues, too, but maxPendingHandshakes limits the number of their
+// streams.
 const bufferedFrames = 8
 
 // closeTimeout is the time that a closed Conn has to send the remaining frames.
@@ -54,43 +55,51 @@ const (
 // keepaliveTimeout.
 var errKeepaliveTimeout = fmt.Errorf("tunnel: received nothing for %v", keepaliveTimeout)
 
-// errPeerStalled reports errKeepaliveTimeout to the dialling node. If only its
-// own frames are lost, that node still receives keepalives.
+// errPeerStalled reports errKeepaliveTimeout to the dialling node. If only the
+// frames of the dialling node are lost, that node still receives keepalives,
+// and would notice nothing.
 var errPeerStalled = status.Error(codes.Aborted, errKeepaliveTimeout.Error())
 
-// Conn is a net.Conn over a bidirectional gRPC stream of frames. It passes
-// nettest.TestConn. A Write of up to frameSize bytes is one frame, which
-// ReadFrame returns as a whole.
+// Conn is a tunnel: a [net.Conn] over a bidirectional gRPC stream of frames. It
+// passes nettest.TestConn. A Write of up to frameSize bytes becomes one frame,
+// which [Conn.ReadFrame] returns as a whole.
 //
-// The calls that send and receive on a stream have no deadline, so two
-// goroutines make them, sendLoop and receiveLoop. Both end with the stream. No
-// code here blocks while it holds a mutex: in testing/synctest, a goroutine
-// that waits for a mutex is not durably blocked, and time would stand still.
+// The calls that send and receive on a gRPC stream have no deadline. So two
+// goroutines, sendLoop and receiveLoop, make these calls, and Read and Write
+// only wait for channels. Both goroutines end with the stream.
+//
+// No code here blocks while it holds a mutex. In testing/synctest, a goroutine
+// that waits for a mutex does not count as blocked, so the fake time would
+// stand still. That is why readLock and writeLock are channels.
 type Conn struct {
-	stream        frameStream
-	ctx           context.Context  // ends with the stream
-	closeSend     func()           // ends this side of the stream after the frames that were sent
-	abort         func()           // ends the stream at once
-	clientConn    *grpc.ClientConn // carries the stream; nil on the accepting node
-	local         Addr
-	remote        Addr
-	incoming      chan []byte   // closed by receiveLoop
-	receiveErr    error         // why incoming was closed; valid only after that
-	receiveDone   chan struct{} // closed by receiveLoop
-	stalled       atomic.Bool   // one of the ends has received nothing for keepaliveTimeout
+	stream     frameStream
+	ctx        context.Context  // ends with the stream
+	closeSend  func()           // ends this side of the stream, after the sent frames
+	abort      func()           // ends the stream at once
+	clientConn *grpc.ClientConn // carries the stream; nil on the accepting node
+
+	// The handshake sets these fields.
+	local, remote Addr
+	session       *session    // nil during the handshake
+	validHello    atomic.Bool // set only on the accepting node
+
+	incoming     chan []byte   // closed by receiveLoop
+	receiveErr   error         // why incoming was closed; valid only after that
+	receiveDone  chan struct{} // closed by receiveLoop
+	stalled      atomic.Bool   // one end has received nothing for keepaliveTimeout
+	readLock     chan struct{} // holds one token while Read runs; guards unread
+	unread       []byte        // the rest of the frame that Read has begun
+	readDeadline *deadline
+
 	outgoing      chan []byte   // read by sendLoop
 	sendSlots     chan struct{} // holds one token for each frame in outgoing
-	sendDone      chan struct{}
+	sendDone      chan struct{} // closed by sendLoop
 	sendErr       error         // why sendDone was closed; valid only after that
-	readLock      chan struct{} // holds one token while Read runs; guards unread
-	unread        []byte        // the part of a frame that Read has not returned yet
 	writeLock     chan struct{} // holds one token while Write runs
-	session       *session      // nil during the handshake
-	closed        chan struct{} // closed by Close
-	validHello    atomic.Bool   // set during the handshake, on the accepting node
-	closeOnce     sync.Once
-	readDeadline  *deadline
 	writeDeadline *deadline
+
+	closed    chan struct{} // closed by Close
+	closeOnce sync.Once
 }
 
 var _ net.Conn = (*Conn)(nil)
@@ -104,15 +113,16 @@ type Addr struct {
 // Network returns "tunnel".
 func (a Addr) Network() string { return "tunnel" }
 
+// String returns the ID of the node.
 func (a Addr) String() string { return a.Node }
 
 // frameStream is one side of a gRPC stream.
 type frameStream interface {
-	// context must be called before any other method. It binds the stream to
-	// its connection. Otherwise, if the connection breaks before anything was
-	// sent, gRPC moves the stream to another connection, and waits for that one
-	// while it holds a mutex that send and receive need (see Context of
-	// grpc.ClientStream).
+	// context returns the context of the stream, and must be called before any
+	// other method, because it binds the stream to its connection. If the
+	// connection of an unbound stream breaks, gRPC moves the stream to another
+	// connection. While gRPC waits for that connection, it holds a mutex that
+	// send and receive need (see Context of [grpc.ClientStream]).
 	context() context.Context
 	send([]byte) error
 	receive() ([]byte, error)
@@ -129,9 +139,10 @@ func (s clientStream) receive() ([]byte, error) {
 	return m.GetData(), err
 }
 
-// maxHandshakeFrames limits the frames of an unauthenticated caller, who could
-// otherwise occupy a processor with empty ones. It leaves room for the
-// handshake, for the bufferedFrames that follow it at once, and for keepalives.
+// maxHandshakeFrames limits the number of frames before a caller is
+// authenticated. A stranger could otherwise keep a processor busy with empty
+// frames. The limit leaves room for the handshake, for the bufferedFrames that
+// may follow the handshake at once, and for keepalives.
 const maxHandshakeFrames = 32
 
 type serverStream struct {
@@ -155,10 +166,11 @@ func (s *serverStream) receive() ([]byte, error) {
 func newConn(stream frameStream, closeSend, abort func()) *Conn {
 	c := &Conn{
 		stream: stream, ctx: stream.context(), closeSend: closeSend, abort: abort,
-		incoming: make(chan []byte, bufferedFrames), outgoing: make(chan []byte, bufferedFrames), sendDone: make(chan struct{}),
-		sendSlots: make(chan struct{}, bufferedFrames), closed: make(chan struct{}),
-		readLock: make(chan struct{}, 1), writeLock: make(chan struct{}, 1), receiveDone: make(chan struct{}),
-		readDeadline: newDeadline(), writeDeadline: newDeadline(),
+		incoming: make(chan []byte, bufferedFrames), receiveDone: make(chan struct{}),
+		readLock: make(chan struct{}, 1), readDeadline: newDeadline(),
+		outgoing: make(chan []byte, bufferedFrames), sendSlots: make(chan struct{}, bufferedFrames),
+		sendDone: make(chan struct{}), writeLock: make(chan struct{}, 1), writeDeadline: newDeadline(),
+		closed: make(chan struct{}),
 	}
 	go c.receiveLoop()
 	go c.sendLoop()
@@ -203,8 +215,8 @@ func (c *Conn) receiveLoop() {
 	}
 }
 
-// ReadFrame returns the next frame. Do not combine it with Read, and do not
-// call it concurrently.
+// ReadFrame returns the data of the next frame. Do not combine ReadFrame with
+// Read, and do not call it concurrently.
 func (c *Conn) ReadFrame() ([]byte, error) {
 	expired := c.readDeadline.done()
 	select { // an expired deadline has priority over data, as in package net
@@ -258,8 +270,8 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Write returns when the data is queued for sendLoop, like a write to a socket.
-// A later call returns the error if sending fails.
+// Write returns when the data is queued, like a write to a socket. If sending
+// fails afterwards, a later call returns the error.
 func (c *Conn) Write(p []byte) (n int, err error) {
 	expired := c.writeDeadline.done()
 	select {

@@ -5,7 +5,9 @@ import (
 	"time"
 )
 
-// deadline closes a channel at a given time, which set can change.
+// deadline is the read or write deadline of a connection. The channel from done
+// is closed when the deadline has passed. set moves the deadline, and the zero
+// time removes the deadline.
 type deadline struct {
 	mu         sync.Mutex // guards the fields below
 	expired    chan struct{}

@@ -206,8 +206,9 @@ func (g *GossipTransport) dialNode(p Purpose, a memberlist.Address, timeout time
 	return c, nil
 }
 
-// Shutdown ends all tunnels and goroutines of the transport. memberlist calls
-// it before it stops to send, so WriteToAddress can still be called afterwards.
+// Shutdown ends all tunnels and goroutines of the transport. memberlist still
+// sends packets after it has called Shutdown; WriteToAddress drops these
+// packets.
 func (g *GossipTransport) Shutdown() error {
 	g.mu.Lock()
 	if !g.stopped {

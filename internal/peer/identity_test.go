@@ -345,8 +345,8 @@ func TestIdentity_Impostor(t *testing.T) {
 	}
 }
 
-// The keys differ from the secret, from each other, and from the keys of another
-// secret.
+// The keys differ from the secret, from each other, and from the keys of
+// another secret.
 func TestIdentity_Key(t *testing.T) {
 	seen := map[string]bool{}
 	for _, letter := range []string{"s", "t"} {

@@ -33,13 +33,21 @@ type rpcInterceptor struct {
 	out       chan raft.RPC
 	closed    chan struct{} // closed by close
 	closeOnce sync.Once
-	// nil until Bind; raft answers all calls until then
-	raft                atomic.Pointer[raft.Raft]
+
+	// raft is nil until [RaftTransport.Bind]. Until then, the interceptor
+	// answers no call itself, except for invalid calls.
+	raft atomic.Pointer[raft.Raft]
+
 	forwardingHeartbeat atomic.Bool // a copy of a heartbeat is waiting for raft
-	// time without contact after which followers may elect another leader
+
+	// leaderTimeout is the time without a call from the leader after which this
+	// node may vote for another leader.
 	leaderTimeout time.Duration
-	// time of the last call from a leader; used only by run
-	lastLeaderContact  time.Time
+
+	// lastLeaderContact is the time of the last call from a leader. Only run
+	// uses it.
+	lastLeaderContact time.Time
+
 	endBrokenTransfers func() // see newRPCInterceptor
 }
 
@@ -51,7 +59,10 @@ type rpcInterceptor struct {
 // for a dead leader to resume the transfer. So the interceptor calls
 // endBrokenTransfers when the leader is silent and another server seeks votes.
 func newRPCInterceptor(in <-chan raft.RPC, heartbeat time.Duration, endBrokenTransfers func()) *rpcInterceptor {
-	i := &rpcInterceptor{in: in, out: make(chan raft.RPC), closed: make(chan struct{}), leaderTimeout: heartbeat * 2 / 3, endBrokenTransfers: endBrokenTransfers}
+	i := &rpcInterceptor{
+		in: in, out: make(chan raft.RPC), closed: make(chan struct{}),
+		leaderTimeout: heartbeat * 2 / 3, endBrokenTransfers: endBrokenTransfers,
+	}
 	go i.run()
 	return i
 }
@@ -91,7 +102,9 @@ func (i *rpcInterceptor) handle(rpc raft.RPC) {
 	resp := i.answerHeartbeat(rpc)
 	if resp == nil {
 		if !i.tryForward(rpc) {
-			go i.forward(rpc) // at most one per tunnel, because the caller waits for the answer
+			// Each tunnel has at most one such goroutine, because the caller
+			// waits for the answer.
+			go i.forward(rpc)
 		}
 		return
 	}
@@ -106,15 +119,16 @@ func (i *rpcInterceptor) handle(rpc raft.RPC) {
 }
 
 // checkLeader refuses TimeoutNow from a server that is not the leader, such as
-// a removed one. It starts an election that also servers with a leader vote in,
-// and would depose a working leader.
+// a removed server. TimeoutNow starts an election in which even the servers
+// that have a leader vote, so it would depose a working leader.
 func (i *rpcInterceptor) checkLeader(c *raft.TimeoutNowRequest) error {
 	r := i.raft.Load()
 	if r == nil {
 		return nil
 	}
 	if _, leader := r.LeaderWithID(); leader == "" || string(leader) != string(c.ID) {
-		return fmt.Errorf("%w: server %q transfers the leadership, but the leader is %q", chaterr.ErrPeerRefused, c.ID, leader)
+		return fmt.Errorf("%w: server %q transfers the leadership, but the leader is %q",
+			chaterr.ErrPeerRefused, c.ID, leader)
 	}
 	return nil
 }
@@ -170,9 +184,9 @@ func (i *rpcInterceptor) overrideLeaderCheck(command any) any {
 //
 // The configuration of a node that was down can be older than that of the
 // candidate. If the candidate needs this vote for a majority, a refusal would
-// leave the cluster without a leader (raft thesis, section 4.1). The check
-// protects a leader from removed servers. Pre-votes do that, too: nobody grants
-// them while there is a leader.
+// leave the cluster without a leader (raft thesis, section 4.1). raft has this
+// check to protect a leader from removed servers. Pre-votes give the same
+// protection, because no server grants a pre-vote while it has a leader.
 func (i *rpcInterceptor) overrideCandidateCheck(command any) any {
 	r := i.raft.Load()
 	if r == nil {
@@ -204,11 +218,11 @@ func (i *rpcInterceptor) hasLostLeader(r *raft.Raft) bool {
 	return r.State() == raft.Follower && time.Since(i.lastLeaderContact) > i.leaderTimeout
 }
 
-// drainSnapshot returns a response channel for a snapshot. The response is sent
-// to the caller after the snapshot has been read to its end. raft and checkRPC
-// refuse some snapshots without reading them. The transport would then
-// interpret the data of the snapshot, which users have written, as further
-// calls from a member.
+// drainSnapshot keeps the rest of a refused snapshot from being executed. raft
+// and checkRPC refuse some snapshots without reading them. The transport would
+// then interpret the data of the snapshot, which users have written, as further
+// calls from a member. The returned response channel therefore reads the
+// snapshot to its end before it passes the response on.
 func (i *rpcInterceptor) drainSnapshot(rpc raft.RPC) chan<- raft.RPCResponse {
 	answer := make(chan raft.RPCResponse, 1)
 	go func() {

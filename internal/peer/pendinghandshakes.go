@@ -19,10 +19,10 @@ import (
 const maxPendingHandshakes = 64
 
 // pendingHandshakes are the streams whose callers are not authenticated yet.
-// Anyone who reaches the port can open one. If there are too many, the host
-// with the most handshakes loses its oldest one. A host that opens a thousand
-// streams thus only displaces its own, while other nodes complete their
-// handshakes, which take one round trip.
+// Anybody who reaches the port can open such a stream. If there are too many,
+// the host with the most handshakes loses its oldest handshake. A host that
+// opens a thousand streams thus displaces only its own streams, while other
+// nodes complete their handshakes, which take one round trip.
 type pendingHandshakes struct {
 	mu         sync.Mutex // guards the fields below
 	closed     bool
@@ -88,10 +88,13 @@ func (p *pendingHandshakes) removeLocked(h *pendingHandshake) {
 }
 
 // evictionCandidateLocked returns the oldest handshake of the host that has the
-// most. It skips those with a valid hello, unless they have more than half of
-// the places: a hello may be a recorded one.
+// most handshakes. It spares the handshakes with a valid hello, but only while
+// they have at most half of the places, because a valid hello may be a
+// recording.
 func (p *pendingHandshakes) evictionCandidateLocked() *pendingHandshake {
-	candidates := slices.DeleteFunc(slices.Clone(p.handshakes), func(h *pendingHandshake) bool { return h.conn.validHello.Load() })
+	candidates := slices.DeleteFunc(slices.Clone(p.handshakes), func(h *pendingHandshake) bool {
+		return h.conn.validHello.Load()
+	})
 	if len(candidates) <= maxPendingHandshakes/2 {
 		candidates = p.handshakes
 	}
@@ -109,7 +112,7 @@ func (p *pendingHandshakes) evictionCandidateLocked() *pendingHandshake {
 }
 
 // hostKey returns the part of an address that identifies a host; see
-// limit.NetworkOf.
+// [limit.NetworkOf].
 func hostKey(a net.Addr) string {
 	host, _, err := net.SplitHostPort(a.String())
 	if err != nil {

@@ -20,10 +20,16 @@ type poolKey struct {
 	purpose Purpose
 }
 
+// pooledConn is a gRPC connection that several tunnels or calls share.
 type pooledConn struct {
-	conn         *grpc.ClientConn
-	users        int       // number of tunnels or calls that are open or being opened
-	failingSince time.Time // start of the first of the last consecutive handshakes that failed
+	conn *grpc.ClientConn
+
+	// users is the number of tunnels or calls that are open or being opened.
+	users int
+
+	// failingSince is when the current series of failed handshakes began. It is
+	// zero after a handshake has succeeded.
+	failingSince time.Time
 }
 
 // isUnused reports whether the connection can be closed without an effect on
@@ -42,7 +48,8 @@ const idleTimeout = 5 * time.Minute
 func closeInBackground(conn *grpc.ClientConn) { go func() { _ = conn.Close() }() }
 
 // acquireConn returns the HTTP/2 connection for a key. The caller must call
-// releaseConn. A new connection replaces all unused ones.
+// releaseConn. When acquireConn creates a connection, it closes all unused
+// connections.
 func (t *Tunnels) acquireConn(key poolKey) (*pooledConn, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -95,11 +102,13 @@ func (t *Tunnels) removeBrokenConns() {
 }
 
 // recordHandshake replaces a connection on which all handshakes have failed for
-// handshakeTimeout. The connection may be dead: TCP detects that only after a
-// quarter of an hour, and a server with default options does not allow HTTP/2
-// pings more often than every five minutes. Or the connection leads to the
-// wrong node, because a name had an old address. A refusal does not end the
-// other tunnels of the connection.
+// handshakeTimeout. Such a connection may lead to the wrong node, because a
+// name had an old address. Or it may be dead, which nothing else would notice
+// in time: TCP needs a quarter of an hour, and a server with default options
+// allows an HTTP/2 ping only every five minutes.
+//
+// A refusal does not count as a failure while the connection has other tunnels,
+// because replacing the connection would end these tunnels.
 func (t *Tunnels) recordHandshake(key poolKey, pooled *pooledConn, start time.Time, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -140,7 +149,8 @@ func (t *Tunnels) awaitConn(ctx context.Context, addr string) bool {
 	for {
 		pooled.conn.Connect()
 		state := pooled.conn.GetState()
-		if state != connectivity.Idle && state != connectivity.Connecting || !pooled.conn.WaitForStateChange(ctx, state) {
+		opening := state == connectivity.Idle || state == connectivity.Connecting
+		if !opening || !pooled.conn.WaitForStateChange(ctx, state) {
 			return state == connectivity.Ready
 		}
 	}

@@ -29,13 +29,18 @@ type RaftTransport struct {
 	bulk        *raft.NetworkTransport
 	bulkLayer   bulkStreamLayer
 	interceptor *rpcInterceptor
-	mutedUntil  atomic.Int64 // no calls to followers until then, in nanoseconds since 1970
+
+	// mutedUntil is the end of [RaftTransport.Mute], in nanoseconds since 1970.
+	mutedUntil atomic.Int64
 
 	mu sync.Mutex // guards the fields below
-	// servers whose last call failed; closed when a call succeeds
+
+	// unreachable has a channel for each server whose last call has failed. The
+	// channel is closed when a call succeeds.
 	unreachable map[raft.ServerID]chan struct{}
-	failures    map[raft.ServerID]*failurePeriod
-	logger      *zap.Logger
+
+	failures map[raft.ServerID]*failurePeriod
+	logger   *zap.Logger
 }
 
 // failurePeriod describes consecutive failures to send entries or a snapshot to
@@ -48,8 +53,9 @@ type failurePeriod struct {
 const (
 	// failureLogDelay is the time after which the failures are logged.
 	failureLogDelay = 10 * time.Second
-	// maxFailureGap is the longest time between two failures of one period.
-	// After a longer one, the server did not answer heartbeats in between.
+
+	// maxFailureGap is the longest time between two failures of one period. A
+	// longer gap means that the server did not answer heartbeats in between.
 	maxFailureGap = 2 * keepaliveTimeout
 )
 
@@ -64,9 +70,17 @@ var (
 // of a node, which may differ from the one in raft's configuration; it must not
 // block. heartbeat is raft's HeartbeatTimeout. Votes and heartbeats time out
 // after twice that time.
-func NewRaftTransport(t *Tunnels, localAddr string, lookupAddr func(node string) (string, bool), heartbeat time.Duration, log hclog.Logger) *RaftTransport {
-	control := &raftStreamLayer{tunnels: t, localAddr: localAddr, lookupAddr: lookupAddr, purpose: RaftControl, accepted: make(chan net.Conn), closed: make(chan struct{})}
-	bulk := &raftStreamLayer{tunnels: t, localAddr: localAddr, lookupAddr: lookupAddr, purpose: RaftBulk, accepted: nil, closed: make(chan struct{})}
+func NewRaftTransport(
+	t *Tunnels, localAddr string, lookupAddr func(node string) (string, bool),
+	heartbeat time.Duration, log hclog.Logger,
+) *RaftTransport {
+	control := &raftStreamLayer{
+		tunnels: t, localAddr: localAddr, lookupAddr: lookupAddr, purpose: RaftControl,
+		accepted: make(chan net.Conn), closed: make(chan struct{}),
+	}
+	bulk := &raftStreamLayer{
+		tunnels: t, localAddr: localAddr, lookupAddr: lookupAddr, purpose: RaftBulk, closed: make(chan struct{}),
+	}
 	bulkLayer := bulkStreamLayer{bulk, &resumableConns{}}
 	t.Handle(RaftControl, func(tunnel *Conn) { control.handleConn(tunnel) })
 	t.Handle(RaftBulk, func(tunnel *Conn) {
@@ -84,7 +98,8 @@ func NewRaftTransport(t *Tunnels, localAddr string, lookupAddr func(node string)
 	return &RaftTransport{
 		NetworkTransport: controlTransport, bulk: newTransport(bulkLayer, 0), bulkLayer: bulkLayer,
 		interceptor: newRPCInterceptor(controlTransport.Consumer(), heartbeat, bulkLayer.conns.endBroken),
-		unreachable: map[raft.ServerID]chan struct{}{}, failures: map[raft.ServerID]*failurePeriod{}, logger: t.options.Logger,
+		unreachable: map[raft.ServerID]chan struct{}{}, failures: map[raft.ServerID]*failurePeriod{},
+		logger: t.options.Logger,
 	}
 }
 
@@ -100,8 +115,9 @@ func (*RaftTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
-// Bind must be called after raft.NewRaft. Until then the interceptor answers no
-// heartbeats, and calls to unreachable servers are not delayed.
+// Bind tells the transport which raft uses it, and must be called after
+// [raft.NewRaft]. Until then, the transport answers no heartbeats itself, and
+// does not delay calls to unreachable servers.
 func (r *RaftTransport) Bind(running *raft.Raft) { r.interceptor.raft.Store(running) }
 
 // Mute stops all calls that a leader sends to followers, for the duration d. If
@@ -114,11 +130,14 @@ func (r *RaftTransport) isMuted() bool { return time.Now().UnixNano() < r.mutedU
 // errMuted is returned for calls to followers after Mute.
 var errMuted = errors.New("this node steps down")
 
-// RequestVote adds the server ID to the candidate's address. raft remembers its
-// vote by that address, and grants the same candidate the same vote again
-// without a check of its log. Without the ID, two servers that exchange their
-// addresses would look like one candidate.
-func (r *RaftTransport) RequestVote(id raft.ServerID, a raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+// RequestVote asks a server for its vote, and adds the candidate's server ID to
+// the candidate's address. raft remembers its vote by that address, and grants
+// the same candidate the same vote again without checking the candidate's log.
+// Without the ID, two servers that exchange their addresses would look like one
+// candidate.
+func (r *RaftTransport) RequestVote(
+	id raft.ServerID, a raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	named := *req
 	named.Addr = []byte(dialTarget(raft.ServerID(req.ID), raft.ServerAddress(req.Addr)))
 	return r.NetworkTransport.RequestVote(id, dialTarget(id, a), &named, resp)
@@ -135,7 +154,9 @@ func (r *RaftTransport) DecodePeer(b []byte) raft.ServerAddress {
 
 // RequestPreVote asks whether the server would grant a vote (raft thesis,
 // section 9.6).
-func (r *RaftTransport) RequestPreVote(id raft.ServerID, a raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (r *RaftTransport) RequestPreVote(
+	id raft.ServerID, a raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	if r.isMuted() { // with the longest log, this node would be elected again
 		return errMuted
 	}
@@ -144,13 +165,17 @@ func (r *RaftTransport) RequestPreVote(id raft.ServerID, a raft.ServerAddress, r
 
 // TimeoutNow asks the server to start an election, for a transfer of
 // leadership.
-func (r *RaftTransport) TimeoutNow(id raft.ServerID, a raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (r *RaftTransport) TimeoutNow(
+	id raft.ServerID, a raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
 	return r.NetworkTransport.TimeoutNow(id, dialTarget(id, a), req, resp)
 }
 
-// AppendEntries sends heartbeats immediately, and other calls when the server
-// is reachable.
-func (r *RaftTransport) AppendEntries(id raft.ServerID, a raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+// AppendEntries sends a heartbeat at once. Any other request waits until the
+// server is reachable.
+func (r *RaftTransport) AppendEntries(
+	id raft.ServerID, a raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	if r.isMuted() {
 		return errMuted
 	}
@@ -174,7 +199,10 @@ const maxSnapshotWait = time.Minute
 var errOldSnapshot = errors.New("the server is reachable again, and receives the newest snapshot instead")
 
 // InstallSnapshot sends a snapshot when the server is reachable.
-func (r *RaftTransport) InstallSnapshot(id raft.ServerID, a raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (r *RaftTransport) InstallSnapshot(
+	id raft.ServerID, a raft.ServerAddress, req *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	start := time.Now()
 	if r.waitReachable(id, req.Term); time.Since(start) > maxSnapshotWait {
 		return errOldSnapshot
@@ -208,7 +236,8 @@ func (r *RaftTransport) logFailures(id raft.ServerID, err error) {
 	period.last = now
 	if !period.logged && now.Sub(period.first) >= failureLogDelay {
 		period.logged = true
-		r.logger.Warn("server answers heartbeats, but does not receive log entries", zap.String("id", node.IDOfServer(string(id))), zap.Error(err))
+		r.logger.Warn("server answers heartbeats, but does not receive log entries",
+			zap.String("id", node.IDOfServer(string(id))), zap.Error(err))
 	}
 }
 

@@ -42,10 +42,13 @@ func (l bulkStreamLayer) Close() error {
 	return l.raftStreamLayer.Close()
 }
 
-// sendEntries sends a message with entries until the server answers, or until
-// this node is no longer the leader of a server at this address. raft would
-// pause for up to 10.24 s after some failures, long after the link has healed.
-func (r *RaftTransport) sendEntries(id raft.ServerID, a raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+// sendEntries repeats a message with entries until the server answers, or until
+// this node is no longer the leader of a server at this address. If raft saw
+// the failures, it would pause for up to 10.24 s, long after the link has
+// healed.
+func (r *RaftTransport) sendEntries(
+	id raft.ServerID, a raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	for pause := time.Duration(0); ; pause = min(2*pause+minResendPause, maxResendPause) {
 		err := r.bulk.AppendEntries(id, dialTarget(id, a), req, resp)
 		r.logFailures(id, err)
@@ -84,7 +87,10 @@ type resumableSnapshot interface {
 }
 
 // sendSnapshot asks the server which files it has, and sends the rest.
-func (r *RaftTransport) sendSnapshot(id raft.ServerID, a raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (r *RaftTransport) sendSnapshot(
+	id raft.ServerID, a raft.ServerAddress, req *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	if snapshot, ok := data.(resumableSnapshot); ok {
 		list, err := r.fetchKeptFiles(dialTarget(id, a))
 		if err != nil {
@@ -109,8 +115,8 @@ func (r *RaftTransport) fetchKeptFiles(target raft.ServerAddress) ([]byte, error
 }
 
 // ServeKeptFiles makes the transport tell leaders which files this node has
-// kept from a snapshot whose transfer failed. list returns them. It must be
-// called before raft starts.
+// kept from a snapshot whose transfer failed. list returns the encoded list of
+// these files. ServeKeptFiles must be called before raft starts.
 func (r *RaftTransport) ServeKeptFiles(list func() []byte) {
 	r.bulkLayer.tunnels.Handle(RaftKeptFiles, func(c *Conn) {
 		_, _ = c.Write(list()) // the leader notices a failure

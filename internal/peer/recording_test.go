@@ -81,8 +81,8 @@ type recording struct {
 	encrypted  [][]byte // the encrypted records of both nodes
 }
 
-// parseRecording splits the frames of a tunnel into the records of TLS
-// (RFC 8446, section 5). It fails the test if a node offers to resume a session.
+// parseRecording splits the frames of a tunnel into the records of TLS (RFC
+// 8446, section 5). It fails the test if a node offers to resume a session.
 func parseRecording(t *testing.T, sent, received [][]byte) recording {
 	const handshake, applicationData = 22, 23 // types of records
 	const preSharedKey, keyShare = 41, 51     // types of extensions

@@ -17,15 +17,20 @@ const (
 	// other end has read them. Each end therefore stores at most 4 MiB for each
 	// direction.
 	resumeWindow = 128
-	// ackInterval is the time after which a reader acknowledges the next frame.
-	// On a fast link, it acknowledges each quarter of the window.
+
+	// ackInterval is the time after which a reader acknowledges the next frame
+	// that it reads. On a fast link, the reader acknowledges earlier, after
+	// each quarter of the window.
 	ackInterval = time.Second
-	// ackSize is the size of the number at the start of each frame: how many
-	// frames its sender has read. A frame without data only acknowledges.
+
+	// ackSize is the size in bytes of the acknowledgment at the start of each
+	// frame: the number of frames that the sender of the frame has read. A
+	// frame without data is only an acknowledgment.
 	ackSize = 8
 )
 
-var errResumeProtocol = errors.New("tunnel: the other node has sent an invalid frame; upgrade all nodes and tools to the same version")
+var errResumeProtocol = errors.New("tunnel: the other node has sent an invalid frame; " +
+	"upgrade all nodes and tools to the same version")
 
 // resumableConn is a net.Conn that continues on another tunnel when its tunnel
 // breaks. Proxies reset connections, and servers end them after
@@ -40,9 +45,11 @@ var errResumeProtocol = errors.New("tunnel: the other node has sent an invalid f
 // code blocks while it holds a mutex.
 type resumableConn struct {
 	local, remote Addr
-	// nextTunnel returns the tunnel that replaces a broken one, and the number
-	// of frames that the other end has received.
-	nextTunnel    func(c *resumableConn) (tunnel *Conn, peerReceived uint64, err error)
+
+	// nextTunnel returns the tunnel that replaces a broken tunnel, and the
+	// number of frames that the other end has received.
+	nextTunnel func(c *resumableConn) (tunnel *Conn, peerReceived uint64, err error)
+
 	offers        chan resumeOffer // tunnels for nextTunnel, on the accepting node
 	received      uint64           // number of frames with data; used only by run
 	incoming      chan []byte      // received frames that Read has not taken; closed by run
@@ -60,9 +67,11 @@ type resumableConn struct {
 
 	mu     sync.Mutex // guards the fields below
 	tunnel *Conn      // nil while the tunnel is broken
-	// written frames that the other end has not read, with room for the
-	// acknowledgment
-	unacked     [][]byte
+
+	// unacked holds the written frames that the other end has not read. Each
+	// frame begins with room for an acknowledgment.
+	unacked [][]byte
+
 	acked       uint64    // number of frames that the other end has read
 	lastAck     time.Time // see lastProgress
 	read        uint64    // number of frames that Read has taken
@@ -76,10 +85,12 @@ var _ net.Conn = (*resumableConn)(nil)
 // start run.
 func newResumableConn(first *Conn, nextTunnel func(*resumableConn) (*Conn, uint64, error)) *resumableConn {
 	return &resumableConn{
-		local: first.local, remote: first.remote, nextTunnel: nextTunnel, offers: make(chan resumeOffer), tunnel: first,
-		incoming: make(chan []byte, resumeWindow), window: make(chan struct{}, resumeWindow), sendable: make(chan struct{}, 1),
-		readLock: make(chan struct{}, 1), writeLock: make(chan struct{}, 1), closed: make(chan struct{}), ended: make(chan struct{}),
-		readDeadline: newDeadline(), writeDeadline: newDeadline(), ackSentTime: time.Now(),
+		local: first.local, remote: first.remote, tunnel: first,
+		nextTunnel: nextTunnel, offers: make(chan resumeOffer),
+		incoming: make(chan []byte, resumeWindow), readLock: make(chan struct{}, 1), readDeadline: newDeadline(),
+		window: make(chan struct{}, resumeWindow), writeLock: make(chan struct{}, 1), writeDeadline: newDeadline(),
+		sendable: make(chan struct{}, 1), closed: make(chan struct{}), ended: make(chan struct{}),
+		ackSentTime: time.Now(),
 	}
 }
 
@@ -100,8 +111,9 @@ func (c *resumableConn) run(tunnel *Conn) {
 			c.end(fmt.Errorf("%w; cannot resume: %w", err, resumeErr))
 			return
 		}
-		// Tunnels that break sooner than keepaliveTimeout would hide a link
-		// that delivers only small frames.
+		// On a link that delivers only small frames, each tunnel may break
+		// before keepaliveTimeout could detect the stall. So the time without
+		// progress counts across tunnels.
 		if _, waiting := c.frameAt(peerReceived); peerReceived > previous || !waiting {
 			stuckSince = time.Time{}
 		} else if stuckSince.IsZero() {
@@ -136,7 +148,8 @@ func (c *resumableConn) useTunnel(tunnel *Conn, next uint64) error {
 	return err
 }
 
-// receiveFrames never waits for Read, so acknowledgments always arrive.
+// receiveFrames receives frames until a tunnel fails. It never waits for Read,
+// so acknowledgments always arrive.
 func (c *resumableConn) receiveFrames(tunnel *Conn) error {
 	for {
 		frame, err := tunnel.ReadFrame()
@@ -178,8 +191,8 @@ func (c *resumableConn) acknowledge(read uint64) bool {
 	return true
 }
 
-// sendFrames sends the written frames from a number on, and acknowledgments.
-// After Close, it closes the tunnel behind the last frame.
+// sendFrames sends acknowledgments, and the written frames beginning with the
+// number next. After Close, it closes the tunnel behind the last frame.
 func (c *resumableConn) sendFrames(tunnel *Conn, next uint64) {
 	for {
 		closed := isDone(c.closed) // before frameAt, so that no frame is missed
@@ -356,9 +369,10 @@ func (c *resumableConn) currentTunnel() *Conn {
 	return c.tunnel
 }
 
-// lastProgress returns when the other end has last acknowledged a part of the
-// written frames. An acknowledgment of all frames does not count, because it
-// also comes with a refusal.
+// lastProgress returns when the other end has last acknowledged some, but not
+// all, of the written frames. An acknowledgment of all frames does not count as
+// progress, because a node that refuses a transfer sends such an
+// acknowledgment, too.
 func (c *resumableConn) lastProgress() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -42,7 +42,8 @@ var (
 // because of a decision of one of the nodes.
 func isBreak(err error) bool {
 	final := []error{io.EOF, errKeepaliveTimeout, errFrameChanged, errResumeProtocol}
-	return status.Code(err) != codes.Aborted && !slices.ContainsFunc(final, func(f error) bool { return errors.Is(err, f) })
+	isFinal := slices.ContainsFunc(final, func(f error) bool { return errors.Is(err, f) })
+	return status.Code(err) != codes.Aborted && !isFinal
 }
 
 // resumableConns opens and accepts the resumable connections of one purpose.
@@ -63,8 +64,9 @@ type resumeOffer struct {
 	peerReceived uint64
 }
 
-// dial opens a connection. open opens a tunnel. It receives the node at the
-// other end of the first tunnel, or an empty string for the first tunnel.
+// dial opens a connection, and calls open for each tunnel that the connection
+// needs. For the first tunnel, node is empty. For each later tunnel, node is
+// the node that has accepted the first tunnel.
 func (s *resumableConns) dial(open func(node string) (*Conn, error)) (net.Conn, error) {
 	tunnel, err := open("")
 	if err != nil {
@@ -77,7 +79,8 @@ func (s *resumableConns) dial(open func(node string) (*Conn, error)) (net.Conn, 
 	return s.start(tunnel, nonce, func(c *resumableConn) (*Conn, uint64, error) {
 		for end := time.Now().Add(resumeTimeout); ; {
 			tunnel, peerReceived, err := c.redial(nonce, open)
-			if err == nil || errors.Is(err, errUnknownConn) || errors.Is(err, chaterr.ErrPeerRefused) || time.Now().After(end) {
+			refused := errors.Is(err, errUnknownConn) || errors.Is(err, chaterr.ErrPeerRefused)
+			if err == nil || refused || time.Now().After(end) {
 				return tunnel, peerReceived, err
 			}
 			select {
@@ -125,7 +128,8 @@ func (s *resumableConns) accept(tunnel *Conn) net.Conn {
 	switch {
 	case err == nil && c == nil && len(frame) == nonceSize:
 		c, _ := s.start(tunnel, nonce, (*resumableConn).awaitTunnel) // nil after close
-		// c has nothing to send yet; its ReadFrame returns an error
+		// c has nothing to send yet, so this answer is the first frame. If the
+		// write fails, the next read of the tunnel returns the reason.
 		_, _ = tunnel.Write(make([]byte, ackSize))
 		return c
 	case err == nil && c != nil && len(received) == ackSize:
@@ -164,7 +168,9 @@ func (c *resumableConn) awaitTunnel() (*Conn, uint64, error) {
 }
 
 // start creates a connection, and lists it until it has ended.
-func (s *resumableConns) start(tunnel *Conn, nonce []byte, nextTunnel func(*resumableConn) (*Conn, uint64, error)) (net.Conn, error) {
+func (s *resumableConns) start(
+	tunnel *Conn, nonce []byte, nextTunnel func(*resumableConn) (*Conn, uint64, error),
+) (net.Conn, error) {
 	c, id := newResumableConn(tunnel, nextTunnel), connID{tunnel.remote.Node, string(nonce)}
 	s.mu.Lock()
 	defer s.mu.Unlock()

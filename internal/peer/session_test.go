@@ -161,8 +161,8 @@ func relay(a, b *relayedEnd) (aErr, bErr error) {
 }
 
 // A process between the nodes cannot combine the hello of one tunnel with the
-// TLS session of another tunnel. It could otherwise give a caller the ID and the
-// purpose of another caller, or connect a node with itself.
+// TLS session of another tunnel. It could otherwise give a caller the ID and
+// the purpose of another caller, or connect a node with itself.
 func TestTunnel_Splice(t *testing.T) {
 	for name, tt := range map[string]struct{ hello, session string }{
 		"another tunnel of the node": {"a", "a"},

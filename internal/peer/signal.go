@@ -7,8 +7,6 @@ import (
 	"iter"
 	"sync"
 
-	"google.golang.org/grpc"
-
 	"example.com/chat/internal/grpcdial"
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/node"
@@ -25,7 +23,9 @@ type SignalsFunc func(from string, next func() (node.SignalFrame, error)) error
 //
 // The stream has its own tunnel, so that signals never wait in the same buffer
 // as forwarded commands.
-func (c *Calls) SendSignals(ctx context.Context, id, addr string, frames func(context.Context) iter.Seq[node.SignalFrame]) error {
+func (c *Calls) SendSignals(
+	ctx context.Context, id, addr string, frames func(context.Context) iter.Seq[node.SignalFrame],
+) error {
 	conn, err := grpcdial.New(id+"@"+addr, nil, c.dialTunnel, 0) // the tunnel uses TLS
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func (c *Calls) SendSignals(ctx context.Context, id, addr string, frames func(co
 	return grpcerr.FromStatus(err)
 }
 
-func (s *service) SendSignals(stream grpc.ClientStreamingServer[peerpb.SendSignalsRequest, peerpb.SendSignalsResponse]) error {
+func (s *service) SendSignals(stream peerpb.PeerService_SendSignalsServer) error {
 	ctx := stream.Context()
 	if err := s.checkCaller(ctx); err != nil {
 		return grpcerr.ToStatus(err)
@@ -79,7 +79,9 @@ func signalFrameToProto(f node.SignalFrame) *peerpb.SendSignalsRequest {
 		req.Presences[account] = uint32(p)
 	}
 	for _, s := range f.Signals {
-		req.Signals = append(req.Signals, &peerpb.Signal{Room: s.Room, Parent: s.Parent, Account: s.Account, Name: s.Name, Data: s.Data})
+		req.Signals = append(req.Signals, &peerpb.Signal{
+			Room: s.Room, Parent: s.Parent, Account: s.Account, Name: s.Name, Data: s.Data,
+		})
 	}
 	return req
 }
@@ -90,7 +92,9 @@ func signalFrameFromProto(req *peerpb.SendSignalsRequest) node.SignalFrame {
 		f.Presences[account] = node.Presence(min(p, uint32(node.Online)))
 	}
 	for _, s := range req.Signals {
-		f.Signals = append(f.Signals, node.Signal{Room: s.Room, Parent: s.Parent, Account: s.Account, Name: s.Name, Data: s.Data})
+		f.Signals = append(f.Signals, node.Signal{
+			Room: s.Room, Parent: s.Parent, Account: s.Account, Name: s.Name, Data: s.Data,
+		})
 	}
 	return f
 }

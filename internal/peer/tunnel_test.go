@@ -286,8 +286,8 @@ func TestTunnel_Refuses(t *testing.T) {
 	}
 }
 
-// A recorded tunnel cannot be replayed, because the accepting node chooses a new
-// key for each TLS handshake.
+// A recorded tunnel cannot be replayed, because the accepting node chooses a
+// new key for each TLS handshake.
 func TestTunnel_Replay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, _, accepted := newPair(t, nil)
