@@ -40,17 +40,20 @@ type changeKind struct {
 }
 
 const (
-	// minChangesPerSecond is the rate of a changeKind, unless that of messages
-	// is higher. The burst allows a change in each room.
+	// minChangesPerSecond is the rate of a changeKind, unless the rate of
+	// messages is higher. The burst lets an account make one change in each of
+	// its rooms.
 	minChangesPerSecond = 50
 	changeBurst         = state.MaxRooms / minChangesPerSecond * time.Second
-	// bytesPerChange is the size of a payload that counts as one more change.
-	bytesPerChange = 512
-	// extraBytesPerChange is the same for Result.ExtraBytes.
+
+	// A large command counts as one more change for each bytesPerChange of its
+	// payload, and for each extraBytesPerChange of Result.ExtraBytes.
+	bytesPerChange      = 512
 	extraBytesPerChange = 5 << 10
-	// noSpaceSlowdown divides the rate of a changeKind while the disks are
-	// full, but not its burst. Even a command without an effect stores the ID
-	// of its operation for a day.
+
+	// Even a command without an effect stores the ID of its operation for a
+	// day. While the disks are full, the rate of a changeKind is therefore
+	// divided by noSpaceSlowdown. The burst stays the same.
 	noSpaceSlowdown = 500
 )
 
@@ -72,15 +75,16 @@ func NewLimiter(r Rates, view func() (*state.View, error)) *Limiter {
 	if changesPerSecond > 0 {
 		changesPerSecond = max(changesPerSecond, minChangesPerSecond)
 	}
+	withoutSpace := limit.NewRates[changeKind](
+		changesPerSecond, noSpaceSlowdown*time.Second, noSpaceSlowdown*changeBurst)
 	return &Limiter{
-		view:    view,
-		changes: limit.NewRates[changeKind](changesPerSecond, time.Second, changeBurst),
-		changesWithoutSpace: limit.NewRates[changeKind](
-			changesPerSecond, noSpaceSlowdown*time.Second, noSpaceSlowdown*changeBurst),
-		messages:     limit.NewRates[uint64](r.MessagesPerSecond, time.Second, messageBurst),
-		messageBytes: limit.NewRates[uint64](r.MessageBytesPerSecond, time.Second, messageBurst),
-		rooms:        limit.NewRates[uint64](r.RoomsPerDay, day, day),
-		knownRooms:   map[directRoom]struct{}{},
+		view:                view,
+		changes:             limit.NewRates[changeKind](changesPerSecond, time.Second, changeBurst),
+		changesWithoutSpace: withoutSpace,
+		messages:            limit.NewRates[uint64](r.MessagesPerSecond, time.Second, messageBurst),
+		messageBytes:        limit.NewRates[uint64](r.MessageBytesPerSecond, time.Second, messageBurst),
+		rooms:               limit.NewRates[uint64](r.RoomsPerDay, day, day),
+		knownRooms:          map[directRoom]struct{}{},
 	}
 }
 

@@ -44,7 +44,7 @@ func (f *failure) happened() bool {
 // its shutdown (hashicorp/raft#503).
 func (r *Replica) Fail(err error) {
 	if r.failure.set(fmt.Errorf("%w: %w", chaterr.ErrFault, err)) {
-		// zap.Error would add the stack traces in Pebble's errors
+		// zap.Error would add the stack traces of Pebble's errors.
 		r.log.Error("node failed", zap.String("error", err.Error()))
 		r.spawn(func() {
 			_ = r.stopRaft() // the node already has an error
@@ -57,8 +57,10 @@ func (r *Replica) Fail(err error) {
 func (r *Replica) Done() <-chan struct{} { return r.failure.done }
 
 // Err returns why this node does not serve requests, or nil. The error wraps
-// chaterr.ErrFault. If it also wraps chaterr.ErrDiverged, and Done is open, the
-// state is being replaced, and the node will serve again afterwards.
+// [chaterr.ErrFault]. It is permanent only if [Replica.Done] is closed.
+// Otherwise it is the error of [Replica.SetRefusal], or it also wraps
+// [chaterr.ErrDiverged], and the node serves again when it has replaced its
+// state.
 func (r *Replica) Err() error {
 	if r.failure.happened() {
 		return r.failure.err
@@ -70,8 +72,8 @@ func (r *Replica) Err() error {
 }
 
 // SetRefusal makes the replica refuse all commands and linearizable reads, with
-// err wrapped in chaterr.ErrFault. nil ends the refusal. Raft continues, so
-// Done stays open.
+// err wrapped in [chaterr.ErrFault]. nil ends the refusal. Raft continues, so
+// [Replica.Done] stays open.
 func (r *Replica) SetRefusal(err error) {
 	if err == nil {
 		r.refusal.Store(nil)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
@@ -16,10 +17,10 @@ import (
 // forwardBatch sends a batch to the leader. Commands that were already
 // forwarded to this node fail with chaterr.ErrNoLeader.
 //
-// A call ends with its last command. Accounts with many commands could
-// therefore delay others, because they wait for their turns at the leader. Each
-// of them has a call of its own, for which finish does not wait, and only one
-// at a time.
+// The leader answers a call only when all its commands are done, so a busy
+// account would hold back everyone else in the same call. Each busy account
+// therefore gets its own call, one at a time, and finish does not wait for that
+// call.
 func (r *Replica) forwardBatch(batch []*admission.Proposal) (finish func()) {
 	forwardedTwice, small, large := admission.SplitBatch(batch)
 	for _, part := range large {
@@ -45,7 +46,8 @@ func (r *Replica) forwardBatch(batch []*admission.Proposal) (finish func()) {
 func (r *Replica) forwardPart(part []*admission.Proposal) {
 	outcomes, index, err := r.callLeader(part)
 	if errors.Is(err, chaterr.ErrUpgradeNeeded) && len(part) > 1 {
-		for _, p := range part { // because of one command, the leader has refused all
+		// The leader has refused all commands because of one of them.
+		for _, p := range part {
 			r.forwardPart([]*admission.Proposal{p})
 		}
 		return
@@ -57,7 +59,8 @@ func (r *Replica) forwardPart(part []*admission.Proposal) {
 	ctx, cancel := context.WithTimeout(r.ctx, ProposeTimeout)
 	defer cancel()
 	// The commands are executed, even if this node does not apply them in time.
-	// The client sends the index with its next call, which waits for it again.
+	// The client sends the index with its next call, and that call waits for
+	// the index again.
 	_ = r.WaitApplied(ctx, index)
 	r.proposals.Finish(part, func(i int) admission.Outcome { return outcomes[i] })
 }
@@ -86,7 +89,8 @@ func (r *Replica) callLeader(batch []*admission.Proposal) ([]admission.Outcome, 
 		return nil, 0, err
 	}
 	if len(encoded) != len(batch) {
-		return nil, 0, fmt.Errorf("%w: the leader returned %d outcomes for %d commands", chaterr.ErrUnknownOutcome, len(encoded), len(batch))
+		return nil, 0, fmt.Errorf("%w: the leader returned %d outcomes for %d commands",
+			chaterr.ErrUnknownOutcome, len(encoded), len(batch))
 	}
 	outcomes := make([]admission.Outcome, len(encoded))
 	for i, e := range encoded {
@@ -94,6 +98,66 @@ func (r *Replica) callLeader(batch []*admission.Proposal) ([]admission.Outcome, 
 		if err := proto.Unmarshal(e.Result, outcomes[i].Result); err != nil {
 			return nil, 0, fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, err)
 		}
+	}
+	return outcomes, index, nil
+}
+
+// Forwarded is the leader's side of a forwarded batch. It executes commands
+// that another node has received, and returns their outcomes and the index of
+// the last log entry that contains one of the commands.
+//
+// Commands are forwarded only once, so if this node is not the leader, it
+// executes nothing and returns [chaterr.ErrNoLeader]. If any command needs a
+// higher level than the cluster has, or a newer version than this node, it
+// executes nothing and returns [chaterr.ErrUpgradeNeeded].
+func (r *Replica) Forwarded(
+	ctx context.Context, commands []node.Command,
+) (outcomes []node.Outcome, index uint64, err error) {
+	if !r.Leading() {
+		return nil, 0, chaterr.ErrNoLeader
+	}
+	if len(commands) == 0 {
+		return nil, 0, nil
+	}
+	proposals := make([]*admission.Proposal, len(commands))
+	done := make([]admission.Outcome, len(commands))
+	var pending atomic.Int64
+	pending.Store(int64(len(commands)))
+	allDone := make(chan struct{})
+	for i, forwarded := range commands {
+		c := new(state.Command)
+		if err := proto.Unmarshal(forwarded.Data, c); err != nil {
+			return nil, 0, fmt.Errorf("%w: command %d: %w", chaterr.ErrInvalid, i, err)
+		}
+		if !state.Supported(c, r.options.FSM.MaxLevel()) {
+			return nil, 0, r.unsupportedError(c)
+		}
+		if err := r.checkLevel(c); err != nil {
+			return nil, 0, err
+		}
+		proposals[i] = &admission.Proposal{Command: c, Forwarded: true, Exempt: forwarded.Exempt}
+		proposals[i].Done = func(o admission.Outcome) {
+			if done[i] = o; pending.Add(-1) == 0 {
+				close(allDone)
+			}
+		}
+	}
+	if err := r.Err(); err != nil {
+		return nil, 0, err
+	}
+	r.proposals.Push(proposals...)
+	if _, err := awaitResult(ctx, r, allDone); err != nil {
+		return nil, 0, err
+	}
+	outcomes = make([]node.Outcome, len(proposals))
+	for i, o := range done {
+		if outcomes[i].Err = o.Err; o.Err != nil {
+			continue
+		}
+		if outcomes[i].Result, err = proto.Marshal(o.Result); err != nil {
+			return nil, 0, err
+		}
+		index = max(index, o.Index)
 	}
 	return outcomes, index, nil
 }

@@ -21,9 +21,9 @@ func (r *Replica) Applied() uint64 { return r.options.FSM.Applied() }
 func (r *Replica) Formed() bool { return r.options.FSM.ClusterID() != "" }
 
 // WaitApplied waits until this node has applied the entry with this index,
-// which must be committed. The error is that of ctx, or wraps chaterr.ErrFault.
-// It wraps chaterr.ErrNoLeader if this node is not a server of its cluster,
-// because it may never receive the entry.
+// which must be committed. The error is that of ctx, or wraps
+// [chaterr.ErrFault]. It wraps [chaterr.ErrNoLeader] if this node is not a
+// server of its cluster, because such a node may never receive the entry.
 func (r *Replica) WaitApplied(ctx context.Context, index uint64) error {
 	if index <= r.Applied() {
 		return nil
@@ -32,16 +32,17 @@ func (r *Replica) WaitApplied(ctx context.Context, index uint64) error {
 	defer cancel(nil)
 	r.checkRegularly(ctx, func() {
 		if !r.isServer() {
-			cancel(fmt.Errorf("%w: this node has left its cluster, or has not received the newest log entries", chaterr.ErrNoLeader))
+			cancel(fmt.Errorf("%w: this node has left its cluster, or has not received the newest log entries",
+				chaterr.ErrNoLeader))
 		}
 	})
 	return r.options.FSM.WaitApplied(ctx, index)
 }
 
 // Linearizable waits until this node has applied everything that any node had
-// acknowledged before the call. A read of the state after it is linearizable.
-// The error is chaterr.ErrNoLeader or that of ctx, or it wraps
-// chaterr.ErrFault.
+// acknowledged before the call. A [Replica.View] that is opened afterwards is
+// therefore linearizable. The error is [chaterr.ErrNoLeader] or that of ctx, or
+// it wraps [chaterr.ErrFault].
 func (r *Replica) Linearizable(ctx context.Context) error {
 	if err := r.Err(); err != nil {
 		return err
@@ -54,7 +55,8 @@ func (r *Replica) Linearizable(ctx context.Context) error {
 }
 
 // LeaderReadIndex returns the index up to which another node must apply the log
-// before a linearizable read.
+// before a linearizable read. It fails with [chaterr.ErrNoLeader] unless a
+// majority confirms that this node is the leader.
 func (r *Replica) LeaderReadIndex(ctx context.Context) (uint64, error) {
 	if err := r.Err(); err != nil {
 		return 0, err
@@ -86,17 +88,17 @@ func (r *Replica) fetchReadIndex() (uint64, error) {
 			continue
 		}
 		if errors.Is(err, chaterr.ErrUnknownOutcome) {
-			// a read changes nothing, so it has no outcome
+			// A read changes nothing, so its outcome cannot be unknown.
 			err = fmt.Errorf("%w: %s does not answer", chaterr.ErrNoLeader, id)
 		}
 		return index, err
 	}
 }
 
-// CurrentTerm returns raft's current term. The leader asks for it to find out
-// whether it is still the leader: when CurrentTerm returns, this node has not
-// voted in a later term. Raft stores a new term, and then sets it in memory,
-// before it votes in it.
+// CurrentTerm returns raft's current term. A leader asks the voters for their
+// terms to find out whether it is still the leader. This node has not voted in
+// a later term than the result, because raft stores a new term and sets it in
+// memory before it votes in that term.
 func (r *Replica) CurrentTerm() (uint64, error) {
 	run := r.raft.Load()
 	if run == nil {

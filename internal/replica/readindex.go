@@ -15,9 +15,9 @@ import (
 // acknowledged before the call. It returns chaterr.ErrNoLeader if this node is
 // not the leader (raft thesis, section 6.4). It writes nothing.
 //
-// VerifyLeader of the raft library does not prove this, because it counts
-// non-voters and answers to requests from before the call. DESIGN.md contains
-// the proof for this function.
+// VerifyLeader of the raft library does not prove the leadership, because it
+// counts non-voters and answers to requests from before the call. DESIGN.md
+// contains the proof for this function.
 func (r *Replica) confirmReadIndex() (uint64, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, ProposeTimeout)
 	defer cancel()
@@ -33,14 +33,14 @@ func (r *Replica) confirmReadIndex() (uint64, error) {
 		commit := run.CommitIndex()
 		if r.confirmTerm(ctx, run, term) {
 			index, err := r.lastAppliedEntry(commit)
-			// a later leader may have replaced entries, or the state
+			// A later leader may have replaced entries, or the state.
 			if now, ok := run.currentTerm(); now != term || !ok {
 				err = chaterr.ErrNoLeader
 			}
 			return index, err
 		}
-		// try again: perhaps only a connection broke. Raft deposes a leader
-		// without a majority
+		// Perhaps only a connection broke, so try again. If the majority is
+		// really gone, raft deposes this leader.
 		select {
 		case <-time.After(r.options.Heartbeat / 10):
 		case <-r.failure.done:
@@ -69,8 +69,8 @@ func (r *Replica) commitInTerm(run *raftRun, term uint64) error {
 }
 
 // confirmTerm asks the voters for their current terms. It reports whether a
-// majority of them was in this leader's term after the call had begun. This
-// node counts if it is a voter.
+// majority of the voters was in this leader's term after the call had begun.
+// This node counts if it is a voter.
 func (r *Replica) confirmTerm(ctx context.Context, run *raftRun, term uint64) bool {
 	f := run.GetConfiguration() // the newest in the log, committed or not, which raft also uses
 	if f.Error() != nil {

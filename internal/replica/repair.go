@@ -39,9 +39,9 @@ func (r *Replica) Mark(ctx context.Context, index uint64) (hash uint64, err erro
 }
 
 // HandleFSMFault is called when the state machine has stopped because of an
-// error. If the state has diverged, the replica replaces it with the state of
-// another node, and serves no requests until then. After any other error, the
-// replica fails. HandleFSMFault does not wait.
+// error. If the state has diverged, the replica copies the state of another
+// node, and serves no requests until it has that state. After any other error,
+// the replica fails. HandleFSMFault does not wait.
 func (r *Replica) HandleFSMFault(err error) {
 	if !errors.Is(err, chaterr.ErrDiverged) {
 		r.Fail(err)
@@ -55,7 +55,7 @@ func (r *Replica) HandleFSMFault(err error) {
 }
 
 // replaceState replaces the state while raft does not run. It asks the other
-// servers in turn until one of them sends its state. It returns false if the
+// servers in turn until one server sends its state. It returns false if the
 // replica fails or is closed before.
 //
 // The log entries behind the received snapshot and the vote remain on disk. The
@@ -71,8 +71,8 @@ func (r *Replica) replaceState() bool {
 		case <-ctx.Done():
 		}
 	}()
-	// raft does not run, so a snapshot that conflicts with the log needs no
-	// restart
+	// Raft does not run, so a snapshot that conflicts with the log needs no
+	// restart.
 	r.storage.SetRestart(nil)
 	for pause := r.options.Heartbeat; ; pause = min(2*pause, maxRepairPause) {
 		servers, _, err := r.Servers()

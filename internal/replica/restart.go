@@ -94,10 +94,10 @@ func (r *Replica) requestRestart() {
 	}
 }
 
-// restartLoop restarts raft within this process when its memory no longer
-// matches the log on disk (see raftlog.Storage), when a leadership transfer is
-// stuck (see endStuckTransfer), or when the state must be replaced (see
-// replaceState).
+// restartLoop restarts raft within this process. That is necessary when raft's
+// memory does not match the log on disk any more (see raftlog.Storage), when
+// a leadership transfer is stuck (see endStuckTransfer), and when the state
+// must be replaced (see replaceState).
 func (r *Replica) restartLoop() {
 	for {
 		select {

@@ -7,9 +7,10 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// sharedCall runs a function for several callers at once. A caller that arrives
-// during a run gets the result of the next run, which begins after the caller
-// has arrived.
+// sharedCall runs a function once for several callers, so that many reads need
+// only one round of messages. A run that began before a read could miss a
+// change that the read must see. So a caller that arrives during a run gets the
+// result of the next run.
 type sharedCall struct {
 	run   func() (uint64, error)
 	spawn func(func()) bool

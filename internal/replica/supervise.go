@@ -1,0 +1,138 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"example.com/chat/internal/node"
+)
+
+// superviseLoop checks regularly whether this node can work as the leader. It
+// also records that there is a leader, and limits the size of the log.
+func (r *Replica) superviseLoop() {
+	monitor := &progressMonitor{timeout: r.options.StallTimeout}
+	tick := time.NewTicker(r.options.Heartbeat)
+	defer tick.Stop()
+	// blockedSince is the time since which a leadership transfer has blocked
+	// writes although TransferLeadership is not running. Otherwise it is zero.
+	var blockedSince time.Time
+	for {
+		select {
+		case <-tick.C:
+		case <-r.ctx.Done():
+			return
+		}
+		if r.Leader() != "" {
+			r.leaderRecord.update()
+		}
+		run := r.raft.Load()
+		monitor.raft = run
+		monitor.recordTransfer(run.lastNeededTransfer(r.options.StallTimeout))
+		if d := monitor.stuckFor(time.Now(), r.logWriteStart.Load() != nil); d > 0 {
+			r.stepDown(run, d)
+		}
+		snapshotDue, err := r.logLimit.apply(run)
+		if err != nil {
+			r.log.Error("cannot limit the size of the log", zap.Error(err))
+		}
+		if snapshotDue {
+			// After an error, raft logs it and tries again by itself.
+			r.spawn(func() { _ = run.await(run.Snapshot()) })
+		}
+		if !r.transferBlocksWrites.Load() || !r.Leading() || r.transferring.Load() {
+			blockedSince = time.Time{}
+		} else if blockedSince.IsZero() {
+			blockedSince = time.Now()
+		} else if time.Since(blockedSince) > 2*r.options.Heartbeat {
+			blockedSince = time.Time{}
+			r.spawn(func() { r.endStuckTransfer(run) })
+		}
+	}
+}
+
+// stepDown makes a leader that commits nothing give way, if there is another
+// voter.
+func (r *Replica) stepDown(run *raftRun, stuckFor time.Duration) {
+	servers, _, _ := r.Servers() // none after raft was shut down
+	if !slices.ContainsFunc(servers, func(s node.Server) bool { return s.Voter && s.ServerID != r.options.ServerID }) {
+		return
+	}
+	r.log.Error("leader commits nothing, stepping down", zap.Duration("for", stuckFor))
+	r.RecordFailedLeadership()
+	run.transport.Mute(stepDownHeartbeats * r.options.Heartbeat)
+}
+
+// stepDownHeartbeats is the time, in heartbeat timeouts, that the other voters
+// have to elect another leader.
+const stepDownHeartbeats = 5
+
+// failedLeadership is a term in which this node was of no use as the leader.
+type failedLeadership struct {
+	term uint64
+	end  time.Time
+}
+
+// RecordFailedLeadership is called before a leader gives way because of a
+// fault; see [Replica.HasFailedAsLeader].
+func (r *Replica) RecordFailedLeadership() {
+	r.failedLeadership.Store(&failedLeadership{r.Term(), time.Now()})
+}
+
+// HasFailedAsLeader reports whether this node has just given up its leadership
+// because of a fault. The same fault probably hinders the node as a follower,
+// but the node needs some seconds to find that out, and should send its clients
+// away meanwhile. A leader whose disk hangs does not even become a follower, so
+// the result is also true while its write to the log hangs.
+func (r *Replica) HasFailedAsLeader() bool {
+	f := r.failedLeadership.Load()
+	if f == nil {
+		return false
+	}
+	if r.Leading() {
+		start := r.logWriteStart.Load()
+		return r.Term() == f.term && start != nil && time.Since(*start) >= r.options.StallTimeout
+	}
+	return time.Since(f.end) < 2*r.options.StallTimeout
+}
+
+// lastNeededTransfer returns when a voter has last confirmed a part of a
+// message. A voter that catches up for hours must not hide that the leader
+// cannot commit with the others. So the result is zero if a majority of the
+// voters answers heartbeats and has no transfer.
+func (run *raftRun) lastNeededTransfer(stallTimeout time.Duration) (last time.Time) {
+	voters, idle := 0, 0
+	for _, s := range run.servers() {
+		if s.Suffrage != raft.Voter {
+			continue
+		}
+		voters++
+		at := run.transport.LastProgress(s.ID)
+		if at.After(last) {
+			last = at
+		}
+		if time.Since(at) >= stallTimeout && !run.replication.IsSilent(s.ID) {
+			idle++
+		}
+	}
+	if idle > voters/2 {
+		return time.Time{}
+	}
+	return last
+}
+
+// endStuckTransfer restarts raft if a leadership transfer that raft has given
+// up still blocks all writes. Raft refuses writes until the last call of the
+// transfer returns, even after this node was elected again
+// (hashicorp/raft#696).
+func (r *Replica) endStuckTransfer(run *raftRun) {
+	blocked := errors.Is(run.await(run.Barrier(ProposeTimeout)), raft.ErrLeadershipTransferInProgress)
+	r.transferBlocksWrites.Store(blocked)
+	if blocked {
+		r.log.Error("leadership transfer is stuck")
+		r.requestRestart()
+	}
+}
