@@ -13,18 +13,20 @@ import (
 	"example.com/chat/rpc/web"
 )
 
-// serveMetrics serves the metrics of a node and its process at /metrics. It has
-// a port of its own, because the port for clients is open to everybody. The
-// caller must close the server.
+// serveMetrics serves the metrics of a node and of its process at /metrics. The
+// metrics have a port of their own, because the port for clients is open to
+// everybody. The caller must close the server.
 func serveMetrics(address string, node *chat.Node) (*http.Server, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		// Not %w, because ctl.WithAdvice would add advice about files if the
-		// permission is denied.
-		return nil, fmt.Errorf("--metrics %s: %v; want a free address of this machine, such as localhost:9100", address, err)
+		// The error is not wrapped, because ctl.WithAdvice would add advice
+		// about files if the permission is denied.
+		return nil, fmt.Errorf("--metrics %s: %s; want a free address of this machine, such as localhost:9100",
+			address, err.Error())
 	}
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(node.Collector(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(node.Collector(), collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
 	server := web.NewServer(mux)

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"slices"
 	"syscall"
 	"time"
 
 	"go.uber.org/zap"
-	"go.uber.org/zap/zapcore"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
@@ -29,15 +29,17 @@ const (
 	// shutdownTimeout limits the graceful shutdown of a node.
 	shutdownTimeout = 10 * time.Second
 	// leaveTimeout limits the time until the node has left its cluster. After
-	// that, the other nodes remove it alone.
+	// this time, the other nodes finish the removal without the node.
 	leaveTimeout = 15 * time.Second
-	// stateInterval is the pause between two checks of the state of a node, and
-	// notReadyTime the shortest time between two lines that say why it is not
-	// ready.
-	stateInterval, notReadyTime = 100 * time.Millisecond, 3 * time.Second
+	// stateInterval is the pause between two checks of the state of a node.
+	stateInterval = 100 * time.Millisecond
+	// notReadyInterval is the shortest time between two lines that say why a
+	// node is not ready.
+	notReadyInterval = 3 * time.Second
 )
 
-// runNode runs one node until ctx ends or the node fails.
+// runNode runs one node until ctx ends or the node fails. It prints lines for
+// people to out, and the log of the node to log.
 func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	logger := newLogger(log, f.verbose)
 	f.tls.OnError = func(err error) {
@@ -47,36 +49,35 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	if err != nil {
 		return err
 	}
-	origins, err := parseOrigins(f.origins)
-	if err != nil {
-		return config.UsageErrorf("%w", err)
-	}
 	o.Logger = logger
-	listener, err := net.Listen("tcp", cmp.Or(f.listen, listenAddress(o.Advertise)))
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("%s is in use by another program; choose another --port, or stop that program", cmp.Or(f.listen, o.Advertise))
+	site := website{scheme: "http", addr: o.Advertise}
+	if o.PeerTLS != nil {
+		site.scheme = "https"
 	}
+	if site.origins, err = parseOrigins(f.origins); err != nil {
+		return err
+	}
+	// The port comes before all files, so that a mistake leaves nothing behind.
+	listener, err := listen(f.listen, o.Advertise)
 	if err != nil {
-		// Not %w, because ctl.WithAdvice would add advice about files if the
-		// permission is denied.
-		return fmt.Errorf("%v; --host or, behind NAT, --listen must be an address of this machine, with a port that this user may use", err)
+		return err
 	}
-	defer func() { _ = listener.Close() }() // Serve closes it, too; this is for earlier errors
+	defer func() { _ = listener.Close() }() // the servers may have closed it
 	secrets, err := config.NodeSecrets(f.secretFile, o.DataDir, out)
 	if err != nil {
 		return err
 	}
 	o.ClusterSecret, o.OldClusterSecret = secrets.Current, secrets.Old
 	var node *chat.Node
-	pushKey := ""
 	if f.push != "" {
 		push, err := addPushSink(&o, f.push, func() *chat.Node { return node }, out)
 		if err != nil {
 			return fmt.Errorf("--push: %w", err)
 		}
 		defer push.Close()
-		pushKey = push.PublicKey()
+		site.pushKey = push.PublicKey()
 	}
+
 	if node, err = chat.New(o); err != nil {
 		return err
 	}
@@ -87,74 +88,129 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 		}
 		defer func() { _ = metricsServer.Close() }() // it only reads
 	}
+	// The other nodes call this node, so the servers must run before Start.
+	s := startServers(node, o, listener, newWebHandler(node, site))
+	if err := node.Start(ctx); err != nil {
+		s.grpc.Stop()
+		return errors.Join(err, s.web.Close(), node.Close())
+	}
+	_, _ = fmt.Fprintf(out, "%s listens on %s and stores its data in %s; Ctrl-C stops it\n",
+		o.NodeID, cmp.Or(f.listen, o.Advertise), o.DataDir)
+	_, _ = fmt.Fprintf(out, "chat in the browser: %s\n", site.url())
+
+	err = watchNode(ctx, node, s.failed, o.DataDir, out)
+	if f.leave && err == nil {
+		leave(node, o.DataDir, out)
+	}
+	return errors.Join(err, s.shutdown(node))
+}
+
+// listen opens the port of a node. local is the value of --listen.
+func listen(local, advertised string) (net.Listener, error) {
+	if _, _, err := net.SplitHostPort(local); err != nil && local != "" {
+		return nil, config.UsageErrorf("--listen %q is not of the form host:port or :port", local)
+	}
+	// A host name may not lead to the address that other machines use: Debian
+	// resolves the machine's own name to 127.0.1.1, and the name of a pod has
+	// no address yet while the pod starts. So a node with a host name listens
+	// on all addresses.
+	addr := advertised
+	if host, port, _ := net.SplitHostPort(advertised); host != "localhost" && net.ParseIP(host) == nil {
+		addr = net.JoinHostPort("", port)
+	}
+	listener, err := net.Listen("tcp", cmp.Or(local, addr))
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return nil, fmt.Errorf("%s is in use by another program; choose another --port, or stop that program",
+			cmp.Or(local, advertised))
+	case err != nil:
+		// The error is not wrapped, because ctl.WithAdvice would add advice
+		// about files if the permission is denied.
+		return nil, fmt.Errorf("%s; --host or, behind NAT, --listen must be an address of this machine, "+
+			"with a port that this user may use", err.Error())
+	}
+	return listener, nil
+}
+
+// servers are the gRPC server and the web server of a node.
+type servers struct {
+	grpc   *grpc.Server
+	web    *http.Server
+	failed chan error // receives the result of each server that has ended
+}
+
+// startServers serves gRPC and HTTP on one port. The gRPC server has the
+// services for users, for operators and for the other nodes.
+func startServers(node *chat.Node, o chat.Options, listener net.Listener, handler http.Handler) servers {
 	creds := insecure.NewCredentials()
 	if o.PeerTLS != nil {
 		creds = credentials.NewTLS(o.PeerTLS)
 	}
-	server := grpc.NewServer(append(chat.ServerOptions(), grpc.Creds(creds))...)
-	node.Register(server)
-	node.RegisterAdmin(server)
-	healthpb.RegisterHealthServer(server, node.Health())
-	reflection.Register(server) // for tools such as grpcurl
-	scheme := "http"
-	if o.PeerTLS != nil {
-		scheme = "https"
+	s := servers{
+		grpc:   grpc.NewServer(append(chat.ServerOptions(), grpc.Creds(creds))...),
+		web:    web.NewServer(handler),
+		failed: make(chan error, 2),
 	}
-	webServer := web.NewServer(newWebHandler(node, scheme, o.Advertise, pushKey, origins))
-	webServer.TLSConfig, webServer.ErrorLog = o.PeerTLS, zap.NewStdLog(o.Logger.Named("http"))
+	node.Register(s.grpc)
+	node.RegisterAdmin(s.grpc)
+	healthpb.RegisterHealthServer(s.grpc, node.Health())
+	reflection.Register(s.grpc) // for tools such as grpcurl
+	s.web.TLSConfig, s.web.ErrorLog = o.PeerTLS, zap.NewStdLog(o.Logger.Named("http"))
+
 	forGRPC, forHTTP := web.Split(chat.LimitListener(listener))
-	served := make(chan error, 2)
-	go func() { served <- server.Serve(forGRPC) }()
+	go func() { s.failed <- s.grpc.Serve(forGRPC) }()
 	go func() {
 		if o.PeerTLS == nil {
-			served <- webServer.Serve(forHTTP)
+			s.failed <- s.web.Serve(forHTTP)
 		} else {
-			served <- webServer.ServeTLS(forHTTP, "", "")
+			s.failed <- s.web.ServeTLS(forHTTP, "", "")
 		}
 	}()
-	if err := node.Start(ctx); err != nil {
-		server.Stop()
-		return errors.Join(err, webServer.Close(), node.Close())
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	_, _ = fmt.Fprintf(out, "%s listens on %s and stores its data in %s; Ctrl-C stops it\n", o.NodeID, cmp.Or(f.listen, o.Advertise), o.DataDir)
-	_, _ = fmt.Fprintf(out, "chat in the browser: %s://%s\n", scheme, o.Advertise)
-	reported := make(chan struct{})
-	go func() {
-		defer close(reported)
-		reportState(ctx, node, o.DataDir, out)
-	}()
-	select {
-	case <-ctx.Done():
-		_, _ = fmt.Fprintf(out, "%s is shutting down\n", o.NodeID)
-	case <-node.Done():
-		err = node.Err()
-	case err = <-served:
-	}
-	cancel()
-	<-reported
-	if f.leave && err == nil {
-		leave(node, o.DataDir, out)
-	}
-	ctx, cancel = context.WithTimeout(context.Background(), shutdownTimeout)
-	defer cancel()
-	// ends the event streams, for which the web server would wait; Shutdown
-	// ignores its error, too
-	_ = node.Drain(ctx)
-	return errors.Join(err, webServer.Shutdown(ctx), node.Shutdown(ctx, server))
+	return s
 }
 
-// listenAddress returns the address to listen on. If the host is a name, these
-// are all addresses of the machine: the name may lead to another one, as on
-// Debian, where a machine resolves its own name to 127.0.1.1, or to none, as in
-// a pod that starts.
-func listenAddress(advertised string) string {
-	host, port, _ := net.SplitHostPort(advertised) // nodeOptions has joined them
-	if host == "localhost" || net.ParseIP(host) != nil {
-		return advertised
+// shutdown stops the servers and the node, and lets running calls finish.
+func (s servers) shutdown(node *chat.Node) error {
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
+	defer cancel()
+	// The web server would wait for the event streams of browsers, so Drain
+	// ends these streams first. The shutdown continues after an error of Drain.
+	_ = node.Drain(ctx)
+	return errors.Join(s.web.Shutdown(ctx), node.Shutdown(ctx, s.grpc))
+}
+
+// watchNode waits until ctx ends, and returns nil then. If the node or one of
+// its servers fails before, watchNode returns that error. Meanwhile, it prints
+// when the node becomes ready, why it does not, and when an operator has
+// removed it from its cluster.
+func watchNode(ctx context.Context, node *chat.Node, failed <-chan error, dataDir string, out io.Writer) error {
+	ready, removed, detail, reported := false, false, "", time.Now()
+	for tick := time.Tick(stateInterval); ; {
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			_, _ = fmt.Fprintf(out, "%s is shutting down\n", node.Status().NodeID)
+			return nil
+		case <-node.Done():
+			return node.Err()
+		case err := <-failed:
+			return err
+		}
+		switch s := node.Status(); {
+		case isRemoved(s):
+			if !removed {
+				_, _ = fmt.Fprintf(out, "%[1]s was removed from its cluster and refuses clients; "+
+					"stop it and delete %[2]s, or let it join again with the command keep %[1]s\n", s.NodeID, dataDir)
+			}
+			ready, removed = false, true
+		case s.Ready && !ready:
+			ready, removed = true, false
+			_, _ = fmt.Fprintf(out, "%s is ready; the leader is %s\n", s.NodeID, s.Leader)
+		case !s.Ready && !ready && s.Detail != detail && time.Since(reported) > notReadyInterval:
+			detail, reported = s.Detail, time.Now()
+			_, _ = fmt.Fprintf(out, "%s is not ready: %s\n", s.NodeID, detail)
+		}
 	}
-	return net.JoinHostPort("", port)
 }
 
 // leave removes the node from its cluster, unless an operator has done that.
@@ -172,56 +228,7 @@ func leave(node *chat.Node, dataDir string, out io.Writer) {
 	_, _ = fmt.Fprintf(out, "%s has left its cluster; delete %s before you start it again\n", s.NodeID, dataDir)
 }
 
+// isRemoved reports whether the node was removed from its cluster.
 func isRemoved(s cluster.Status) bool {
 	return slices.ContainsFunc(s.Findings, func(f cluster.Finding) bool { return f.Code == cluster.NodeRemoved })
-}
-
-// reportState prints when the node becomes ready, why it does not, and when an
-// operator has removed it from its cluster. It returns when ctx ends.
-func reportState(ctx context.Context, node *chat.Node, dataDir string, out io.Writer) {
-	ready, removed, detail, reported := false, false, "", time.Now()
-	for tick := time.Tick(stateInterval); ; {
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			return
-		}
-		switch s := node.Status(); {
-		case isRemoved(s):
-			if !removed {
-				_, _ = fmt.Fprintf(out, "%[1]s was removed from its cluster and refuses clients; stop it and delete %[2]s, or let it join again with the command keep %[1]s\n", s.NodeID, dataDir)
-			}
-			ready, removed = false, true
-		case s.Ready && !ready:
-			ready, removed = true, false
-			_, _ = fmt.Fprintf(out, "%s is ready; the leader is %s\n", s.NodeID, s.Leader)
-		case !s.Ready && !ready && s.Detail != detail && time.Since(reported) > notReadyTime:
-			detail, reported = s.Detail, time.Now()
-			_, _ = fmt.Fprintf(out, "%s is not ready: %s\n", s.NodeID, detail)
-		}
-	}
-}
-
-// newLogger returns a logger for warnings, errors and the lines of the logger
-// "audit", and for all infos if verbose is true.
-func newLogger(w io.Writer, verbose bool) *zap.Logger {
-	c := zap.NewProductionEncoderConfig()
-	c.EncodeTime = zapcore.ISO8601TimeEncoder
-	core := zapcore.NewCore(zapcore.NewConsoleEncoder(c), zapcore.Lock(zapcore.AddSync(w)), zapcore.InfoLevel)
-	if !verbose {
-		core = quietCore{core}
-	}
-	return zap.New(core)
-}
-
-// quietCore omits infos, except for those of the logger "audit".
-type quietCore struct{ zapcore.Core }
-
-func (c quietCore) With(fields []zapcore.Field) zapcore.Core { return quietCore{c.Core.With(fields)} }
-
-func (c quietCore) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcore.CheckedEntry {
-	if e.Level < zapcore.WarnLevel && e.LoggerName != "audit" {
-		return checked
-	}
-	return c.Core.Check(e, checked)
 }

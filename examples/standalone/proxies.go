@@ -2,16 +2,17 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
+
+	"example.com/chat/examples/internal/config"
 )
 
-// proxies are the addresses of the proxies before a node.
+// proxies are the addresses of the proxies in front of a node.
 type proxies []netip.Prefix
 
 // parseProxies splits the value of --proxies.
@@ -22,21 +23,26 @@ func parseProxies(text string) (p proxies, err error) {
 			network, err = addr.Prefix(addr.BitLen())
 		}
 		if err != nil {
-			return nil, fmt.Errorf("--proxies: %q is neither an IP address, such as 10.0.0.1, nor a network, such as 10.0.0.0/24", part)
+			return nil, config.UsageErrorf("--proxies: %q is neither an IP address, such as 10.0.0.1, "+
+				"nor a network, such as 10.0.0.0/24", part)
 		}
 		p = append(p, network)
 	}
 	return p, nil
 }
 
+// contain reports whether an address is that of a proxy.
 func (p proxies) contain(addr netip.Addr) bool {
-	return slices.ContainsFunc(p, func(network netip.Prefix) bool { return network.Contains(addr.Unmap().WithZone("")) })
+	addr = addr.Unmap().WithZone("")
+	return slices.ContainsFunc(p, func(network netip.Prefix) bool { return network.Contains(addr) })
 }
 
-// clientAddress implements chat.Options.ClientAddress. Each proxy appends the
-// address of its peer to the header X-Forwarded-For. The client can write
-// anything before that, so the last address counts that is not a proxy. If all
-// addresses are in the networks of the proxies, the first one is the client.
+// clientAddress implements chat.Options.ClientAddress.
+//
+// Each proxy appends the address of its peer to the header X-Forwarded-For. But
+// a client can send this header with any addresses, so only its end can be
+// trusted. The client is therefore the last address that is not a proxy. If all
+// addresses are in the networks of the proxies, the client is the first address.
 func (p proxies) clientAddress(ctx context.Context) (netip.Addr, bool) {
 	conn, ok := peer.FromContext(ctx)
 	if !ok {

@@ -17,12 +17,13 @@ import (
 )
 
 // pushSecretName is the file with the secret for Web Push, beside the cluster
-// secret. It is a secret of its own, because a change of it ends all
-// subscriptions.
+// secret. A change of this secret ends the subscriptions of all browsers. So it
+// is separate from the cluster secret, which operators must be able to change.
 const pushSecretName = "push.secret"
 
-// addPushSink adds a sink for Web Push to the options of a node. node returns
-// that node after its start.
+// addPushSink adds a sink for Web Push to the options of a node. The node does not
+// exist yet, so the sink gets it from the function node. The caller must close
+// the sender.
 func addPushSink(o *chat.Options, contact string, node func() *chat.Node, out io.Writer) (*webpush.Sender, error) {
 	secret, err := findPushSecret(o.DataDir, out)
 	if err != nil {
@@ -52,7 +53,8 @@ func findPushSecret(dataDir string, out io.Writer) ([]byte, error) {
 		if err := config.CreateSecret(name); err != nil {
 			return nil, err
 		}
-		_, _ = fmt.Fprintf(out, "%s contains the secret for push notifications; nodes on other machines need a copy of the file\n", name)
+		_, _ = fmt.Fprintf(out, "%s contains the secret for push notifications; "+
+			"nodes on other machines need a copy of the file\n", name)
 	}
 	secret, err := config.ReadSecrets(name)
 	return secret.Current, err

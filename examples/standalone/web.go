@@ -9,53 +9,65 @@ import (
 	"strings"
 
 	"example.com/chat"
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/page"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/web"
 )
 
+// website describes how browsers reach a node.
+type website struct {
+	scheme  string   // http or https
+	addr    string   // advertised address of the node
+	origins []string // of further pages that may call the API
+	pushKey string   // empty without push notifications
+}
+
+func (s website) url() string { return s.scheme + "://" + s.addr }
+
 // newWebHandler serves the chat of a node to browsers: the API under /chat/,
-// and the web page. Service managers and load balancers can check /livez and
-// /readyz. Pages of the other nodes and of origins may call the API, too. addr
-// is the address of the node. pushKey is empty without push notifications.
-func newWebHandler(node *chat.Node, scheme, addr, pushKey string, origins []string) http.Handler {
+// and the web page. A page continues on another node if its own node fails, so
+// the pages of all nodes may call the API. Service managers and load balancers
+// can check /livez and /readyz.
+func newWebHandler(node *chat.Node, site website) http.Handler {
 	nodeURLs := func() (urls []string) {
 		for _, s := range node.Status().Servers {
-			urls = append(urls, scheme+"://"+s.Address)
+			urls = append(urls, site.scheme+"://"+s.Address)
 		}
 		return urls
 	}
 	allow := func(origin string) bool {
-		return slices.Contains(origins, origin) || slices.Contains(nodeURLs(), origin)
+		return slices.Contains(site.origins, origin) || slices.Contains(nodeURLs(), origin)
 	}
 	mux := http.NewServeMux()
 	api := web.NewHandler(node, web.Options{AllowOrigin: allow, RegisterAdmin: node.RegisterAdmin})
 	mux.Handle("/chat/", http.StripPrefix("/chat", api))
 	mux.HandleFunc("GET /session.json", func(w http.ResponseWriter, r *http.Request) {
 		urls := nodeURLs()
-		// a proxy, or another name of this machine: the other nodes refuse the
-		// page
-		if !slices.Contains(urls, scheme+"://"+r.Host) {
+		// The page may come from a proxy, or from another name of this machine.
+		// The other nodes would refuse its origin, so it must not call them.
+		if !slices.Contains(urls, site.scheme+"://"+r.Host) {
 			urls = nil
 		}
-		page.Session{Endpoints: page.Endpoints(urls), PushKey: pushKey}.ServeHTTP(w, r)
+		page.Session{Endpoints: page.Endpoints(urls), PushKey: site.pushKey}.ServeHTTP(w, r)
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		// With TLS, web.Split takes a proxy for a browser if it also offers
-		// HTTP/1.1. The gRPC calls of such a proxy arrive here, and api
-		// understands them.
+		// HTTP/1.1. The gRPC calls of such a proxy arrive here, and the handler
+		// of the API can answer them.
 		if strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
 			api.ServeHTTP(w, r)
 			return
 		}
 		if s := node.Status(); isRemoved(s) {
-			http.Error(w, s.NodeID+" was removed from its cluster. Open the address of another node.", http.StatusServiceUnavailable)
+			text := s.NodeID + " was removed from its cluster. Open the address of another node."
+			http.Error(w, text, http.StatusServiceUnavailable)
 			return
 		}
 		page.Handler(nodeURLs()...).ServeHTTP(w, r)
 	})
 	return withHealthChecks(node, checkHost(mux, func() []string {
-		return slices.Concat([]string{scheme + "://" + addr}, origins, nodeURLs())
+		return slices.Concat([]string{site.url()}, site.origins, nodeURLs())
 	}))
 }
 
@@ -75,10 +87,11 @@ func withHealthChecks(node *chat.Node, next http.Handler) http.Handler {
 	return mux
 }
 
-// checkHost refuses host names that are not in known, a list of URLs.
-// Otherwise, a hostile web page could call a node in a private network under a
-// name of its own that leads to the node (DNS rebinding), and create an
-// account. It could use neither an IP address nor TLS for that.
+// checkHost protects a node in a private network against DNS rebinding. A
+// hostile web page could let its own host name lead to the node, and then
+// create an account there. So checkHost refuses each host name that is not in
+// one of the URLs that known returns. It accepts IP addresses and connections
+// with TLS, because the attack works with neither.
 func checkHost(next http.Handler, known func() []string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := (&url.URL{Host: r.Host}).Hostname()
@@ -87,7 +100,8 @@ func checkHost(next http.Handler, known func() []string) http.Handler {
 			return err == nil && strings.EqualFold(u.Hostname(), name)
 		}
 		if r.TLS == nil && name != "localhost" && net.ParseIP(name) == nil && !slices.ContainsFunc(known(), hasName) {
-			text := fmt.Sprintf("This node has no name %q. Open %s, or add the origin of this page to --origins of the node.", name, known()[0])
+			text := fmt.Sprintf("This node has no name %q. Open %s, "+
+				"or add the origin of this page to --origins of the node.", name, known()[0])
 			http.Error(w, text, http.StatusMisdirectedRequest)
 			return
 		}
@@ -100,16 +114,20 @@ func parseOrigins(text string) (origins []string, err error) {
 	for _, o := range splitList(text) {
 		u, err := url.Parse(o)
 		if err != nil || u.Host == "" || o != u.Scheme+"://"+u.Host || u.Scheme != "http" && u.Scheme != "https" {
-			return nil, fmt.Errorf("--origins: %q is not the origin of a web page; write it as https://app.example, without a path", o)
+			return nil, config.UsageErrorf("--origins: %q is not the origin of a web page; "+
+				"write it as https://app.example, without a path", o)
 		}
 		origins = append(origins, o)
 	}
 	return origins, nil
 }
 
-// awaitsVote reports whether the cluster needs the node as its next voter.
-// Until then, a script must not stop another node.
+// awaitsVote reports whether the cluster needs the node as its next voter. A
+// script that restarts one node after the other must not stop the next node
+// until this node votes.
 func awaitsVote(s cluster.Status) bool {
-	return s.Voters%2 == 0 && s.Voters < 5 && // the default of MaxVoters
-		slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return v.ID == s.NodeID && v.Role == cluster.Standby && !v.Leaving })
+	const maxVoters = 5 // the default of Options.MaxVoters
+	return s.Voters%2 == 0 && s.Voters < maxVoters && slices.ContainsFunc(s.Servers, func(v cluster.Server) bool {
+		return v.ID == s.NodeID && v.Role == cluster.Standby && !v.Leaving
+	})
 }
