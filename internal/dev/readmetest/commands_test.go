@@ -35,9 +35,8 @@ type shell struct {
 	nodes []*exec.Cmd
 }
 
-// TestCommands runs every command of the README of examples/standalone, in its
-// order: nodes in three terminals, chat in a fourth, and the tools of an
-// operator.
+// TestCommands runs the commands in the blocks of the language sh, first those
+// of the README of examples/standalone, then those of the operators' guide.
 func TestCommands(t *testing.T) {
 	heavy.Only(t) // TestTools of examples/standalone runs most of these commands, too
 	s := &shell{t: t, dir: t.TempDir(), ports: map[string]string{}}
@@ -60,8 +59,6 @@ func TestCommands(t *testing.T) {
 			line = strings.TrimSpace(line)
 			switch {
 			case notRun[line] != "":
-			case strings.HasPrefix(line, "export "):
-				s.env = append(s.env, s.replacePorts(strings.TrimPrefix(line, "export ")))
 			case strings.Contains(line, "standalone --id"):
 				starting = append(starting, s.startNode(line))
 			case strings.Contains(line, "standalone client --servers") && servers == "":
@@ -74,20 +71,33 @@ func TestCommands(t *testing.T) {
 			waitReady()
 		}
 	}
-	rows := regexp.MustCompile("(?m)^\\| [^|]+ \\| `([^`]+)` \\|").FindAllStringSubmatch(readDocument(t, standalone), -1)
-	if len(rows) < 10 {
-		t.Errorf("the table of tasks has %d commands", len(rows))
+	var commands []string
+	for _, b := range readBlocks(t, operations) {
+		if b.language == "sh" {
+			commands = append(commands, strings.Split(strings.TrimSpace(b.text), "\n")...)
+		}
 	}
-	for _, row := range rows {
-		s.operate(row[1])
+	if len(commands) < 25 {
+		t.Errorf("the operators' guide has %d commands", len(commands))
+	}
+	// These tools end the cluster that the other commands need, so they run
+	// last, in this order.
+	last := []string{"change", "replay", "restore", "recover"}
+	position := func(line string) int { return slices.Index(last, strings.Fields(line)[1]) }
+	slices.SortStableFunc(commands, func(a, b string) int { return position(a) - position(b) })
+	for _, line := range commands {
+		s.operate(line)
 	}
 }
 
-// operate runs a command of the table of tasks, in the situation that the table
-// describes.
+// operate runs a command of the operators' guide, in the situation that the
+// guide describes.
 func (s *shell) operate(line string) {
 	s.t.Helper()
 	switch {
+	case notRun[line] != "":
+	case strings.HasPrefix(line, "export "):
+		s.env = append(s.env, s.replacePorts(strings.TrimPrefix(line, "export ")))
 	case strings.Contains(line, "standalone --id"):
 		id := strings.Fields(line)[2]
 		for i, c := range s.nodes {
@@ -130,8 +140,8 @@ func (s *shell) command(line string) *exec.Cmd {
 	s.t.Helper()
 	line = s.replacePorts(line)
 	line = strings.ReplaceAll(line, "go run ./examples/", "./")
-	words := strings.Fields(line)
-	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
+	words := strings.Fields(strings.ReplaceAll(line, "'", ""))
+	ctx, cancel := context.WithTimeout(s.t.Context(), 3*time.Minute) // also for nodes
 	s.t.Cleanup(cancel)
 	c := exec.CommandContext(ctx, filepath.Join(s.dir, words[0]), words[1:]...)
 	c.Dir, c.Env = s.dir, append(os.Environ(), "HOME="+s.dir, "XDG_CONFIG_HOME="+s.dir)
@@ -140,7 +150,7 @@ func (s *shell) command(line string) *exec.Cmd {
 }
 
 func (s *shell) replacePorts(line string) string {
-	return regexp.MustCompile(`\b[89]00\d\b`).ReplaceAllStringFunc(line, s.port)
+	return regexp.MustCompile(`\b[89]0\d\d\b`).ReplaceAllStringFunc(line, s.port)
 }
 
 // port returns a free port for one of the document.

@@ -20,6 +20,7 @@ const root = "../../.."
 const (
 	readme     = "README.md"
 	standalone = "examples/standalone/README.md"
+	operations = "examples/standalone/OPERATIONS.md"
 	promises   = ".github/PROMISES.md"
 	guard      = "internal/guard/DESIGN.md"
 )
@@ -120,7 +121,7 @@ func TestReadme_Formatted(t *testing.T) {
 
 // TestReadme_Links looks for each file that the documents link.
 func TestReadme_Links(t *testing.T) {
-	for _, document := range []string{readme, standalone, promises, guard} {
+	for _, document := range []string{readme, standalone, operations, promises, guard} {
 		for _, l := range regexp.MustCompile(`\]\(([^)#]+)\)`).FindAllStringSubmatch(readDocument(t, document), -1) {
 			if _, err := os.Stat(filepath.Join(root, filepath.Dir(document), l[1])); err != nil {
 				t.Errorf("%s: %v", document, err)
