@@ -47,7 +47,7 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	if err == nil {
 		result, err = s.proposeCommand(ctx, r.OperationId, &state.RegisterAccount{Name: name, PasswordHash: hash})
 	}
-	// this call has created no account
+	// A call that has created no account does not count against the rate.
 	if err != nil && !errors.Is(err, chaterr.ErrUnknownOutcome) || result.GetDuplicate() {
 		undo()
 	}
@@ -57,11 +57,14 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	if err != nil {
 		return nil, err
 	}
-	return &chatpb.RegisterResponse{Account: &chatpb.Account{Name: name, CreateTime: toTimestamp(result.TimeMs), Kind: chatpb.AccountKind_ACCOUNT_KIND_PERSON}}, nil
+	return &chatpb.RegisterResponse{Account: &chatpb.Account{
+		Name: name, CreateTime: toTimestamp(result.TimeMs), Kind: chatpb.AccountKind_ACCOUNT_KIND_PERSON,
+	}}, nil
 }
 
-// requireOpenRegistration keeps strangers from causing hashes and log entries
-// for accounts that the state would refuse.
+// requireOpenRegistration returns ErrRegistrationClosed if users may not
+// register, unless the call is a retry. The state makes the same check, but
+// only after a stranger has caused a password hash and a log entry.
 func (s accountService) requireOpenRegistration(ctx context.Context, operationID string) error {
 	id, _ := parseOperationID(operationID) // newCommand refuses an invalid one
 	check := func(v *state.View) error {
@@ -75,7 +78,8 @@ func (s accountService) requireOpenRegistration(ctx context.Context, operationID
 	if s.withView(check) == nil {
 		return nil
 	}
-	// the state of this node may be old
+	// The state of this node may be old, so refuse only after a check of the
+	// newest state.
 	return cmp.Or(s.waitLinearizableAnonymous(ctx), s.withView(check))
 }
 
@@ -89,17 +93,20 @@ func (s accountService) Login(ctx context.Context, r *chatpb.LoginRequest) (*cha
 	var a state.Account
 	name, err := canonicalName("name", r.Name)
 	if err == nil { // there is no account with an invalid name
-		if a, err = s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.AccountByName(name) }); err != nil {
+		a, err = s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.AccountByName(name) })
+		if err != nil {
 			return nil, err
 		}
 	}
-	a.Name = name // of an account that may not exist
+	a.Name = name // the limit of failed logins needs it, even without an account
 	if err := s.verifyPassword(ctx, a, r.Password); err != nil {
 		return nil, err
 	}
 	token := auth.NewToken()
 	hash, _ := auth.HashToken(token)
-	result, err := s.proposeCommand(ctx, "", &state.CreateSession{Account: a.ID, TokenHash: hash, PasswordVersion: a.PasswordVersion})
+	result, err := s.proposeCommand(ctx, "", &state.CreateSession{
+		Account: a.ID, TokenHash: hash, PasswordVersion: a.PasswordVersion,
+	})
 	if errors.Is(err, chaterr.ErrPasswordChanged) || errors.Is(err, chaterr.ErrNoSuchUser) {
 		return nil, chaterr.ErrBadCredentials
 	}
@@ -111,9 +118,11 @@ func (s accountService) Login(ctx context.Context, r *chatpb.LoginRequest) (*cha
 	return &chatpb.LoginResponse{Token: token, Account: toOwnAccount(a), ServerTime: toTimestamp(result.TimeMs)}, nil
 }
 
-func (s accountService) ChangePassword(ctx context.Context, r *chatpb.ChangePasswordRequest) (*chatpb.ChangePasswordResponse, error) {
-	// the host program could not use an account with a password; see
-	// findHostAccount
+func (s accountService) ChangePassword(
+	ctx context.Context, r *chatpb.ChangePasswordRequest,
+) (*chatpb.ChangePasswordResponse, error) {
+	// The host program could not use the account again if the account had a
+	// password; see findHostAccount.
 	if _, local := localUser(ctx); local {
 		return nil, chaterr.ErrHostAccounts
 	}
@@ -131,14 +140,18 @@ func (s accountService) ChangePassword(ctx context.Context, r *chatpb.ChangePass
 	if err != nil {
 		return nil, err
 	}
-	result, err := s.proposeCommand(ctx, r.OperationId, &state.ChangePassword{PasswordHash: hash, PasswordVersion: version})
+	result, err := s.proposeCommand(ctx, r.OperationId, &state.ChangePassword{
+		PasswordHash: hash, PasswordVersion: version,
+	})
 	if err == nil {
 		err = s.checkRetriedPassword(ctx, result, r.NewPassword)
 	}
 	return &chatpb.ChangePasswordResponse{}, err
 }
 
-func (s accountService) DeleteAccount(ctx context.Context, r *chatpb.DeleteAccountRequest) (*chatpb.DeleteAccountResponse, error) {
+func (s accountService) DeleteAccount(
+	ctx context.Context, r *chatpb.DeleteAccountRequest,
+) (*chatpb.DeleteAccountResponse, error) {
 	version, err := s.confirmPassword(ctx, r.OperationId, r.Password)
 	if err != nil {
 		return nil, err
@@ -147,7 +160,9 @@ func (s accountService) DeleteAccount(ctx context.Context, r *chatpb.DeleteAccou
 	return &chatpb.DeleteAccountResponse{}, err
 }
 
-func (s accountService) ListAccounts(ctx context.Context, r *chatpb.ListAccountsRequest) (*chatpb.ListAccountsResponse, error) {
+func (s accountService) ListAccounts(
+	ctx context.Context, r *chatpb.ListAccountsRequest,
+) (*chatpb.ListAccountsResponse, error) {
 	p, err := parsePageRequest(r.PageSize, r.PageToken)
 	if err != nil {
 		return nil, err
@@ -159,7 +174,8 @@ func (s accountService) ListAccounts(ctx context.Context, r *chatpb.ListAccounts
 	resp := &chatpb.ListAccountsResponse{}
 	if !s.hasDirectory(ctx) {
 		name, _ := canonicalName("pattern", r.Pattern) // no account has an empty name
-		if resp.Accounts, err = s.readAccounts(ctx, []string{name}); err != nil || len(resp.Accounts) > 0 || name == "" {
+		resp.Accounts, err = s.readAccounts(ctx, []string{name})
+		if err != nil || len(resp.Accounts) > 0 || name == "" {
 			return resp, err
 		}
 		found, err := s.hostUserExists(ctx, name)
@@ -179,16 +195,22 @@ func (s accountService) ListAccounts(ctx context.Context, r *chatpb.ListAccounts
 	return resp, err
 }
 
-func (s accountService) GetOwnAccount(ctx context.Context, _ *chatpb.GetOwnAccountRequest) (*chatpb.GetOwnAccountResponse, error) {
-	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.Account(callerFromContext(ctx).Account) })
+func (s accountService) GetOwnAccount(
+	ctx context.Context, _ *chatpb.GetOwnAccountRequest,
+) (*chatpb.GetOwnAccountResponse, error) {
+	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) {
+		return v.Account(callerFromContext(ctx).Account)
+	})
 	return &chatpb.GetOwnAccountResponse{Account: toOwnAccount(a)}, err
 }
 
-// maxBatchAccounts is the number of accounts that one call can read by their
-// names.
+// maxBatchAccounts is the largest number of names in a call of
+// BatchGetAccounts.
 const maxBatchAccounts = 100
 
-func (s accountService) BatchGetAccounts(ctx context.Context, r *chatpb.BatchGetAccountsRequest) (*chatpb.BatchGetAccountsResponse, error) {
+func (s accountService) BatchGetAccounts(
+	ctx context.Context, r *chatpb.BatchGetAccountsRequest,
+) (*chatpb.BatchGetAccountsResponse, error) {
 	if n := len(r.Names); n == 0 || n > maxBatchAccounts {
 		return nil, grpcerr.Invalid("names", "has %d names, 1 to %d are allowed", n, maxBatchAccounts)
 	}
@@ -196,8 +218,8 @@ func (s accountService) BatchGetAccounts(ctx context.Context, r *chatpb.BatchGet
 	return &chatpb.BatchGetAccountsResponse{Accounts: accounts}, err
 }
 
-// readAccounts returns the accounts with these names, as the caller may see
-// them.
+// readAccounts returns the accounts with these names, with the fields that the
+// caller may see. It skips names that have no account.
 func (s accountService) readAccounts(ctx context.Context, names []string) (accounts []*chatpb.Account, err error) {
 	err = s.withViewInTurn(ctx, func(v *state.View) error {
 		for _, name := range names {
@@ -215,7 +237,9 @@ func (s accountService) readAccounts(ctx context.Context, names []string) (accou
 	return accounts, err
 }
 
-func (s accountService) UpdateAccount(ctx context.Context, r *chatpb.UpdateAccountRequest) (*chatpb.UpdateAccountResponse, error) {
+func (s accountService) UpdateAccount(
+	ctx context.Context, r *chatpb.UpdateAccountRequest,
+) (*chatpb.UpdateAccountResponse, error) {
 	if err := cmp.Or(
 		checkSize("display_name", r.GetDisplayName(), state.MaxDisplayName),
 		checkSize("avatar_uri", r.GetAvatarUri(), state.MaxTopic),
@@ -238,9 +262,12 @@ func (s accountService) UpdateAccount(ctx context.Context, r *chatpb.UpdateAccou
 	})
 }
 
-// confirmPassword verifies the caller's password and returns its version. It
-// does not verify the password if the operation was already carried out: the
-// password may have changed since, and the retry must get the first result.
+// confirmPassword verifies the caller's password and returns the version of the
+// password. Guests and clients within the process need no password.
+//
+// A retry of an operation that was already carried out is not verified either:
+// the password may have changed since, and the retry must get the result of the
+// first attempt.
 func (s accountService) confirmPassword(ctx context.Context, operationID, password string) (version uint64, err error) {
 	if err := s.requireSecureTransport(ctx); err != nil {
 		return 0, err
@@ -260,7 +287,7 @@ func (s accountService) confirmPassword(ctx context.Context, operationID, passwo
 		return v.Account(callerFromContext(ctx).Account)
 	})
 	if _, local := localUser(ctx); err != nil || carriedOut || local || a.Kind == state.Guest {
-		return a.PasswordVersion, err // guests and clients within the process need no password
+		return a.PasswordVersion, err
 	}
 	if s.options.Authenticator != nil {
 		return 0, chaterr.ErrHostAccounts
@@ -268,9 +295,10 @@ func (s accountService) confirmPassword(ctx context.Context, operationID, passwo
 	return a.PasswordVersion, s.verifyPassword(ctx, a, password)
 }
 
-// checkRetriedPassword returns ErrOperationMismatch if a call is a retry and
-// the account has another password. The replicated state cannot compare the
-// passwords, because each hash has a new salt.
+// checkRetriedPassword returns ErrOperationMismatch if a call is a retry, and
+// the account has another password than the call. The replicated state cannot
+// detect this mismatch, because each attempt hashes the password with a new
+// salt.
 func (s accountService) checkRetriedPassword(ctx context.Context, result *state.Result, password string) error {
 	if !result.Duplicate {
 		return nil

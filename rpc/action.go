@@ -17,45 +17,66 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Action describes a call of a user to the functions of the host program.
+// Action describes a call of a user, for [Options.Authorizer] and
+// [Options.BeforeCommit].
 type Action struct {
-	User     string // canonical name of the caller
-	Method   string // full name of the gRPC method
-	RoomID   string // empty if the call concerns no single room that exists
-	RoomName string // canonical name of the room, which the call may create
-	// canonical name of the user whom the call names, or of the other user of a
-	// direct room
-	Target      string
+	// User is the canonical name of the caller.
+	User string
+
+	// Method is the full name of the gRPC method.
+	Method string
+
+	// RoomID is the room that the call concerns. For a thread, it is the parent
+	// room. It is empty if the call concerns no single room that exists.
+	RoomID string
+
+	// RoomName is the canonical name of the room. The call may be about to
+	// create that room.
+	RoomName string
+
+	// Target is the canonical name of the user whom the call names, or of the
+	// other user of a direct room. It is empty if there is no such user.
+	Target string
+
+	// Attachments are the attachments in the request, if it has any.
 	Attachments []*chatpb.Attachment
-	Request     proto.Message
+
+	// Request is the request of the call. Its handler has not validated it yet.
+	Request proto.Message
 }
 
-// hostCall is a call about which the host program is asked.
+// hostCall is a call of a user about which the host program is asked.
 type hostCall struct {
 	action Action
-	// refusal is the error with which the host program has refused a change.
-	// The call continues until its command is known, because propose records
-	// the refusal.
+
+	// refusal is the error with which the host program has refused a change, or
+	// nil. A refused change continues until its command is known, because
+	// propose has to record the refusal in the log.
 	refusal error
 }
 
 // hostCallKey is the context key of a *hostCall.
 type hostCallKey struct{}
 
-// hostCallFromContext returns nil if the host program is not asked about a
-// call.
+// hostCallFromContext returns the hostCall that authorizeByHost has stored, or
+// nil if the host program is not asked about the call.
 func hostCallFromContext(ctx context.Context) *hostCall {
 	call, _ := ctx.Value(hostCallKey{}).(*hostCall)
 	return call
 }
 
-// maxActionBytes limits a request that waits for the host program before it is
-// validated. The largest valid one has about 64 KiB.
+// maxActionBytes limits the size of a request about which the host program is
+// asked. Such a request waits in memory before its handler validates it. The
+// largest valid request has about 64 KiB.
 const maxActionBytes = 128 << 10
 
 // authorizeByHost asks the host program whether the caller may make a call, and
-// creates the account of the user whom the call names. It returns a context for
-// propose. The host program is not asked about its own calls.
+// creates the account of the user whom the call names. The host program is not
+// asked about its own calls.
+//
+// The handler must use the returned context. If the host program refuses a
+// change, authorizeByHost usually returns no error: the context carries the
+// refusal to propose, which records and returns it. See hostCall.refuse.
 func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (context.Context, error) {
 	if callerFromContext(ctx) == (state.Actor{}) { // the method needs no authentication
 		return ctx, nil
@@ -72,7 +93,8 @@ func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (
 		ctx = context.WithValue(ctx, hostCallKey{}, call)
 		if s.options.Authorizer != nil {
 			err := s.callAuthorizer(ctx, a)
-			// rules for names must hold after a rename
+			// Ask about the new name too. Otherwise a user could evade the
+			// host's rules for names by renaming a room.
 			if r, ok := req.(*chatpb.UpdateRoomRequest); ok && r.Name != nil && err == nil {
 				a.RoomName, _ = canonicalName("name", *r.Name) // the handler refuses invalid names
 				err = s.callAuthorizer(ctx, a)
@@ -90,14 +112,14 @@ func (s *Service) callAuthorizer(ctx context.Context, a Action) error {
 }
 
 // maxAccountHostCalls is the number of calls to functions of the host program
-// that run for one account at a time. Further ones wait, up to
-// maxWaitingHostCalls of all accounts.
+// that run for one account at a time. Further calls wait, and at most
+// maxWaitingHostCalls of them may wait for all accounts together.
 const maxAccountHostCalls, maxWaitingHostCalls = 8, 4096
 
-// callHost calls a function of the host program in the turn of the caller, and
-// returns its error. Otherwise one account could fill the queue of the host's
-// database with thousands of calls. If the call gets no turn, the error is a
-// temporary one.
+// callHost calls f, a function of the host program, and returns its error. One
+// account could fill the queue of the host's database with thousands of calls,
+// so each call first waits for a turn of the caller's account. If the call gets
+// no turn, callHost returns a temporary error.
 func (s *Service) callHost(ctx context.Context, f func() error) (err error) {
 	account := callerFromContext(ctx).Account
 	if _, local := localUser(ctx); local || account == 0 {
@@ -109,6 +131,7 @@ func (s *Service) callHost(ctx context.Context, f func() error) (err error) {
 	return err
 }
 
+// newAction returns the Action that describes a request.
 func (s *Service) newAction(ctx context.Context, method string, req any) (Action, error) {
 	a := Action{Method: method, Request: req.(proto.Message)}
 	if r, ok := req.(interface{ GetRoomId() string }); ok {
@@ -144,8 +167,9 @@ func namesDirectRoom(req proto.Message) bool {
 	return opens || hasTarget && r.GetTarget().GetUser() != ""
 }
 
-// completeAction adds the names of the caller and of the room, and the ID and
-// the other user of a direct room. It replaces a thread by its parent.
+// completeAction adds to an Action what only the state knows: the names of the
+// caller and of the room, and the ID and the other user of a direct room. It
+// replaces a thread by its parent room.
 func (s *Service) completeAction(ctx context.Context, a *Action) error {
 	room, err := parseRoomID(a.RoomID)
 	if err == nil { // otherwise the handler returns the error
@@ -160,7 +184,7 @@ func (s *Service) completeAction(ctx context.Context, a *Action) error {
 			return cmp.Or(err, chaterr.ErrUnauthenticated)
 		}
 		if room == 0 && a.Target != "" && namesDirectRoom(a.Request) {
-			// RoomNames returns an error of the view
+			// If DirectRoom fails, RoomNames returns the same error below.
 			if room, _ = v.DirectRoom(caller.ID, a.Target); room != 0 {
 				a.RoomID = formatRoomID(room)
 			}
@@ -171,10 +195,12 @@ func (s *Service) completeAction(ctx context.Context, a *Action) error {
 	})
 }
 
-// findParent returns the parent of a thread, and other rooms themselves, so
-// that the rules of the host program for a room also apply to its threads. It
-// refuses a room that does not exist, because the room could be a thread by the
-// time that a command is applied.
+// findParent returns the parent room of a thread, so that the host's rules for
+// a room also apply to its threads. For any other room, it returns the room
+// itself.
+//
+// It returns ErrNoSuchRoom for an ID that has no room yet, because the ID could
+// belong to a thread by the time that the command is applied.
 func (s *Service) findParent(ctx context.Context, room uint64) (parent uint64, err error) {
 	read := func(v *state.View) (err error) {
 		parent, err = v.Parent(room)
@@ -183,7 +209,7 @@ func (s *Service) findParent(ctx context.Context, room uint64) (parent uint64, e
 	if err := s.withView(read); err != nil || parent != 0 {
 		return parent, err
 	}
-	// the room may be newer than the state of this node
+	// The room may be newer than the state of this node.
 	if err := s.waitLinearizable(ctx); err != nil {
 		return 0, err
 	}
@@ -193,9 +219,13 @@ func (s *Service) findParent(ctx context.Context, room uint64) (parent uint64, e
 	return 0, chaterr.ErrNoSuchRoom
 }
 
-// refuse handles the error of a function of the host program. It returns an
-// error if the call ends at once: a call that only reads, one without an
-// operation ID, and one that clients repeat after this error.
+// refuse handles an error that a function of the host program has returned for
+// req. A plain error becomes ErrNotAllowed.
+//
+// For a change with an operation ID, refuse stores the error in c.refusal and
+// returns nil, so that the call continues to propose. In the other cases it
+// returns the error, and the call ends at once: if the call only reads, if it
+// has no operation ID, or if the error is temporary.
 func (c *hostCall) refuse(err error, req any) error {
 	_, hasStatus := gstatus.FromError(err)
 	if !hasStatus && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
@@ -211,20 +241,22 @@ func (c *hostCall) refuse(err error, req any) error {
 	return nil
 }
 
-// isTemporary reports whether clients repeat a call after an error of the host
-// program.
+// isTemporary reports whether clients repeat a call that has failed with this
+// error of the host program.
 func isTemporary(err error) bool {
 	err = grpcerr.ToStatus(err)
-	// a plain error is a refusal
+	// A plain error has the reason Internal, and counts as a refusal.
 	return grpcerr.Reason(err) != grpcerr.Internal && grpcerr.IsTemporary(gstatus.Code(err))
 }
 
-// propose proposes a command and returns its result.
+// propose proposes a command and returns its result. If the state refuses the
+// command, propose returns that refusal as an error.
 //
-// If the host program has refused the call, propose records the refusal instead
-// of the command. Otherwise an earlier attempt, which the host program has
-// accepted, could still succeed after the caller has received the refusal. If
-// it has succeeded already, propose returns its result.
+// If the host program has refused the call, an earlier attempt that the host
+// program has accepted may still be on its way, and could succeed after the
+// caller has received the refusal. Therefore propose records the refusal under
+// the operation ID, in the place of the command. If the earlier attempt has
+// succeeded already, propose returns the result of that attempt.
 func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result, error) {
 	if err := s.checkStall(ctx); err != nil {
 		return nil, err
@@ -252,8 +284,10 @@ func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result,
 	return result, nil
 }
 
-// isRefusedRetry reports whether a call has succeeded only because an earlier
-// attempt was allowed. Its response must not contain the current state.
+// isRefusedRetry reports whether the host program has refused a call. If such a
+// call succeeds, it is the retry of an attempt that was allowed. The caller has
+// lost the permission since, so the response must not contain the current
+// state.
 func isRefusedRetry(ctx context.Context) bool {
 	call := hostCallFromContext(ctx)
 	return call != nil && call.refusal != nil
@@ -268,9 +302,12 @@ func proposalContext(ctx context.Context) context.Context {
 	return ctx
 }
 
-// proposeDraft proposes the command that newCommand creates from the content of
-// a message. The host program can change the content before, or refuse it.
-func (s *Service) proposeDraft(ctx context.Context, draft *chatpb.SendRequest, newCommand func() (*state.Command, error)) (*state.Result, error) {
+// proposeDraft proposes a command that sends or edits a message. newCommand
+// builds the command from the current content of draft. Before the command is
+// proposed, [Options.BeforeCommit] can change the draft or refuse it.
+func (s *Service) proposeDraft(
+	ctx context.Context, draft *chatpb.SendRequest, newCommand func() (*state.Command, error),
+) (*state.Result, error) {
 	command, err := newCommand()
 	if err != nil {
 		return nil, err
@@ -290,7 +327,8 @@ func (s *Service) proposeDraft(ctx context.Context, draft *chatpb.SendRequest, n
 			return nil, err
 		}
 	case !bytes.Equal(changed.Payload, command.Payload):
-		// a retry is compared with the request, not with the new content
+		// BeforeCommit may change a retry in another way, so the state must
+		// compare a retry with the original request.
 		changed.Intent = state.Intent(command)
 		command = changed
 	}

@@ -30,15 +30,16 @@ type changeRequest interface {
 	GetOperationId() string
 }
 
-// proposeChange proposes the command of a request, and writes the request to
-// the audit log.
+// proposeChange proposes a command with this payload, and writes the request r
+// to the audit log.
 func (s adminService) proposeChange(ctx context.Context, r changeRequest, payload proto.Message) error {
 	_, err := s.proposeCommand(ctx, r.GetOperationId(), payload)
 	s.logChange(ctx, r, err)
 	return err
 }
 
-// explainInvalid adds a text to the ErrInvalid of the state, which has none.
+// explainInvalid adds an explanation to err if err is the bare ErrInvalid that
+// the state returns. It returns other errors unchanged.
 func explainInvalid(err error, text string) error {
 	if err == chaterr.ErrInvalid {
 		return fmt.Errorf("%w: %s", err, text)
@@ -47,8 +48,13 @@ func explainInvalid(err error, text string) error {
 }
 
 // listByID reads a page of a list that is sorted by ID, and returns the token
-// of the next page.
-func (s adminService) listByID(ctx context.Context, size int32, token string, list func(v *state.View, above uint64, size int) (next uint64, err error)) (string, error) {
+// of the next page. The function list reads up to size items whose IDs are
+// greater than above. It returns the value of above for the next page, or 0 at
+// the end.
+func (s adminService) listByID(
+	ctx context.Context, size int32, token string,
+	list func(v *state.View, above uint64, size int) (next uint64, err error),
+) (string, error) {
 	p, err := parsePageRequest(size, token)
 	if err != nil {
 		return "", err
@@ -71,7 +77,7 @@ func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest
 	}
 	name, _ := canonicalName("user", r.User) // no account has an empty name
 	resp := &adminpb.ListRoomsResponse{}
-	resp.NextPageToken, err = s.listByID(ctx, r.PageSize, r.PageToken, func(v *state.View, above uint64, size int) (uint64, error) {
+	list := func(v *state.View, above uint64, size int) (uint64, error) {
 		account, err := v.AccountID(name)
 		if r.User != "" && account == 0 {
 			return 0, cmp.Or(err, chaterr.ErrNoSuchUser)
@@ -82,17 +88,20 @@ func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest
 			}
 			return len(resp.Rooms) < size
 		})
-	})
+	}
+	resp.NextPageToken, err = s.listByID(ctx, r.PageSize, r.PageToken, list)
 	return resp, err
 }
 
-func (s adminService) ListMembers(ctx context.Context, r *adminpb.ListMembersRequest) (*adminpb.ListMembersResponse, error) {
+func (s adminService) ListMembers(
+	ctx context.Context, r *adminpb.ListMembersRequest,
+) (*adminpb.ListMembersResponse, error) {
 	room, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err
 	}
 	resp := &adminpb.ListMembersResponse{}
-	resp.NextPageToken, err = s.listByID(ctx, r.PageSize, r.PageToken, func(v *state.View, above uint64, size int) (uint64, error) {
+	list := func(v *state.View, above uint64, size int) (uint64, error) {
 		if found, err := v.HasRoom(room); !found {
 			return 0, cmp.Or(err, chaterr.ErrNoSuchRoom)
 		}
@@ -101,7 +110,8 @@ func (s adminService) ListMembers(ctx context.Context, r *adminpb.ListMembersReq
 			resp.Members = append(resp.Members, toMember(m))
 			return len(resp.Members) < size
 		})
-	})
+	}
+	resp.NextPageToken, err = s.listByID(ctx, r.PageSize, r.PageToken, list)
 	return resp, err
 }
 
@@ -122,7 +132,9 @@ func (s adminService) SetRole(ctx context.Context, r *adminpb.SetRoleRequest) (*
 	return &adminpb.SetRoleResponse{}, explainInvalid(err, "the user owns the room; make another user the owner first")
 }
 
-func (s adminService) DeleteRoom(ctx context.Context, r *adminpb.DeleteRoomRequest) (*adminpb.DeleteRoomResponse, error) {
+func (s adminService) DeleteRoom(
+	ctx context.Context, r *adminpb.DeleteRoomRequest,
+) (*adminpb.DeleteRoomResponse, error) {
 	room, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err
@@ -130,7 +142,9 @@ func (s adminService) DeleteRoom(ctx context.Context, r *adminpb.DeleteRoomReque
 	return &adminpb.DeleteRoomResponse{}, s.proposeChange(ctx, r, &state.AdminDeleteRoom{Room: room})
 }
 
-func (s adminService) DeleteMessages(ctx context.Context, r *adminpb.DeleteMessagesRequest) (*adminpb.DeleteMessagesResponse, error) {
+func (s adminService) DeleteMessages(
+	ctx context.Context, r *adminpb.DeleteMessagesRequest,
+) (*adminpb.DeleteMessagesResponse, error) {
 	room, _ := parseRoomID(r.RoomId) // room 0 has no messages
 	if err := checkSeqs(r.Seqs, state.MaxDelete); err != nil {
 		return nil, err
@@ -139,16 +153,24 @@ func (s adminService) DeleteMessages(ctx context.Context, r *adminpb.DeleteMessa
 	return &adminpb.DeleteMessagesResponse{}, s.proposeChange(ctx, r, change)
 }
 
-// maxReportsPerPage limits the size of a response. A report can have 70 KiB.
+// maxReportsPerPage limits the size of a response of ListReports, because one
+// report can have 70 KiB.
 const maxReportsPerPage = 20
 
-func (s adminService) ListReports(ctx context.Context, r *adminpb.ListReportsRequest) (*adminpb.ListReportsResponse, error) {
+func (s adminService) ListReports(
+	ctx context.Context, r *adminpb.ListReportsRequest,
+) (*adminpb.ListReportsResponse, error) {
 	var reports []*adminpb.ManagedReport
 	next, err := s.listByID(ctx, r.PageSize, r.PageToken, func(v *state.View, above uint64, size int) (uint64, error) {
 		return v.Reports(r.Resolved, above, maxExaminedRecords, func(m state.ManagedReport) bool {
 			reports = append(reports, &adminpb.ManagedReport{
-				Report: toReport(m.Report), CreateTime: toTimestamp(m.TimeMS), Room: toRoom(m.Room), MessageDeleted: m.MessageDeleted,
-				ResolveTime: toTimestamp(m.ResolveTimeMS), Resolver: m.Resolver, Resolution: m.Resolution,
+				Report:         toReport(m.Report),
+				CreateTime:     toTimestamp(m.TimeMS),
+				Room:           toRoom(m.Room),
+				MessageDeleted: m.MessageDeleted,
+				ResolveTime:    toTimestamp(m.ResolveTimeMS),
+				Resolver:       m.Resolver,
+				Resolution:     m.Resolution,
 			})
 			return len(reports) < min(size, maxReportsPerPage)
 		})
@@ -156,7 +178,9 @@ func (s adminService) ListReports(ctx context.Context, r *adminpb.ListReportsReq
 	return &adminpb.ListReportsResponse{Reports: reports, NextPageToken: next}, err
 }
 
-func (s adminService) ResolveReport(ctx context.Context, r *adminpb.ResolveReportRequest) (*adminpb.ResolveReportResponse, error) {
+func (s adminService) ResolveReport(
+	ctx context.Context, r *adminpb.ResolveReportRequest,
+) (*adminpb.ResolveReportResponse, error) {
 	report, err := strconv.ParseUint(r.ReportId, 10, 64)
 	if err != nil {
 		return nil, chaterr.ErrNoSuchReport
@@ -164,15 +188,20 @@ func (s adminService) ResolveReport(ctx context.Context, r *adminpb.ResolveRepor
 	if err := checkSize("resolution", r.Resolution, state.MaxReportReason); err != nil {
 		return nil, err
 	}
-	return &adminpb.ResolveReportResponse{}, s.proposeChange(ctx, r, &state.AdminResolveReport{Report: report, Resolution: r.Resolution})
+	change := &state.AdminResolveReport{Report: report, Resolution: r.Resolution}
+	return &adminpb.ResolveReportResponse{}, s.proposeChange(ctx, r, change)
 }
 
-func (s adminService) GetSettings(ctx context.Context, _ *adminpb.GetSettingsRequest) (*adminpb.GetSettingsResponse, error) {
+func (s adminService) GetSettings(
+	ctx context.Context, _ *adminpb.GetSettingsRequest,
+) (*adminpb.GetSettingsResponse, error) {
 	resp, err := clusterService{Service: s.Service}.GetSettings(ctx, nil)
 	return &adminpb.GetSettingsResponse{Settings: resp.Settings}, err
 }
 
-func (s adminService) UpdateSettings(ctx context.Context, r *adminpb.UpdateSettingsRequest) (*adminpb.UpdateSettingsResponse, error) {
+func (s adminService) UpdateSettings(
+	ctx context.Context, r *adminpb.UpdateSettingsRequest,
+) (*adminpb.UpdateSettingsResponse, error) {
 	edit, editErr := parseTimeLimit("edit_window", r.EditWindow)
 	deletion, deletionErr := parseTimeLimit("delete_window", r.DeleteWindow)
 	retention, retentionErr := parseTimeLimit("retention", r.Retention)
@@ -180,7 +209,11 @@ func (s adminService) UpdateSettings(ctx context.Context, r *adminpb.UpdateSetti
 		return nil, err
 	}
 	err := s.proposeChange(ctx, r, &state.AdminUpdateSettings{Settings: &state.Settings{
-		EditWindowMs: edit, DeleteWindowMs: deletion, RetentionMs: retention, GuestsAllowed: r.GuestsAllowed, RegistrationClosed: r.RegistrationClosed,
+		EditWindowMs:       edit,
+		DeleteWindowMs:     deletion,
+		RetentionMs:        retention,
+		GuestsAllowed:      r.GuestsAllowed,
+		RegistrationClosed: r.RegistrationClosed,
 	}})
 	if err != nil {
 		return nil, err
@@ -192,8 +225,8 @@ func (s adminService) UpdateSettings(ctx context.Context, r *adminpb.UpdateSetti
 	}))
 }
 
-// parseTimeLimit returns a duration of the settings in milliseconds, or nil if
-// it is not set.
+// parseTimeLimit converts a duration of the settings to milliseconds. It
+// returns nil if the request does not set the duration.
 func parseTimeLimit(field string, d *durationpb.Duration) (*int64, error) {
 	if d == nil {
 		return nil, nil
@@ -204,7 +237,9 @@ func parseTimeLimit(field string, d *durationpb.Duration) (*int64, error) {
 	return new(d.AsDuration().Milliseconds()), nil
 }
 
-func (s adminService) ListAttachments(ctx context.Context, r *adminpb.ListAttachmentsRequest) (*adminpb.ListAttachmentsResponse, error) {
+func (s adminService) ListAttachments(
+	ctx context.Context, r *adminpb.ListAttachmentsRequest,
+) (*adminpb.ListAttachmentsResponse, error) {
 	p, err := parsePageRequest(r.PageSize, r.PageToken)
 	if err != nil {
 		return nil, err
@@ -215,12 +250,13 @@ func (s adminService) ListAttachments(ctx context.Context, r *adminpb.ListAttach
 	}
 	resp := &adminpb.ListAttachmentsResponse{}
 	return resp, s.withViewInTurn(ctx, func(v *state.View) (err error) {
-		at.Room, at.Seq, err = v.Attachments(at.Room, at.Seq, maxExaminedRecords, func(attachments []*state.Attachment) bool {
+		add := func(attachments []*state.Attachment) bool {
 			for _, a := range attachments {
 				resp.Uris = append(resp.Uris, a.Uri)
 			}
 			return len(resp.Uris) < p.size
-		})
+		}
+		at.Room, at.Seq, err = v.Attachments(at.Room, at.Seq, maxExaminedRecords, add)
 		resp.NextPageToken = encodeCursor(at)
 		return err
 	})
@@ -237,7 +273,9 @@ func (s adminService) ListSinks(ctx context.Context, _ *adminpb.ListSinksRequest
 		}
 		sinks, err := v.Sinks()
 		for _, sink := range sinks {
-			resp.Sinks = append(resp.Sinks, &adminpb.Sink{Name: sink.Name, Lag: toDuration(lag[sink.Name]), MaxLag: toDuration(sink.MaxLagMs)})
+			resp.Sinks = append(resp.Sinks, &adminpb.Sink{
+				Name: sink.Name, Lag: toDuration(lag[sink.Name]), MaxLag: toDuration(sink.MaxLagMs),
+			})
 		}
 		return err
 	})

@@ -14,7 +14,9 @@ import (
 	"example.com/chat/rpc/adminpb"
 )
 
-func (s adminService) ListAccounts(ctx context.Context, r *adminpb.ListAccountsRequest) (*adminpb.ListAccountsResponse, error) {
+func (s adminService) ListAccounts(
+	ctx context.Context, r *adminpb.ListAccountsRequest,
+) (*adminpb.ListAccountsResponse, error) {
 	p, err := parsePageRequest(r.PageSize, r.PageToken)
 	if err != nil {
 		return nil, err
@@ -40,18 +42,24 @@ func toManagedAccount(a state.Account) *adminpb.ManagedAccount {
 	return &adminpb.ManagedAccount{Account: account, Disabled: a.Disabled}
 }
 
-func (s adminService) CreateAccount(ctx context.Context, r *adminpb.CreateAccountRequest) (*adminpb.CreateAccountResponse, error) {
+func (s adminService) CreateAccount(
+	ctx context.Context, r *adminpb.CreateAccountRequest,
+) (*adminpb.CreateAccountResponse, error) {
 	name, err := canonicalNewName("name", r.Name)
 	if err != nil {
 		return nil, err
 	}
 	logged := proto.CloneOf(r)
 	logged.Password = hidePassword(r.Password)
-	a, err := s.changeAccount(ctx, logged, r.Password, &state.AdminUpdateAccount{Name: name, Create: true, Kind: state.AccountKind(r.Kind), Operator: &r.Operator})
+	a, err := s.changeAccount(ctx, logged, r.Password, &state.AdminUpdateAccount{
+		Name: name, Create: true, Kind: state.AccountKind(r.Kind), Operator: &r.Operator,
+	})
 	return &adminpb.CreateAccountResponse{Account: a}, err
 }
 
-func (s adminService) UpdateAccount(ctx context.Context, r *adminpb.UpdateAccountRequest) (*adminpb.UpdateAccountResponse, error) {
+func (s adminService) UpdateAccount(
+	ctx context.Context, r *adminpb.UpdateAccountRequest,
+) (*adminpb.UpdateAccountResponse, error) {
 	name, err := s.resolveUser(ctx, r)
 	if err != nil {
 		return nil, err
@@ -59,12 +67,17 @@ func (s adminService) UpdateAccount(ctx context.Context, r *adminpb.UpdateAccoun
 	logged := proto.CloneOf(r)
 	logged.Password = hidePassword(r.Password)
 	a, err := s.changeAccount(ctx, logged, r.Password, &state.AdminUpdateAccount{
-		Name: name, Kind: state.AccountKind(r.Kind), Operator: r.Operator, Disabled: r.Disabled, EndSessions: r.EndSessions,
+		Name:        name,
+		Kind:        state.AccountKind(r.Kind),
+		Operator:    r.Operator,
+		Disabled:    r.Disabled,
+		EndSessions: r.EndSessions,
 	})
 	return &adminpb.UpdateAccountResponse{Account: a}, err
 }
 
-// hidePassword returns a text that says only whether there is a password.
+// hidePassword returns a placeholder that reveals only whether a password is
+// set.
 func hidePassword(password string) string {
 	if password == "" {
 		return ""
@@ -72,9 +85,12 @@ func hidePassword(password string) string {
 	return "(hidden)"
 }
 
-// changeAccount proposes a change with the hash of a password, which may be
-// empty.
-func (s adminService) changeAccount(ctx context.Context, r changeRequest, password string, change *state.AdminUpdateAccount) (account *adminpb.ManagedAccount, err error) {
+// changeAccount proposes a change of an account, and returns the account
+// afterwards. If password is not empty, the change includes its hash. The
+// request r goes to the audit log, so it must not contain the password.
+func (s adminService) changeAccount(
+	ctx context.Context, r changeRequest, password string, change *state.AdminUpdateAccount,
+) (account *adminpb.ManagedAccount, err error) {
 	if change.Kind != 0 && change.Kind != state.Person && change.Kind != state.Bot {
 		return nil, grpcerr.Invalid("kind", "is neither PERSON nor BOT")
 	}
@@ -87,7 +103,9 @@ func (s adminService) changeAccount(ctx context.Context, r changeRequest, passwo
 		if err := cmp.Or(s.checkNewCredentials(ctx, change.Name), checkPassword("password", password)); err != nil {
 			return nil, err
 		}
-		command.Intent = state.Intent(command) // the hash of each attempt has another salt
+		// Each attempt hashes the password with a new salt, so retries are
+		// compared by the command with the placeholder.
+		command.Intent = state.Intent(command)
 		if change.PasswordHash, err = s.hashPassword(ctx, password); err != nil {
 			return nil, err
 		}
@@ -97,9 +115,11 @@ func (s adminService) changeAccount(ctx context.Context, r changeRequest, passwo
 	}
 	result, err := s.propose(ctx, command)
 	if s.logChange(ctx, r, err); err != nil {
-		return nil, explainInvalid(err, "only persons have passwords, and guests cannot be operators; set the kind PERSON and a password")
+		return nil, explainInvalid(err,
+			"only persons have passwords, and guests cannot be operators; set the kind PERSON and a password")
 	}
-	// without requireAccess, because an operator may have ended its own access
+	// This read skips requireAccess, because the change may have ended the
+	// operator's own access.
 	err = s.withView(func(v *state.View) error {
 		a, _, err := v.Account(result.Account)
 		account = toManagedAccount(a)
@@ -116,16 +136,20 @@ func (s adminService) checkNewCredentials(ctx context.Context, name string) erro
 		return chaterr.ErrHostAccounts
 	case s.isReservedName(name):
 		return fmt.Errorf("%w: it has reserved the name %q", chaterr.ErrHostAccounts, name)
-	case adminCallerFromContext(ctx).isTrusted: // Options.PeerTLS decides, as for a backup
+	case adminCallerFromContext(ctx).isTrusted:
+		// As for a backup, chat.Options.PeerTLS decides about the encryption.
 		return nil
 	default:
 		return s.requireSecureTransport(ctx)
 	}
 }
 
-func (s adminService) CreateToken(ctx context.Context, r *adminpb.CreateTokenRequest) (*adminpb.CreateTokenResponse, error) {
+func (s adminService) CreateToken(
+	ctx context.Context, r *adminpb.CreateTokenRequest,
+) (*adminpb.CreateTokenResponse, error) {
 	name, err := canonicalName("user", r.User)
-	if err := cmp.Or(err, checkSize("label", r.Label, state.MaxDisplayName), s.checkNewCredentials(ctx, name)); err != nil {
+	err = cmp.Or(err, checkSize("label", r.Label, state.MaxDisplayName), s.checkNewCredentials(ctx, name))
+	if err != nil {
 		return nil, err
 	}
 	token := auth.NewToken()
@@ -137,19 +161,22 @@ func (s adminService) CreateToken(ctx context.Context, r *adminpb.CreateTokenReq
 	return &adminpb.CreateTokenResponse{Token: token}, nil
 }
 
-func (s adminService) DeleteAccount(ctx context.Context, r *adminpb.DeleteAccountRequest) (*adminpb.DeleteAccountResponse, error) {
+func (s adminService) DeleteAccount(
+	ctx context.Context, r *adminpb.DeleteAccountRequest,
+) (*adminpb.DeleteAccountResponse, error) {
 	name, err := canonicalName("user", r.User)
 	if err != nil {
 		return nil, err
 	}
-	return &adminpb.DeleteAccountResponse{}, s.proposeChange(ctx, r, &state.AdminDeleteAccount{Name: name, Erase: r.Erase})
+	change := &state.AdminDeleteAccount{Name: name, Erase: r.Erase}
+	return &adminpb.DeleteAccountResponse{}, s.proposeChange(ctx, r, change)
 }
 
-// resolveUser returns the canonical name of the user whom a change names. The
-// account of a host user exists afterwards.
+// resolveUser returns the canonical name of the user whom a change names. If
+// the host program has such a user, the user has an account afterwards.
 func (s adminService) resolveUser(ctx context.Context, r interface{ GetUser() string }) (string, error) {
 	name, err := canonicalName("user", r.GetUser())
-	// authorizeByHost has done it for other callers
+	// For callers with an account, authorizeByHost has done this already.
 	if err == nil && adminCallerFromContext(ctx).isTrusted {
 		err = s.ensureTargetAccount(ctx, r)
 	}

@@ -20,8 +20,9 @@ import (
 // adminCaller is the caller of a method of chat.admin.v1.
 type adminCaller struct {
 	name, address string // for the audit log
+
 	// isTrusted is true for the host program, and for callers with the
-	// credentials of a node. They have no account.
+	// credentials of a node. These callers have no account.
 	isTrusted bool
 }
 
@@ -32,19 +33,23 @@ func adminCallerFromContext(ctx context.Context) adminCaller {
 	return ctx.Value(adminCallerKey{}).(adminCaller)
 }
 
-// RegisterAdmin registers AdminService for the users who are operators.
+// RegisterAdmin registers chat.admin.v1.AdminService on r. The service accepts
+// only users whose accounts have the rights of an operator.
 func (s *Service) RegisterAdmin(r grpc.ServiceRegistrar) {
 	adminpb.RegisterAdminServiceServer(s.ForOperators(r), adminService{Service: s})
 }
 
-// ForOperators returns a registrar that adds unary services to r, and admits
-// only the users who are operators to them.
+// ForOperators wraps r. The services that are registered on the result accept
+// only users whose accounts have the rights of an operator. These services must
+// have no streams, because the check covers only unary methods.
 func (s *Service) ForOperators(r grpc.ServiceRegistrar) grpc.ServiceRegistrar {
 	return wrappingRegistrar{r, s, s.authorizeOperator}
 }
 
-// RegisterTrustedAdmin registers AdminService for all callers, so the server
-// must have authenticated them. identify describes a caller for the audit log.
+// RegisterTrustedAdmin registers chat.admin.v1.AdminService on r, without a
+// check of the callers. Use it only for a server that authenticates its callers
+// itself. identify returns the name and the address of a caller for the audit
+// log.
 func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(context.Context) (name, address string)) {
 	authorize := func(ctx context.Context, _ string) (context.Context, error) {
 		name, address := identify(ctx)
@@ -55,12 +60,13 @@ func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(co
 
 var errNoOperator = fmt.Errorf("%w: only operators may do this; ask an operator for the rights", chaterr.ErrNotAllowed)
 
-// authorizeOperator is authenticateCall for operators. The state checks the
-// caller of a change again when it applies the command.
+// authorizeOperator is like authenticateCall, but accepts only operators. For a
+// change, the state checks the caller again when it applies the command.
 //
 // A node that lags behind could show data to a former operator, so the call
 // waits for the newest state. The methods that show the status of the cluster
-// do not wait, because operators need them most when there is no leader.
+// do not wait, because operators need these methods most when there is no
+// leader.
 func (s *Service) authorizeOperator(ctx context.Context, method string) (context.Context, error) {
 	ctx, err := s.authenticateCall(ctx, method)
 	if err == nil && methodAccess[method] != accessRead {
@@ -70,7 +76,7 @@ func (s *Service) authorizeOperator(ctx context.Context, method string) (context
 		return nil, err
 	}
 	caller := callerFromContext(ctx)
-	if caller.Session != 0 { // it may have ended in the newer state
+	if caller.Session != 0 { // the session may have ended in the newer state
 		if err := s.checkSession(ctx, caller); err != nil {
 			return nil, err
 		}
@@ -86,8 +92,8 @@ func (s *Service) authorizeOperator(ctx context.Context, method string) (context
 	return context.WithValue(ctx, adminCallerKey{}, c), err
 }
 
-// logChange writes a change that was made or may have been made to the audit
-// log. req must contain no password.
+// logChange writes the request of a change to the audit log, unless err says
+// that the change was not made. req must contain no password.
 func (s *Service) logChange(ctx context.Context, req proto.Message, err error) {
 	if err != nil && !errors.Is(err, chaterr.ErrUnknownOutcome) {
 		return
@@ -99,5 +105,6 @@ func (s *Service) logChange(ctx context.Context, req proto.Message, err error) {
 	text, _ := protojson.Marshal(req) // cannot fail for a request that was validated
 	method := strings.TrimSuffix(string(proto.MessageName(req).Name()), "Request")
 	s.options.Logger.Named("audit").Info("an operator has called "+method,
-		zap.String(key, caller.name), zap.String("address", caller.address), zap.Reflect("request", json.RawMessage(text)), zap.Error(err))
+		zap.String(key, caller.name), zap.String("address", caller.address),
+		zap.Reflect("request", json.RawMessage(text)), zap.Error(err))
 }

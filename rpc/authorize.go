@@ -5,15 +5,26 @@ package rpc
 type access uint8
 
 const (
-	accessSession access = iota // users with a session
-	accessRead                  // users with a session, and host users with an account
-	accessPublic                // all callers; the session is not checked
-	// all callers, even while calls are refused; users with a session get more
-	// details
+	// accessSession admits users with a session. A host user without a session
+	// gets one first, which needs a leader.
+	accessSession access = iota
+
+	// accessRead is like accessSession, but a host user who has an account
+	// needs no session. So these methods work without a leader.
+	accessRead
+
+	// accessPublic admits callers without a session. These methods create
+	// accounts and sessions, so they refuse callers whom the host program
+	// authenticates.
+	accessPublic
+
+	// accessStatus admits all callers, even while the node refuses other calls.
+	// Authenticated users get more details.
 	accessStatus
 )
 
-// methodAccess has the exceptions. All other methods have accessSession.
+// methodAccess has the access of each method, by its full name. A method that
+// is not listed has accessSession.
 var methodAccess = map[string]access{
 	"/chat.v1.AccountService/Register":    accessPublic,
 	"/chat.v1.AccountService/Login":       accessPublic,

@@ -8,7 +8,9 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-func (s accountService) BlockAccount(ctx context.Context, r *chatpb.BlockAccountRequest) (*chatpb.BlockAccountResponse, error) {
+func (s accountService) BlockAccount(
+	ctx context.Context, r *chatpb.BlockAccountRequest,
+) (*chatpb.BlockAccountResponse, error) {
 	name, err := canonicalName("user", r.User)
 	if err != nil {
 		return nil, err
@@ -17,7 +19,9 @@ func (s accountService) BlockAccount(ctx context.Context, r *chatpb.BlockAccount
 	return &chatpb.BlockAccountResponse{}, err
 }
 
-func (s accountService) ListBlockedAccounts(ctx context.Context, _ *chatpb.ListBlockedAccountsRequest) (*chatpb.ListBlockedAccountsResponse, error) {
+func (s accountService) ListBlockedAccounts(
+	ctx context.Context, _ *chatpb.ListBlockedAccountsRequest,
+) (*chatpb.ListBlockedAccountsResponse, error) {
 	resp := &chatpb.ListBlockedAccountsResponse{}
 	return resp, s.withViewInTurn(ctx, func(v *state.View) error {
 		blocks, err := v.Blocks(callerFromContext(ctx).Account)

@@ -14,8 +14,9 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// maxLeaderless is how long a node without a leader accepts session tokens. It
-// does not learn that a session has ended.
+// maxLeaderless is how long a node without a leader continues to accept session
+// tokens. The time is limited because such a node does not learn that a session
+// has ended.
 const maxLeaderless = time.Hour
 
 // callerKey is the context key of the caller's state.Actor.
@@ -64,7 +65,8 @@ func (s *Service) authenticateCall(ctx context.Context, method string) (context.
 	switch access {
 	case accessStatus:
 		return context.WithValue(ctx, isUserKey{}, s.isUserCall(ctx, method)), nil
-	case accessPublic: // these methods wait for the newest state themselves if they need it
+	case accessPublic:
+		// If these methods need the newest state, they wait for it themselves.
 		if s.isIdentifiedByHost(ctx) {
 			return nil, chaterr.ErrHostAccounts
 		}
@@ -93,9 +95,10 @@ func bearerTokenHash(ctx context.Context) (hash []byte, err error) {
 	return hash, nil
 }
 
-// authenticateCaller returns the session of the caller, in the state that the
-// call asks for. A caller can ask for any log index, even one that does not
-// exist yet. Therefore the call waits only after the caller is authenticated.
+// authenticateCaller returns the account and the session of the caller, after
+// this node has reached the state that the call asks for. A caller can ask for
+// any log index, even for one that does not exist yet. So that strangers cannot
+// make calls wait, the wait begins only after the caller is authenticated.
 func (s *Service) authenticateCaller(ctx context.Context, access access) (state.Actor, error) {
 	wait, err := s.requiredState(ctx)
 	if err != nil {
@@ -147,17 +150,19 @@ func (s *Service) findSession(ctx context.Context, tokenHash []byte) (state.Acto
 	return session, err
 }
 
-// checkNotCutOff returns an error if this node may not know which sessions have
-// ended.
+// checkNotCutOff returns an error if this node has had no leader for
+// maxLeaderless, so that it may not know which sessions have ended.
 func (s *Service) checkNotCutOff() error {
 	if s.options.Replica.LeaderlessFor() < maxLeaderless {
 		return nil
 	}
-	return fmt.Errorf("%w: this node has been cut off from the others for an hour, and does not know which sessions have ended", chaterr.ErrNoLeader)
+	return fmt.Errorf("%w: this node has been cut off from the others for an hour, "+
+		"and does not know which sessions have ended", chaterr.ErrNoLeader)
 }
 
-// checkSession returns an error if the session of a stream has ended, or if
-// this node may not know that. ctx is the context of the stream.
+// checkSession returns an error if the session of a caller has ended, or if
+// this node cannot know whether it has. For a host user, it asks the
+// Authenticator again, so ctx must be the context of the call or stream.
 func (s *Service) checkSession(ctx context.Context, caller state.Actor) error {
 	err := s.checkNotCutOff()
 	if s.isIdentifiedByHost(ctx) {
@@ -172,9 +177,9 @@ func (s *Service) checkSession(ctx context.Context, caller state.Actor) error {
 	})
 }
 
-// requireAccess repeats the authentication of a call in the view that the call
-// reads. A caller can make a call wait, and would otherwise receive messages
-// that were sent after its logout.
+// requireAccess checks the caller of a call again, in the view that the call
+// reads. A caller can make a call wait between its authentication and its read,
+// and would otherwise receive messages that were sent after the logout.
 func (s *Service) requireAccess(ctx context.Context, v *state.View) error {
 	caller := callerFromContext(ctx)
 	if _, local := localUser(ctx); local || caller.Account == 0 {

@@ -16,16 +16,25 @@ import (
 // clientAddress is the network address from which a call comes.
 type clientAddress struct {
 	addr netip.Addr
-	// as limit.NetworkOf returns it; zero for connections without an IP address
+
+	// network is the key for the limits of the client; see [limit.NetworkOf].
+	// It is zero for connections without an IP address.
 	network netip.Prefix
-	// isShared is true if many clients may have the address, because it may be
-	// that of a proxy. Rates do not apply to it.
+
+	// isShared is true if the address may be that of a proxy, so that many
+	// clients may have it. The rates of failed logins and of registrations do
+	// not apply to a shared address.
 	isShared bool
+
 	// isPrivate is true if the call is encrypted, or has not left this machine.
-	// A proxy is responsible for its own calls.
+	// It is also true for a call through a known proxy, because the proxy is
+	// responsible for the encryption.
 	isPrivate bool
 }
 
+// clientAddressOf returns the address of the client that makes a call. It
+// prefers the answer of [Options.ClientAddress] to the address of the
+// connection.
 func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 	if s.options.ClientAddress != nil {
 		if addr, ok := s.options.ClientAddress(ctx); ok && addr.IsValid() {
@@ -50,17 +59,19 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 // and this node can read a password in the call.
 func (s *Service) requireSecureTransport(ctx context.Context) error {
 	if !s.clientAddressOf(ctx).isPrivate {
-		return fmt.Errorf("%w; if a proxy ends TLS, the server has to configure the source of client addresses", chaterr.ErrTLSRequired)
+		return fmt.Errorf("%w; if a proxy ends TLS, the server has to configure the source of client addresses",
+			chaterr.ErrTLSRequired)
 	}
 	return nil
 }
 
-// minSharedUsers is the number of users who log in from one address before it
-// is probably that of a proxy.
+// minSharedUsers is the number of different users who must log in from one
+// address in a row before SharedAddress reports the address as a proxy.
 const minSharedUsers = 10
 
-// lastLogins records the users of the last logins, as long as all of them have
-// the same shared address.
+// lastLogins detects a proxy that the host program has not configured. It
+// collects the users who log in from one shared address, and starts again at
+// each login from another address.
 type lastLogins struct {
 	mu    sync.Mutex // guards the fields below
 	addr  netip.Addr
@@ -78,9 +89,11 @@ func (l *lastLogins) add(client clientAddress, account uint64) {
 	}
 }
 
-// SharedAddress returns the address from which all of the last users have
-// logged in, if it is probably that of a proxy. Rates do not apply to these
-// users.
+// SharedAddress reports whether the last ten users have all logged in from the
+// same internal address, and returns that address. The address then probably
+// belongs to a proxy, and [Options.ClientAddress] is missing. The rates of
+// failed logins and of registrations do not apply to clients behind such a
+// proxy.
 func (s *Service) SharedAddress() (addr netip.Addr, ok bool) {
 	l := &s.lastLogins
 	l.mu.Lock()

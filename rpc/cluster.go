@@ -19,7 +19,8 @@ var _ chatpb.ClusterServiceServer = clusterService{}
 func (s clusterService) GetStatus(ctx context.Context, _ *chatpb.GetStatusRequest) (*chatpb.GetStatusResponse, error) {
 	resp := s.options.Status()
 	if resp.Role == chatpb.Role_ROLE_FAILED {
-		resp.Detail = chaterr.ErrFault.Error() // the detail may contain file names; see publicError
+		// The original detail may contain file names; see publicError.
+		resp.Detail = chaterr.ErrFault.Error()
 	}
 	if !callerIsUser(ctx) {
 		resp.Servers = nil
@@ -38,7 +39,10 @@ func (s clusterService) GetSettings(context.Context, *chatpb.GetSettingsRequest)
 func (s *Service) readSettings(v *state.View) (*chatpb.Settings, error) {
 	settings, err := v.Settings()
 	return &chatpb.Settings{
-		EditWindow: toDuration(settings.GetEditWindowMs()), DeleteWindow: toDuration(settings.GetDeleteWindowMs()), Retention: toDuration(settings.GetRetentionMs()),
-		GuestsAllowed: settings.GetGuestsAllowed(), RegistrationClosed: settings.GetRegistrationClosed(),
+		EditWindow:         toDuration(settings.GetEditWindowMs()),
+		DeleteWindow:       toDuration(settings.GetDeleteWindowMs()),
+		Retention:          toDuration(settings.GetRetentionMs()),
+		GuestsAllowed:      settings.GetGuestsAllowed(),
+		RegistrationClosed: settings.GetRegistrationClosed(),
 	}, err
 }

@@ -23,37 +23,43 @@ import (
 
 const (
 	connectMethod = "/chat.v1.EventService/Connect"
+
 	// maxConnectStreams is the number of Connect streams that a session may
 	// have.
 	maxConnectStreams = 8
-	// maxInFlight is the number of sends on a stream whose outcomes are not
-	// written yet. A full frame must fit.
+
+	// maxInFlight is the number of sends on a stream that may wait for their
+	// outcomes to be written. It must allow at least one full frame.
 	maxInFlight = guard.MaxFrameSends
-	// maxFrameOutcomes is the number of outcomes in one frame.
+
+	// maxFrameOutcomes is the largest number of outcomes in one frame.
 	maxFrameOutcomes = 512
-	// closeTimeout is the longest time that a stream waits for the outcomes of
-	// accepted sends, and for the caller to read them, after the session has
-	// ended or the node refuses calls.
+
+	// closeTimeout limits how long a stream continues after its session has
+	// ended or the node has begun to refuse calls. In this time, the accepted
+	// sends can finish, and the caller can read their outcomes.
 	closeTimeout = 5 * time.Second
-	// readTimeout is the longest time that a stream with too many outcomes
-	// waits for the caller to read some. It is also the longest time between
-	// CloseSend and the end of the stream.
+
+	// readTimeout limits how long a stream with too many unwritten outcomes
+	// waits for the caller to read. It also limits the time between the
+	// caller's CloseSend and the end of the stream.
 	readTimeout = time.Minute
+
 	// failuresPerSecond is the rate at which the sends of one account may fail
-	// on a node, with a burst of failureBurst. A stream whose maxInFlight sends
-	// have all failed thus pauses for less than a second, which is within the
-	// timeout of clients.
+	// on a node before its streams pause. The failures of failureBurst may
+	// happen at once. A stream whose maxInFlight sends have all failed thus
+	// pauses for less than a second, which is within the timeout of clients.
 	failuresPerSecond = 2000
 	failureBurst      = 2 * time.Second
 )
 
-// connectStream is one Connect stream. Beside the handler it has two
-// goroutines, readFrames and writeFrames, and one for each message about which
-// the host program is asked.
+// connectStream is one Connect stream. Beside its handler, it has the
+// goroutines readFrames and writeFrames, and a goroutine sendAlone for each
+// message about which the host program is asked.
 //
 // Recv and Send may block until the handler returns. Therefore the handler
-// calls neither of them, so that it can end the stream of a caller that does
-// not read.
+// calls neither Recv nor Send, and remains able to end the stream of a caller
+// that does not read.
 type connectStream struct {
 	*Service
 	caller     state.Actor
@@ -63,25 +69,28 @@ type connectStream struct {
 	writerWake chan struct{} // one slot; wakes writeFrames
 	frameSent  chan struct{} // one slot; wakes waitForReader
 	sendClosed chan struct{} // closed after CloseSend
-	lastNumber uint64        // of the last send that was received; only readFrames uses it
+	lastNumber uint64        // number of the last send; only for readFrames
 
 	mu       sync.Mutex            // guards the fields below
 	inFlight int                   // sends whose outcomes are not written yet
 	outcomes []*chatpb.SendOutcome // not written yet
-	// why the stream accepts no more sends, io.EOF after CloseSend; nil while
-	// it does
+
+	// closeErr is the reason why the stream accepts no more sends. It is io.EOF
+	// after CloseSend, and nil while the stream accepts sends.
 	closeErr error
 }
 
-// Connect receives messages and sends their outcomes. EventService in chat.v1
-// documents it.
+// Connect receives messages from the caller, and returns an outcome for each
+// message. EventService in chat.v1 documents the protocol.
 func (s eventService) Connect(stream grpc.BidiStreamingServer[chatpb.ConnectRequest, chatpb.ConnectResponse]) error {
 	caller := callerFromContext(stream.Context())
 	if err := s.openStream(s.connectStreams, caller, maxConnectStreams); err != nil {
 		return err
 	}
 	defer s.closeStream(s.connectStreams, caller)
-	// further ones are slow calls, as each can hold an incomplete frame
+	// Each stream can hold an incomplete frame in memory. Therefore only the
+	// first streams of an account may take any time. Further streams count as
+	// slow calls, which the guard limits.
 	if s.countConnectStreams(caller.Account) <= maxConnectStreams {
 		guard.UntrackCall(stream.Context())
 	}
@@ -121,7 +130,7 @@ func (c *connectStream) waitForEnd() error {
 	defer ticker.Stop()
 	sendClosed, sendClosedTimeout := c.sendClosed, (<-chan time.Time)(nil)
 	refusal := c.refusal.Load()
-	closeErr := c.checkSession() // it may have ended before Watch
+	closeErr := c.checkSession() // the session may have ended before Watch
 	for closeErr == nil {
 		select {
 		case <-session.C:
@@ -166,7 +175,7 @@ func (c *connectStream) startClosing(err error) {
 	signal(c.writerWake)
 }
 
-// signal fills a channel with one slot.
+// signal wakes the reader of a channel with one slot. It never blocks.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -174,6 +183,8 @@ func signal(c chan<- struct{}) {
 	}
 }
 
+// readFrames receives and handles the frames of the caller until the stream
+// ends.
 func (c *connectStream) readFrames() error {
 	for {
 		if err := c.pauseAfterFailures(); err != nil {
@@ -195,9 +206,9 @@ func (c *connectStream) readFrames() error {
 	}
 }
 
-// pauseAfterFailures waits while too many sends of the account have failed. A
-// refusal does not wait for the log, so a caller that repeats refused sends at
-// once would otherwise occupy all processors.
+// pauseAfterFailures waits while the sends of the account fail faster than
+// failuresPerSecond. A refused send does not wait for the log, so a caller that
+// repeats refused sends at once could otherwise occupy all processors.
 func (c *connectStream) pauseAfterFailures() error {
 	for {
 		wait := c.failedCalls.Wait(c.caller.Account)
@@ -206,21 +217,25 @@ func (c *connectStream) pauseAfterFailures() error {
 		}
 		select {
 		case <-time.After(wait + rand.N(wait)/2):
-			// random, so that the streams of an account do not continue
-			// together
+			// The pause is random, so that the streams of an account do not all
+			// continue at the same time.
 		case <-c.ctx.Done():
 			return context.Cause(c.ctx)
 		}
 	}
 }
 
+// handleFrame submits the sends of a frame, and does not wait for their
+// results. Each send gets an outcome, also if it is refused.
 func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
-	if len(frame.Sends) == 0 { // no other rate applies to it
+	// An empty frame counts as a failure, because no other rate limits it.
+	if len(frame.Sends) == 0 {
 		c.failedCalls.Count(c.caller.Account)
 	}
 	stall := c.checkStall(c.ctx)
 	if stall != nil {
-		// after the sends are counted, so that the caller learns their outcomes
+		// Close only after the sends of this frame are counted, so that the
+		// caller receives their outcomes.
 		defer c.startClosing(stall)
 	}
 	commands, numbers := make([]*state.Command, 0, len(frame.Sends)), make([]uint64, 0, len(frame.Sends))
@@ -245,7 +260,9 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 		commands, numbers = append(commands, command), append(numbers, c.lastNumber)
 	}
 	if len(commands) > 0 {
-		c.options.Replica.Submit(proposalContext(c.ctx), commands, func(i int, r *state.Result, err error) { c.addOutcome(numbers[i], r, err) })
+		c.options.Replica.Submit(proposalContext(c.ctx), commands, func(i int, r *state.Result, err error) {
+			c.addOutcome(numbers[i], r, err)
+		})
 	}
 	return nil
 }
@@ -257,8 +274,9 @@ func (s *Service) needsHost(r *chatpb.SendRequest) bool {
 	return o.Authorizer != nil || o.BeforeCommit != nil || o.UserExists != nil && r.GetTarget().GetUser() != ""
 }
 
-// sendAlone sends a message in a goroutine of its own, so that a slow function
-// of the host program does not delay others.
+// sendAlone sends one message and queues its outcome. It runs in a goroutine of
+// its own, so that a slow function of the host program does not delay the other
+// messages of the stream.
 func (c *connectStream) sendAlone(number uint64, r *chatpb.SendRequest) {
 	var result *state.Result
 	err := c.runWithRecover(connectMethod, func() error {
@@ -274,8 +292,8 @@ func (c *connectStream) sendAlone(number uint64, r *chatpb.SendRequest) {
 // errNotReading ends the stream of a caller that does not read the outcomes.
 var errNotReading = fmt.Errorf("%w: the caller sends messages and does not read their outcomes", chaterr.ErrOverloaded)
 
-// waitForReader waits while the stream has too many outcomes that are not
-// written yet. It limits the memory of a stream that refuses many sends. It
+// waitForReader waits while the stream has too many unwritten outcomes. Without
+// this wait, the outcomes of refused sends could use any amount of memory. It
 // returns errNotReading if the caller reads nothing for readTimeout.
 func (c *connectStream) waitForReader() error {
 	for {
@@ -320,7 +338,8 @@ func (c *connectStream) addOutcome(number uint64, result *state.Result, err erro
 		outcome = toOutcome(number, result)
 	} else {
 		c.failedCalls.Count(c.caller.Account)
-		outcome = &chatpb.SendOutcome{Number: number, Outcome: &chatpb.SendOutcome_Failure{Failure: toFailure(c.toStatus(connectMethod, err))}}
+		failure := toFailure(c.toStatus(connectMethod, err))
+		outcome = &chatpb.SendOutcome{Number: number, Outcome: &chatpb.SendOutcome_Failure{Failure: failure}}
 	}
 	c.mu.Lock()
 	c.outcomes = append(c.outcomes, outcome)
@@ -337,9 +356,12 @@ func toFailure(err error) *chatpb.Failure {
 	return f
 }
 
-// writeFrames writes outcomes, as many to a frame as are ready.
+// writeFrames writes the first frame, which tells the caller maxInFlight, and
+// then the outcomes. A frame has all outcomes that are ready, up to
+// maxFrameOutcomes.
 func (c *connectStream) writeFrames() error {
-	if err := c.stream.Send(&chatpb.ConnectResponse{Index: c.options.Replica.Applied(), MaxInFlight: maxInFlight}); err != nil {
+	first := &chatpb.ConnectResponse{Index: c.options.Replica.Applied(), MaxInFlight: maxInFlight}
+	if err := c.stream.Send(first); err != nil {
 		return err
 	}
 	for {
@@ -356,7 +378,8 @@ func (c *connectStream) writeFrames() error {
 		if len(outcomes) == 0 {
 			continue
 		}
-		if err := c.stream.Send(&chatpb.ConnectResponse{Outcomes: outcomes, Index: c.options.Replica.Applied()}); err != nil {
+		frame := &chatpb.ConnectResponse{Outcomes: outcomes, Index: c.options.Replica.Applied()}
+		if err := c.stream.Send(frame); err != nil {
 			return err
 		}
 		c.markWritten(len(outcomes))

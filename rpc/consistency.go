@@ -19,12 +19,14 @@ const (
 	// catchUpTimeout is the longest time that a call waits for the state that
 	// it asks for.
 	catchUpTimeout = 10 * time.Second
+
 	// maxAnonymousWaits is the number of calls that may wait for the newest
-	// state before their caller is authenticated. Such a wait takes less than a
-	// millisecond, unless the node lags behind.
+	// state before their callers are authenticated. Such a wait takes less than
+	// a millisecond, unless the node lags behind.
 	maxAnonymousWaits = 1024
-	// maxUserWaits is the number of calls that may wait for a log index, or
-	// pause after a failure.
+
+	// maxUserWaits is the number of calls of authenticated users that may wait
+	// at a time, either for a log index or in pauseFailedCall.
 	maxUserWaits = 4096
 )
 
@@ -60,7 +62,9 @@ func (s *Service) requiredState(ctx context.Context) (wait func(context.Context)
 // at most for catchUpTimeout.
 func (s *Service) waitApplied(ctx context.Context, index uint64) error {
 	wait := func(ctx context.Context) error {
-		return withCatchUpTimeout(ctx, func(ctx context.Context) error { return s.options.Replica.WaitApplied(ctx, index) })
+		return withCatchUpTimeout(ctx, func(ctx context.Context) error {
+			return s.options.Replica.WaitApplied(ctx, index)
+		})
 	}
 	if index <= s.options.Replica.Applied() {
 		return wait(ctx)
@@ -72,7 +76,7 @@ func (s *Service) waitApplied(ctx context.Context, index uint64) error {
 }
 
 // waitLinearizable waits until this node has applied all commands that were
-// acknowledged before, at most for catchUpTimeout.
+// acknowledged before the call, at most for catchUpTimeout.
 func (s *Service) waitLinearizable(ctx context.Context) error {
 	if err := s.checkStall(ctx); err != nil {
 		return err
@@ -81,19 +85,23 @@ func (s *Service) waitLinearizable(ctx context.Context) error {
 }
 
 // waitLinearizableAnonymous is waitLinearizable for callers that are not
-// authenticated. It limits the number of calls that wait, so that such callers
-// cannot exhaust the memory of a node that lags behind. Above the limit, the
-// newest call of the address with the most calls fails with ErrNoLeader, which
-// makes clients try another node.
+// authenticated. Such callers could exhaust the memory of a node that lags
+// behind, so at most maxAnonymousWaits calls wait. Above this limit, the newest
+// call of the address with the most calls fails with ErrNoLeader, which makes
+// clients try another node.
 func (s *Service) waitLinearizableAnonymous(ctx context.Context) error {
 	return s.waitInShare(ctx, s.anonymousWaits, s.waitLinearizable)
 }
 
 var errTooManyWaits = fmt.Errorf("%w: this node lags behind, and too many callers wait for it", chaterr.ErrNoLeader)
 
-// waitInShare calls wait with a context that ends if the call is evicted from
-// waits.
-func (s *Service) waitInShare(ctx context.Context, waits *limit.Shares[netip.Prefix], wait func(context.Context) error) error {
+// waitInShare calls wait, and counts the call in the share that the client's
+// address has in waits. It returns errTooManyWaits if there is no room for the
+// call, or if another call takes its place. In the second case, the context of
+// wait ends.
+func (s *Service) waitInShare(
+	ctx context.Context, waits *limit.Shares[netip.Prefix], wait func(context.Context) error,
+) error {
 	waitCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	remove, ok := waits.Add(s.clientAddressOf(ctx).network, func() { cancel(errTooManyWaits) })

@@ -11,6 +11,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
+// toTimestamp converts Unix milliseconds. It returns nil for 0, which means
+// that the time is not set.
 func toTimestamp(ms int64) *timestamppb.Timestamp {
 	if ms == 0 {
 		return nil
@@ -26,9 +28,19 @@ func toDuration(ms int64) *durationpb.Duration {
 // callers.
 func toOwnAccount(a state.Account) *chatpb.Account {
 	return &chatpb.Account{
-		Name: a.Name, CreateTime: toTimestamp(a.CreateTimeMS), LoginTime: toTimestamp(a.LoginTimeMS), DisplayName: a.DisplayName,
-		AvatarUri: a.AvatarURI, Data: a.Data, Kind: chatpb.AccountKind(a.Kind), Operator: a.Operator,
-		Privacy: &chatpb.Privacy{HidePresence: a.Privacy.HidePresence, HideReadMarkers: a.Privacy.HideReadMarkers, RefuseNewContacts: a.Privacy.RefuseNewContacts},
+		Name:        a.Name,
+		CreateTime:  toTimestamp(a.CreateTimeMS),
+		LoginTime:   toTimestamp(a.LoginTimeMS),
+		DisplayName: a.DisplayName,
+		AvatarUri:   a.AvatarURI,
+		Data:        a.Data,
+		Kind:        chatpb.AccountKind(a.Kind),
+		Operator:    a.Operator,
+		Privacy: &chatpb.Privacy{
+			HidePresence:      a.Privacy.HidePresence,
+			HideReadMarkers:   a.Privacy.HideReadMarkers,
+			RefuseNewContacts: a.Privacy.RefuseNewContacts,
+		},
 	}
 }
 
@@ -49,16 +61,33 @@ func toNotificationSettings(s *state.NotificationSettings) *chatpb.NotificationS
 		return nil
 	}
 	return &chatpb.NotificationSettings{
-		Level: chatpb.NotificationLevel(s.Level), MuteEndTime: toTimestamp(s.MuteEndTimeMs), MarkedUnread: s.MarkedUnread, Favorite: s.Favorite,
+		Level:        chatpb.NotificationLevel(s.Level),
+		MuteEndTime:  toTimestamp(s.MuteEndTimeMs),
+		MarkedUnread: s.MarkedUnread,
+		Favorite:     s.Favorite,
 	}
 }
 
 func toRoom(r state.Room) *chatpb.Room {
 	out := &chatpb.Room{
-		Id: formatRoomID(r.ID), Kind: chatpb.RoomKind(r.Kind), Name: r.Name, DisplayName: r.DisplayName, Topic: r.Topic, AvatarUri: r.AvatarURI,
-		Data: r.Data, Peer: r.Peer, CreateTime: toTimestamp(r.CreateTimeMS), DeleteTime: toTimestamp(r.DeleteTimeMS),
-		Members: r.Members, FirstSeq: r.FirstSeq, LastSeq: r.LastSeq,
-		Role: chatpb.MemberRole(r.Role), Inviter: r.Inviter, ReadSeq: r.ReadSeq, Unread: r.Unread, UnreadMentions: r.UnreadMentions,
+		Id:                   formatRoomID(r.ID),
+		Kind:                 chatpb.RoomKind(r.Kind),
+		Name:                 r.Name,
+		DisplayName:          r.DisplayName,
+		Topic:                r.Topic,
+		AvatarUri:            r.AvatarURI,
+		Data:                 r.Data,
+		Peer:                 r.Peer,
+		CreateTime:           toTimestamp(r.CreateTimeMS),
+		DeleteTime:           toTimestamp(r.DeleteTimeMS),
+		Members:              r.Members,
+		FirstSeq:             r.FirstSeq,
+		LastSeq:              r.LastSeq,
+		Role:                 chatpb.MemberRole(r.Role),
+		Inviter:              r.Inviter,
+		ReadSeq:              r.ReadSeq,
+		Unread:               r.Unread,
+		UnreadMentions:       r.UnreadMentions,
 		NotificationSettings: toNotificationSettings(r.Settings),
 	}
 	if r.Parent != 0 {
@@ -69,9 +98,15 @@ func toRoom(r state.Room) *chatpb.Room {
 	}
 	if r.Rules != nil {
 		out.Rules = &chatpb.Rules{
-			Send: chatpb.MemberRole(r.Rules.Send), Invite: chatpb.MemberRole(r.Rules.Invite), Update: chatpb.MemberRole(r.Rules.Update),
-			React: chatpb.MemberRole(r.Rules.React), MentionEveryone: chatpb.MemberRole(r.Rules.MentionEveryone), Pin: chatpb.MemberRole(r.Rules.Pin),
-			HideHistory: r.Rules.HideHistory, ThreadReply: chatpb.MemberRole(r.Rules.ThreadReply), GuestsAllowed: r.Rules.GuestsAllowed,
+			Send:            chatpb.MemberRole(r.Rules.Send),
+			Invite:          chatpb.MemberRole(r.Rules.Invite),
+			Update:          chatpb.MemberRole(r.Rules.Update),
+			React:           chatpb.MemberRole(r.Rules.React),
+			MentionEveryone: chatpb.MemberRole(r.Rules.MentionEveryone),
+			Pin:             chatpb.MemberRole(r.Rules.Pin),
+			HideHistory:     r.Rules.HideHistory,
+			ThreadReply:     chatpb.MemberRole(r.Rules.ThreadReply),
+			GuestsAllowed:   r.Rules.GuestsAllowed,
 		}
 		if r.Rules.SlowModeMs > 0 {
 			out.Rules.SlowMode = toDuration(r.Rules.SlowModeMs)
@@ -83,20 +118,28 @@ func toRoom(r state.Room) *chatpb.Room {
 	return out
 }
 
-// toStateRules returns nil if the request has no rules.
+// toStateRules converts the rules in a request. It returns nil for nil.
 func toStateRules(r *chatpb.Rules) *state.Rules {
 	if r == nil {
 		return nil
 	}
 	out := &state.Rules{
-		Send: state.Role(r.Send), Invite: state.Role(r.Invite), Update: state.Role(r.Update), React: state.Role(r.React),
-		MentionEveryone: state.Role(r.MentionEveryone), Pin: state.Role(r.Pin), SlowModeMs: r.SlowMode.AsDuration().Milliseconds(), HideHistory: r.HideHistory,
-		ThreadReply: state.Role(r.ThreadReply), GuestsAllowed: r.GuestsAllowed,
+		Send:            state.Role(r.Send),
+		Invite:          state.Role(r.Invite),
+		Update:          state.Role(r.Update),
+		React:           state.Role(r.React),
+		MentionEveryone: state.Role(r.MentionEveryone),
+		Pin:             state.Role(r.Pin),
+		SlowModeMs:      r.SlowMode.AsDuration().Milliseconds(),
+		HideHistory:     r.HideHistory,
+		ThreadReply:     state.Role(r.ThreadReply),
+		GuestsAllowed:   r.GuestsAllowed,
 	}
 	if r.Retention != nil {
 		retention := r.Retention.AsDuration().Milliseconds()
 		if retention == 0 && r.Retention.AsDuration() != 0 {
-			retention = 1 // too short, whereas 0 would mean forever
+			// A retention of 0 would mean forever. The validation refuses 1.
+			retention = 1
 		}
 		out.RetentionMs = &retention
 	}
@@ -109,12 +152,25 @@ func toMember(m state.Member) *chatpb.Member {
 
 func toMessage(m state.Message) *chatpb.Message {
 	out := &chatpb.Message{
-		RoomId: formatRoomID(m.Room), Seq: m.Seq, Sender: m.Sender, Text: m.Text, CreateTime: toTimestamp(m.TimeMS), Revision: m.Revision,
-		UpdateTime: toTimestamp(m.UpdateTimeMS), DeleteTime: toTimestamp(m.DeleteTimeMS), ReplyTo: m.ReplyTo, Mentions: m.Mentions,
-		MentionsEveryone: m.MentionsEveryone, Silent: m.Silent, Data: m.Data, PinTime: toTimestamp(m.PinTimeMS), OwnReactions: m.OwnReactions,
+		RoomId:           formatRoomID(m.Room),
+		Seq:              m.Seq,
+		Sender:           m.Sender,
+		Text:             m.Text,
+		CreateTime:       toTimestamp(m.TimeMS),
+		Revision:         m.Revision,
+		UpdateTime:       toTimestamp(m.UpdateTimeMS),
+		DeleteTime:       toTimestamp(m.DeleteTimeMS),
+		ReplyTo:          m.ReplyTo,
+		Mentions:         m.Mentions,
+		MentionsEveryone: m.MentionsEveryone,
+		Silent:           m.Silent,
+		Data:             m.Data,
+		PinTime:          toTimestamp(m.PinTimeMS),
+		OwnReactions:     m.OwnReactions,
 	}
 	if m.Thread != 0 {
-		out.ThreadId, out.ThreadReplies, out.ThreadReplyTime = formatRoomID(m.Thread), m.ThreadReplies, toTimestamp(m.ThreadReplyTimeMS)
+		out.ThreadId = formatRoomID(m.Thread)
+		out.ThreadReplies, out.ThreadReplyTime = m.ThreadReplies, toTimestamp(m.ThreadReplyTimeMS)
 	}
 	for _, a := range m.Attachments {
 		out.Attachments = append(out.Attachments, &chatpb.Attachment{
@@ -136,7 +192,12 @@ func toMessageChanged(m state.ChangedMessage) *chatpb.MessageChanged {
 }
 
 func toReport(r state.Report) *chatpb.Report {
-	out := &chatpb.Report{Id: strconv.FormatUint(r.ID, 10), Reporter: r.Reporter, Reason: r.Reason, Message: toMessage(r.Message)}
+	out := &chatpb.Report{
+		Id:       strconv.FormatUint(r.ID, 10),
+		Reporter: r.Reporter,
+		Reason:   r.Reason,
+		Message:  toMessage(r.Message),
+	}
 	for _, m := range r.Context {
 		out.Context = append(out.Context, toMessage(m))
 	}
@@ -145,8 +206,9 @@ func toReport(r state.Report) *chatpb.Report {
 
 func toReceipt(r *state.Result) *chatpb.Receipt { return toOutcome(0, r).GetReceipt() }
 
-// toOutcome returns the outcome of a successful send on a Connect stream. Its
-// messages are fields of one struct, so that they need one allocation.
+// toOutcome returns the outcome of a successful send on a Connect stream. The
+// four parts of the outcome are fields of one struct, so that they need only
+// one allocation.
 func toOutcome(number uint64, r *state.Result) *chatpb.SendOutcome {
 	var messages struct {
 		outcome chatpb.SendOutcome
@@ -180,7 +242,9 @@ func toEvent(e *state.Event, cursor string) *chatpb.Event {
 		out.Kind = &chatpb.Event_MessageChanged{MessageChanged: toMessageChanged(e.Object.(state.ChangedMessage))}
 	case state.MemberChanged:
 		member := toMember(e.Object.(state.Member))
-		member.ReadSeq = 0 // all members share the event, also those who may not see read markers
+		// All members receive the same event, including the members who may not
+		// see read markers.
+		member.ReadSeq = 0
 		out.Kind = &chatpb.Event_MemberChanged{MemberChanged: &chatpb.MemberChanged{RoomId: room, Member: member}}
 	case state.RoomChanged:
 		out.Kind = &chatpb.Event_RoomChanged{RoomChanged: &chatpb.RoomChanged{Room: toRoom(e.Object.(state.Room))}}
@@ -190,7 +254,9 @@ func toEvent(e *state.Event, cursor string) *chatpb.Event {
 		out.Kind = &chatpb.Event_MessagesHidden{MessagesHidden: &chatpb.MessagesHidden{RoomId: room, Seqs: e.Seqs}}
 	case state.SettingsChanged:
 		settings := toNotificationSettings(e.Object.(*state.NotificationSettings))
-		out.Kind = &chatpb.Event_SettingsChanged{SettingsChanged: &chatpb.SettingsChanged{RoomId: room, NotificationSettings: settings}}
+		out.Kind = &chatpb.Event_SettingsChanged{
+			SettingsChanged: &chatpb.SettingsChanged{RoomId: room, NotificationSettings: settings},
+		}
 	case state.AccountChanged:
 		out.Kind = &chatpb.Event_AccountChanged{AccountChanged: toOwnAccount(e.Object.(state.Account))}
 	case state.BlocksChanged:
@@ -205,7 +271,9 @@ func toEvent(e *state.Event, cursor string) *chatpb.Event {
 	return out
 }
 
-// ToSinkEvent converts an event for a sink of the host program.
+// ToSinkEvent converts an event of the state to the form that a sink of the
+// host program receives. The result has the cursor of the event, and the
+// current room if e has one.
 func ToSinkEvent(e *state.SinkEvent) *chatpb.Event {
 	out := toEvent(&e.Event, e.Cursor.String())
 	if e.CurrentRoom != nil {

@@ -10,13 +10,14 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// expectedUserKey is the key of the optional request metadata with the
-// percent-encoded name of the user whom a page shows.
+// expectedUserKey is the key of optional request metadata. Its value is the
+// percent-encoded name of the user whom a web page shows as logged in.
 const expectedUserKey = "chat-user"
 
-// checkExpectedUser refuses a call that expects another user than the host
-// program has identified. All tabs of a browser share their cookies, so a login
-// in one tab changes the caller of the others.
+// checkExpectedUser refuses a call whose metadata names another user than the
+// host program has identified. All tabs of a browser share their cookies, so
+// after a login in one tab, the other tabs would act as the new user without
+// showing it.
 func checkExpectedUser(ctx context.Context, user string) error {
 	values := metadata.ValueFromIncomingContext(ctx, expectedUserKey)
 	if len(values) == 0 {

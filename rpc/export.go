@@ -11,7 +11,9 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-func (s accountService) ExportAccount(ctx context.Context, r *chatpb.ExportAccountRequest) (*chatpb.ExportAccountResponse, error) {
+func (s accountService) ExportAccount(
+	ctx context.Context, r *chatpb.ExportAccountRequest,
+) (*chatpb.ExportAccountResponse, error) {
 	p, pageErr := parsePageRequest(0, r.PageToken)
 	from, tokenErr := decodeCursor[state.ExportCursor](p)
 	if err := cmp.Or(pageErr, tokenErr); err != nil {
@@ -50,18 +52,21 @@ func (s *Service) exportProfile(ctx context.Context, v *state.View) ([]*chatpb.E
 		return nil, cmp.Or(err, chaterr.ErrUnauthenticated)
 	}
 	records := []*chatpb.ExportRecord{{Kind: &chatpb.ExportRecord_Account{Account: toOwnAccount(a)}}}
-	// the sessions of a host user belong to nodes, and not to devices
+	// The sessions of a host user belong to nodes. They say nothing about the
+	// user's own logins, so the export omits them.
 	if s.isIdentifiedByHost(ctx) {
 		return records, nil
 	}
 	sessions, err := v.Sessions(caller.Account)
 	for _, session := range sessions {
-		records = append(records, &chatpb.ExportRecord{Kind: &chatpb.ExportRecord_Session{Session: toSession(session, caller)}})
+		records = append(records, &chatpb.ExportRecord{
+			Kind: &chatpb.ExportRecord_Session{Session: toSession(session, caller)},
+		})
 	}
 	return records, err
 }
 
-// toExportRecord converts an item of state.View.Export.
+// toExportRecord converts an item of [state.View.Export].
 func toExportRecord(item any) *chatpb.ExportRecord {
 	id := func(room, seq uint64) *chatpb.MessageId {
 		return &chatpb.MessageId{RoomId: formatRoomID(room), Seq: seq}
@@ -73,7 +78,9 @@ func toExportRecord(item any) *chatpb.ExportRecord {
 	case state.Message:
 		out.Kind = &chatpb.ExportRecord_Message{Message: toMessage(i)}
 	case state.OwnReactions:
-		out.Kind = &chatpb.ExportRecord_Reactions{Reactions: &chatpb.ExportedReactions{MessageId: id(i.Room, i.Seq), Keys: i.Keys}}
+		out.Kind = &chatpb.ExportRecord_Reactions{Reactions: &chatpb.ExportedReactions{
+			MessageId: id(i.Room, i.Seq), Keys: i.Keys,
+		}}
 	case state.SavedMessage:
 		out.Kind = &chatpb.ExportRecord_SavedMessage{SavedMessage: id(i.Room, i.Seq)}
 	case state.HiddenMessage:
@@ -81,7 +88,9 @@ func toExportRecord(item any) *chatpb.ExportRecord {
 	case state.BlockedName:
 		out.Kind = &chatpb.ExportRecord_BlockedUser{BlockedUser: string(i)}
 	case state.OwnReport:
-		out.Kind = &chatpb.ExportRecord_Report{Report: &chatpb.ExportedReport{MessageId: id(i.Room, i.Seq), Reason: i.Reason, CreateTime: toTimestamp(i.TimeMS)}}
+		out.Kind = &chatpb.ExportRecord_Report{Report: &chatpb.ExportedReport{
+			MessageId: id(i.Room, i.Seq), Reason: i.Reason, CreateTime: toTimestamp(i.TimeMS),
+		}}
 	}
 	return out
 }

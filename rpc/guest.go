@@ -14,13 +14,16 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// guestsPerSecond is the rate of new guests from one address, also if it is
-// that of a proxy. Hashing their passwords limits other new accounts in the
-// same way.
+// guestsPerSecond is the rate at which one address may create guests, even if
+// the address is that of a proxy. Other new accounts need no such rate, because
+// the hashing of their passwords has the same effect.
 const guestsPerSecond = 20
 
-func (s accountService) CreateGuest(ctx context.Context, r *chatpb.CreateGuestRequest) (*chatpb.CreateGuestResponse, error) {
-	if err := cmp.Or(s.requireSecureTransport(ctx), checkSize("display_name", r.DisplayName, state.MaxDisplayName)); err != nil {
+func (s accountService) CreateGuest(
+	ctx context.Context, r *chatpb.CreateGuestRequest,
+) (*chatpb.CreateGuestResponse, error) {
+	err := cmp.Or(s.requireSecureTransport(ctx), checkSize("display_name", r.DisplayName, state.MaxDisplayName))
+	if err != nil {
 		return nil, err
 	}
 	if wait := s.newGuests.Take(s.clientAddressOf(ctx).network); wait > 0 {
@@ -35,19 +38,30 @@ func (s accountService) CreateGuest(ctx context.Context, r *chatpb.CreateGuestRe
 	}
 	name, token := guestPrefix+strings.ToLower(rand.Text()[:10]), auth.NewToken()
 	hash, _ := auth.HashToken(token)
-	result, err := s.proposeCommand(ctx, "", &state.CreateGuest{Name: name, DisplayName: r.DisplayName, TokenHash: hash})
+	result, err := s.proposeCommand(ctx, "", &state.CreateGuest{
+		Name: name, DisplayName: r.DisplayName, TokenHash: hash,
+	})
 	if err != nil {
 		if !errors.Is(err, chaterr.ErrUnknownOutcome) {
 			undo()
 		}
 		return nil, err
 	}
-	a := state.Account{Name: name, DisplayName: r.DisplayName, Kind: state.Guest, CreateTimeMS: result.TimeMs, LoginTimeMS: result.TimeMs}
-	return &chatpb.CreateGuestResponse{Token: token, Account: toOwnAccount(a), ServerTime: toTimestamp(result.TimeMs)}, nil
+	a := state.Account{
+		Name:         name,
+		DisplayName:  r.DisplayName,
+		Kind:         state.Guest,
+		CreateTimeMS: result.TimeMs,
+		LoginTimeMS:  result.TimeMs,
+	}
+	return &chatpb.CreateGuestResponse{
+		Token: token, Account: toOwnAccount(a), ServerTime: toTimestamp(result.TimeMs),
+	}, nil
 }
 
-// requireGuestsAllowed keeps strangers from adding commands to the log that the
-// state would refuse.
+// requireGuestsAllowed returns ErrRegistrationClosed if the settings allow no
+// guests. The state makes the same check, but only after a stranger has added a
+// command to the log.
 func (s *Service) requireGuestsAllowed(ctx context.Context) error {
 	if err := s.waitLinearizableAnonymous(ctx); err != nil {
 		return err
@@ -61,18 +75,19 @@ func (s *Service) requireGuestsAllowed(ctx context.Context) error {
 	})
 }
 
-// renewGuest postpones the expiry of the caller's account if it is that of a
-// guest. It does not wait, so that reads need no leader. After a failure, a
-// later call tries again.
+// renewGuest postpones the expiry of the caller's account, if the caller is a
+// guest and a renewal is due. It does not wait for the result, so that reads
+// need no leader. If the renewal fails, a later call tries again.
 func (s *Service) renewGuest(v *state.View, caller state.Actor) {
 	if v.NeedsRenewal(caller.Account, time.Now().UnixMilli()) && s.guestRenewals.Take(caller.Account) == 0 {
-		// cannot fail for an empty payload
+		// NewCommand cannot fail for an empty payload.
 		c, _ := state.NewCommand(caller, nil, &state.RenewGuest{})
 		s.options.Replica.Submit(context.Background(), []*state.Command{c}, func(int, *state.Result, error) {})
 	}
 }
 
-// callerIsGuest also returns true if the state cannot be read.
+// callerIsGuest reports whether the caller is a guest. If the state cannot be
+// read, it returns true, because guests have fewer rights.
 func (s *Service) callerIsGuest(ctx context.Context) (isGuest bool) {
 	err := s.withView(func(v *state.View) (err error) {
 		isGuest, err = v.IsGuest(callerFromContext(ctx).Account)

@@ -17,14 +17,15 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Names of health services. The names of the services of chat.v1 have the same
-// status as chatHealth.
+// These are the service names that a health check can ask for. The names of the
+// services of chat.v1 work too, and have the same status as chatHealth.
 const (
 	chatHealth   = "chat"        // SERVING while the node can serve clients
 	leaderHealth = "chat.leader" // SERVING while the node leads
 )
 
-// maxWatches is the number of calls of Watch, which need no account.
+// maxWatches is the number of Watch calls that may be open at a time. They need
+// a limit because anybody can call Watch without an account.
 const maxWatches = 8192
 
 var clientServices = []*grpc.ServiceDesc{
@@ -39,7 +40,8 @@ type healthReports struct {
 	drained context.Context // ends when the node is drained
 	drain   context.CancelFunc
 
-	mu             sync.Mutex // guards the fields below, and is held while the servers are updated
+	// mu guards the fields below, and is held while the servers are updated.
+	mu             sync.Mutex
 	servers        []*health.Server
 	ready, leading bool // as reported last
 }
@@ -52,15 +54,21 @@ func newHealthReports() *healthReports {
 	return h
 }
 
-// Health returns a grpc.health.v1 server. The service "" is SERVING until
-// Drain. A Watch ends with UNAVAILABLE after Drain, so that GracefulStop does
-// not wait for it.
+// Health returns a grpc.health.v1 server that reports the status of this node:
+//   - The service "" is SERVING until [Service.Drain].
+//   - "chat" and the services of chat.v1 are SERVING while the node can serve
+//     clients.
+//   - "chat.leader" is SERVING while the node can serve clients and leads.
+//
+// After Drain, each Watch ends with UNAVAILABLE, so that
+// [grpc.Server.GracefulStop] does not wait for it.
 func (s *Service) Health() healthpb.HealthServer {
 	return healthServer{s.health.own, s.health.drained, limit.NewShares[netip.Prefix](maxWatches)}
 }
 
-// ReportHealth also reports the status of chat to another server. It does not
-// change the service "" there.
+// ReportHealth makes the node report its status to a health server of the host
+// program as well. It sets the services that [Service.Health] lists, except the
+// service "", which belongs to the host program.
 func (s *Service) ReportHealth(server *health.Server) {
 	s.health.mu.Lock()
 	defer s.health.mu.Unlock()
@@ -69,8 +77,10 @@ func (s *Service) ReportHealth(server *health.Server) {
 }
 
 // UpdateHealth reports to all health servers whether the node can serve
-// clients, and whether it leads. It also sends clients away if the node is
-// stalled. The node calls it regularly.
+// clients, and whether it leads. While calls are refused, it reports neither.
+//
+// The node must call UpdateHealth regularly, because Subscribe streams learn of
+// a stall only in this way; see [Options.Stall].
 func (s *Service) UpdateHealth(ready, leading bool) {
 	s.updateStall()
 	ready = ready && s.refusal.Load().reason() == nil
@@ -100,8 +110,8 @@ func (h *healthReports) updateLocked(server *health.Server, ready, leading bool)
 	}
 }
 
-// shutdown reports that the node does not serve any more, and ends each Watch
-// of Service.Health.
+// shutdown reports for good that the node does not serve, and ends each Watch
+// of the server that Service.Health returns.
 func (h *healthReports) shutdown() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -120,7 +130,9 @@ type healthServer struct {
 }
 
 // Watch sends the current status and every change.
-func (h healthServer) Watch(r *healthpb.HealthCheckRequest, stream grpc.ServerStreamingServer[healthpb.HealthCheckResponse]) error {
+func (h healthServer) Watch(
+	r *healthpb.HealthCheckRequest, stream grpc.ServerStreamingServer[healthpb.HealthCheckResponse],
+) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
 	var addr netip.Addr
@@ -139,14 +151,15 @@ func (h healthServer) Watch(r *healthpb.HealthCheckRequest, stream grpc.ServerSt
 		return err
 	}
 	if w.lastSent == healthpb.HealthCheckResponse_SERVING {
-		// the client learns it from the error, too
+		// If this Send fails, the client still learns the status from the
+		// error.
 		_ = w.Send(&healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_NOT_SERVING})
 	}
 	return gstatus.Error(codes.Unavailable, chaterr.ErrDraining.Error())
 }
 
-// watchStream is the stream of a Watch with another context. It records the
-// last status.
+// watchStream wraps the stream of a Watch. It replaces the context, and records
+// the last status that was sent.
 type watchStream struct {
 	grpc.ServerStreamingServer[healthpb.HealthCheckResponse]
 	ctx      context.Context

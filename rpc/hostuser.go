@@ -18,15 +18,16 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// maxHostUsers is the number of host users whose sessions a node caches. A new
-// one replaces any other.
+// maxHostUsers is the number of host users whose sessions a node caches. When
+// the cache is full, a new user evicts an arbitrary other user.
 const maxHostUsers = 100_000
 
-// hostUserCache holds the sessions of host users. A host user is a user whom
-// the host program authenticates: with Options.Authenticator, or by a client
-// within the process. Such a user has an ordinary account, which the first call
-// creates, and one session on each node. Nobody knows the token of that
-// session.
+// hostUserCache holds the sessions of host users.
+//
+// A host user is a user whom the host program authenticates, either with
+// [Options.Authenticator] or by creating a client within the process. Such a
+// user has an ordinary account, which the user's first call creates, and one
+// session on each node. Nobody knows the token of that session.
 type hostUserCache struct {
 	mu    sync.Mutex // guards users
 	users map[string]*hostUser
@@ -38,8 +39,11 @@ type hostUser struct {
 }
 
 type hostSession struct {
-	caller    state.Actor
-	renewTime time.Time // when a new session replaces this one, long before it expires
+	caller state.Actor
+
+	// renewTime is when a new session replaces this session, long before this
+	// session expires.
+	renewTime time.Time
 }
 
 func (c *hostUserCache) getOrAdd(name string) *hostUser {
@@ -86,9 +90,11 @@ func (s *Service) isIdentifiedByHost(ctx context.Context) bool {
 }
 
 // ensureHostSession returns the session of a host user. If necessary, it
-// creates the session and the account. For a read by a user who has an account
-// but no session, it creates none and returns an Actor without a session:
-// creating one needs a leader, and reads must work without a leader.
+// creates the session and the account.
+//
+// Creating a session needs a leader, and reads must work without a leader. So
+// for a method with accessRead, a user who has an account but no session gets
+// an Actor without a session.
 func (s *Service) ensureHostSession(ctx context.Context, user string, access access) (state.Actor, error) {
 	_, local := localUser(ctx)
 	name, err := s.checkHostName(user, local)
@@ -110,12 +116,14 @@ func (s *Service) ensureHostSession(ctx context.Context, user string, access acc
 	case <-ctx.Done():
 		return state.Actor{}, context.Cause(ctx)
 	}
-	// another call has created the session
+	// Another call may have created the session while this call waited.
 	if caller, err := s.findHostSession(u); err != nil || caller != (state.Actor{}) {
 		return caller, err
 	}
 	account, err := s.ensureHostAccount(ctx, name, !local)
-	// CreateSession would be refused, but each call would add it to the log
+	// The state would refuse CreateSession for a disabled account, but each
+	// call would still add the command to the log. So refuse here, after a
+	// check of the newest state.
 	if err == nil && account.Disabled {
 		if err = s.waitLinearizable(ctx); err == nil {
 			account, err = s.ensureHostAccount(ctx, name, !local)
@@ -128,7 +136,9 @@ func (s *Service) ensureHostSession(ctx context.Context, user string, access acc
 		return state.Actor{}, err
 	}
 	hash, _ := auth.HashToken(auth.NewToken())
-	result, err := s.proposeCommand(ctx, "", &state.CreateSession{Account: account.ID, TokenHash: hash, PasswordVersion: account.PasswordVersion})
+	result, err := s.proposeCommand(ctx, "", &state.CreateSession{
+		Account: account.ID, TokenHash: hash, PasswordVersion: account.PasswordVersion,
+	})
 	if err != nil {
 		return state.Actor{}, err
 	}
@@ -138,22 +148,26 @@ func (s *Service) ensureHostSession(ctx context.Context, user string, access acc
 }
 
 // checkHostName returns the canonical name of a host user. With an
-// Authenticator, it refuses other forms of a name, because different users of
-// the host program would share an account.
+// Authenticator, the name must be canonical already: otherwise two users of the
+// host program, such as "Bob" and "bob", would share an account. The
+// Authenticator must not return a reserved name either.
 func (s *Service) checkHostName(user string, local bool) (name string, err error) {
 	switch name, err = canonicalName("user", user); {
 	case err != nil || s.options.Authenticator == nil:
 		return name, err
 	case name != user:
-		return "", grpcerr.Invalid("user", "%q would share the account %q; the host program must use canonical names, in lower case", user, name)
+		return "", grpcerr.Invalid("user",
+			"%q would share the account %q; the host program must use canonical names, in lower case", user, name)
 	case !local && s.isReservedName(name):
-		return "", fmt.Errorf("%w: the host program has reserved the name %q for itself; use another account", chaterr.ErrNotAllowed, name)
+		return "", fmt.Errorf("%w: the host program has reserved the name %q for itself; use another account",
+			chaterr.ErrNotAllowed, name)
 	}
 	return name, nil
 }
 
-// checkHostUser asks the Authenticator again whether the caller of a stream has
-// an account.
+// checkHostUser asks the Authenticator again who the caller is. It returns an
+// error if the Authenticator refuses the caller, or if it names a user who does
+// not own this account.
 func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 	if _, local := localUser(ctx); local {
 		return nil
@@ -169,8 +183,9 @@ func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 	return err
 }
 
-// findHostSession returns the zero Actor if the user has no session, or if the
-// session has ended or must be renewed.
+// findHostSession returns the cached session of a user. It returns the zero
+// Actor if the user has no session, or if the session has ended or must be
+// renewed.
 func (s *Service) findHostSession(u *hostUser) (caller state.Actor, err error) {
 	session := u.session.Load()
 	if session == nil || time.Now().After(session.renewTime) {
@@ -188,20 +203,25 @@ func (s *Service) findHostSession(u *hostUser) (caller state.Actor, err error) {
 
 // findHostAccount returns the account of a host user, or the zero Account if
 // there is none. Without an Authenticator, an account with a password belongs
-// to the person who has registered it. The host program cannot use it, and
-// findHostAccount returns ErrNameTaken.
+// to the user who has registered it. The host program must not act as that
+// user, so findHostAccount returns ErrNameTaken for such an account.
 func (s *Service) findHostAccount(name string) (state.Account, error) {
 	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.AccountByName(name) })
 	if err == nil && a.ID != 0 && s.options.Authenticator == nil && a.PasswordHash != auth.NoPassword {
-		return state.Account{}, fmt.Errorf("%w: %q was registered with a password, so the host program needs another name", chaterr.ErrNameTaken, name)
+		return state.Account{}, fmt.Errorf(
+			"%w: %q was registered with a password, so the host program needs another name", chaterr.ErrNameTaken, name)
 	}
 	return a, err
 }
 
-// ensureHostAccount returns the account of a host user and creates it if
-// necessary. Before it creates or refuses an account, it checks the newest
-// state. Unless the user is authenticated, it returns ErrNoSuchUser if the host
-// program has no such user.
+// ensureHostAccount returns the account of a host user, and creates the account
+// if necessary. Before it creates or refuses an account, it checks the newest
+// state.
+//
+// authenticated is true if the Authenticator has returned the name, which
+// proves that the user exists. Otherwise ensureHostAccount asks
+// [Options.UserExists], if that is set, and returns ErrNoSuchUser for an
+// unknown user.
 func (s *Service) ensureHostAccount(ctx context.Context, name string, authenticated bool) (state.Account, error) {
 	a, err := s.findHostAccount(name)
 	if a.ID != 0 || err != nil && !errors.Is(err, chaterr.ErrNameTaken) {
@@ -221,7 +241,7 @@ func (s *Service) ensureHostAccount(ctx context.Context, name string, authentica
 		}
 	}
 	_, err = s.proposeCommand(ctx, "", &state.RegisterAccount{Name: name, PasswordHash: auth.NoPassword})
-	// another node or a user has registered the name just now
+	// Another node or a user may have registered the name in the meantime.
 	if errors.Is(err, chaterr.ErrNameTaken) {
 		err = s.waitLinearizable(ctx)
 	}
@@ -234,8 +254,8 @@ func (s *Service) ensureHostAccount(ctx context.Context, name string, authentica
 	return a, err
 }
 
-// hostUserExists reports whether the host program has a user. It returns false
-// without Options.UserExists.
+// hostUserExists reports whether the host program has a user with this name. It
+// returns false if [Options.UserExists] is nil.
 func (s *Service) hostUserExists(ctx context.Context, name string) (exists bool, err error) {
 	if s.options.UserExists == nil {
 		return false, nil
@@ -249,14 +269,17 @@ func (s *Service) hostUserExists(ctx context.Context, name string) (exists bool,
 	return exists, err
 }
 
-// ensureTargetAccount creates the account of the host user whom a request for a
-// change names, so that others can write to users who have never called. If
-// there is no such user, the change itself is refused, unless it is a retry.
+// ensureTargetAccount creates the account of the host user whom a change names,
+// so that others can send messages to a user who has never made a call.
+//
+// An unknown user is no error here. The state refuses such a change itself,
+// unless the change is a retry, which must get its first result.
 func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
 	if _, isChange := req.(interface{ GetOperationId() string }); !isChange || s.options.UserExists == nil {
 		return nil
 	}
-	// the erasure of a new account would erase nothing
+	// Do not create an account only to delete it: its erasure would erase
+	// nothing.
 	if _, isDeletion := req.(*adminpb.DeleteAccountRequest); isDeletion {
 		return nil
 	}

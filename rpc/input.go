@@ -17,28 +17,35 @@ import (
 	"example.com/chat/internal/grpcerr"
 )
 
-// Limits of requests. Package state has further limits.
+// These are limits of requests. Package state has further limits.
 const (
 	minPasswordBytes = 8
 	maxPasswordBytes = 1024
 	defaultPageSize  = 50
 	maxPageSize      = 500
-	// maxExaminedRecords is the number of records that a list or search
+
+	// maxExaminedRecords is the largest number of records that a list or search
 	// examines in one call. Therefore a page may have few results, or none, and
-	// still a token for the next page.
+	// still have a token for the next page.
 	maxExaminedRecords = 500
-	// maxInputBytes is longer than any useful name or pattern, and short enough
-	// to be folded quickly.
+
+	// maxInputBytes limits names, patterns and page tokens before they are
+	// processed. It is longer than any useful input, and short enough to be
+	// folded quickly.
 	maxInputBytes = 256
 )
 
-// reservedNames could be mistaken for an administrator or for a group of users.
+// reservedNames are names that no new account or room may have, because they
+// could be mistaken for an administrator or for a group of users.
 var reservedNames = []string{"admin", "administrator", "root", "system", "chat", "everyone", "all", "here"}
 
 // canonicalName returns the canonical form of a name (RFC 8265,
-// UsernameCaseMapped). Names are folded before they are replicated, because
-// nodes with other Unicode tables could fold them differently. The replicated
-// state compares only bytes.
+// UsernameCaseMapped). For an invalid name, it returns an empty string and an
+// error that names the field of the request.
+//
+// Nodes with different Unicode tables could fold a name differently. Therefore
+// a name is folded before it is replicated, and the replicated state compares
+// only bytes.
 func canonicalName(field, name string) (string, error) {
 	if name == "" {
 		return "", grpcerr.Invalid(field, "is empty")
@@ -66,7 +73,7 @@ func (s *Service) isReservedName(name string) bool {
 }
 
 // canonicalNewName is canonicalName for the name of a new account or room. It
-// refuses reserved names.
+// also refuses the names in reservedNames.
 func canonicalNewName(field, name string) (string, error) {
 	folded, err := canonicalName(field, name)
 	if err == nil && slices.Contains(reservedNames, folded) {
@@ -78,8 +85,9 @@ func canonicalNewName(field, name string) (string, error) {
 // guestPrefix begins the names of guests.
 const guestPrefix = "guest-"
 
-// checkImitation refuses a canonical name that looks like the name of a guest,
-// or replaces letters by similar ones of another script.
+// checkImitation refuses a canonical name with which a user could pose as
+// somebody else: a name that begins like the name of a guest, or that mixes
+// Latin, Cyrillic and Greek letters, many of which look alike.
 func checkImitation(name string) error {
 	if strings.HasPrefix(name, guestPrefix) {
 		return grpcerr.Invalid("name", "begins with %q, which is reserved for guests; choose another name", guestPrefix)
@@ -99,7 +107,8 @@ func checkImitation(name string) error {
 // checkPassword validates a new password, before it is hashed.
 func checkPassword(field, password string) error {
 	if len(password) < minPasswordBytes || len(password) > maxPasswordBytes {
-		return grpcerr.Invalid(field, "has %d bytes, %d to %d are allowed", len(password), minPasswordBytes, maxPasswordBytes)
+		return grpcerr.Invalid(field, "has %d bytes, %d to %d are allowed",
+			len(password), minPasswordBytes, maxPasswordBytes)
 	}
 	if !utf8.ValidString(password) {
 		return grpcerr.Invalid(field, "is not UTF-8")
@@ -107,7 +116,7 @@ func checkPassword(field, password string) error {
 	return nil
 }
 
-// checkSize validates a field that may have any content.
+// checkSize returns an error if the value of a field has more than maxBytes.
 func checkSize(field, value string, maxBytes int) error {
 	if len(value) > maxBytes {
 		return grpcerr.Invalid(field, "has %d bytes, at most %d are allowed", len(value), maxBytes)
@@ -115,7 +124,9 @@ func checkSize(field, value string, maxBytes int) error {
 	return nil
 }
 
-// checkText validates the text of a message.
+// checkText validates the text of a message. The text must be UTF-8, must be
+// neither empty nor too long, and must have no control characters other than
+// line feeds and tabs.
 func checkText(text string) error {
 	if text == "" || len(text) > state.MaxText {
 		return grpcerr.Invalid("text", "has %d bytes, 1 to %d are allowed", len(text), state.MaxText)
@@ -123,7 +134,9 @@ func checkText(text string) error {
 	if !utf8.ValidString(text) {
 		return grpcerr.Invalid("text", "is not UTF-8")
 	}
-	for i := range len(text) { // bytes are faster than runes, and every message is checked
+	// Every message passes this loop, and bytes are faster than runes. The
+	// control characters U+0080 to U+009F begin with the byte 0xc2.
+	for i := range len(text) {
 		b := text[i]
 		if b < ' ' && b != '\n' && b != '\t' || b == 0x7f || b == 0xc2 && text[i+1] < 0xa0 {
 			r, _ := utf8.DecodeRuneInString(text[i:])
@@ -133,9 +146,10 @@ func checkText(text string) error {
 	return nil
 }
 
-// canonicalReaction returns the canonical form of a reaction: NFC, without
-// variation selectors. So there is one key for each emoji. As for names, the
-// replicated state compares only bytes.
+// canonicalReaction returns the canonical form of a reaction, so that each
+// emoji has only one key. That form is NFC without variation selectors, spaces
+// and control characters. As for names, the replicated state compares only
+// bytes.
 func canonicalReaction(key string) (string, error) {
 	if len(key) > maxInputBytes {
 		return "", grpcerr.Invalid("key", "has %d bytes, at most %d are allowed", len(key), state.MaxReactionKey)
@@ -152,8 +166,9 @@ func canonicalReaction(key string) (string, error) {
 	return folded, nil
 }
 
-// parseOperationID returns nil for an empty ID. The cluster does not detect
-// retries of such a call.
+// parseOperationID returns the bytes of an operation ID, which is a ULID. It
+// returns nil for an empty ID. The cluster does not detect the retries of a
+// call without an ID.
 func parseOperationID(id string) ([]byte, error) {
 	if id == "" {
 		return nil, nil
@@ -165,11 +180,12 @@ func parseOperationID(id string) ([]byte, error) {
 	return u[:], nil
 }
 
-// formatRoomID returns the ID of a room as clients see it. They must not
-// interpret it.
+// formatRoomID returns the ID of a room in the form that clients see. Clients
+// must treat the ID as opaque.
 func formatRoomID(n uint64) string { return "r" + strconv.FormatUint(n, 10) }
 
-// parseRoomID returns ErrNoSuchRoom for a malformed ID.
+// parseRoomID reverses formatRoomID. It returns ErrNoSuchRoom for a malformed
+// ID.
 func parseRoomID(id string) (uint64, error) {
 	digits, ok := strings.CutPrefix(id, "r")
 	n, err := strconv.ParseUint(digits, 10, 64)
@@ -203,7 +219,8 @@ func parsePageRequest(size int32, token string) (pageRequest, error) {
 	return p, nil
 }
 
-// afterNumber returns after as a number, which is 0 for the first page.
+// afterNumber returns the number in a page token of encodeNumberToken, or 0 for
+// the first page.
 func (p pageRequest) afterNumber() (uint64, error) {
 	if p.after == "" {
 		return 0, nil
@@ -226,8 +243,8 @@ func encodeNumberToken(n uint64) string {
 	return encodePageToken(strconv.FormatUint(n, 10))
 }
 
-// namePattern matches names that contain its parts in this order. In the
-// pattern of a request, * separates the parts.
+// namePattern matches the names that contain all its parts, in their order. In
+// the pattern of a request, * separates the parts.
 type namePattern []string
 
 func parseNamePattern(text string) (namePattern, error) {

@@ -17,9 +17,9 @@ import (
 	"example.com/chat/internal/grpcerr"
 )
 
-// LocalServer serves clients within the process. Each connection is a pipe that
-// belongs to one user, so that calls need no token. It is safe for concurrent
-// use.
+// LocalServer serves clients within the process. Each connection is a pipe in
+// memory that belongs to one user, so calls need no token. A LocalServer is
+// safe for concurrent use.
 type LocalServer struct {
 	grpcServer *grpc.Server
 	newConns   chan net.Conn
@@ -27,20 +27,27 @@ type LocalServer struct {
 	closeOnce  sync.Once
 }
 
-// NewLocalServer starts a server for clients within the process. It has the
-// services for clients, AdminService for the host program, and the services
-// that register adds. Close ends its goroutines.
+// NewLocalServer starts a server for clients within the process. The server has
+// the services of chat.v1, an AdminService that trusts all callers, and the
+// services that register adds. Call [LocalServer.Close] to end its goroutines.
 func (s *Service) NewLocalServer(register func(grpc.ServiceRegistrar)) *LocalServer {
-	l := &LocalServer{grpcServer: grpc.NewServer(grpc.Creds(localCreds{})), newConns: make(chan net.Conn), closed: make(chan struct{})}
+	l := &LocalServer{
+		grpcServer: grpc.NewServer(grpc.Creds(localCreds{})),
+		newConns:   make(chan net.Conn),
+		closed:     make(chan struct{}),
+	}
 	s.Register(l.grpcServer)
-	s.RegisterTrustedAdmin(l.grpcServer, func(context.Context) (name, address string) { return "host program", localAddr{}.String() })
+	s.RegisterTrustedAdmin(l.grpcServer, func(context.Context) (name, address string) {
+		return "host program", localAddr{}.String()
+	})
 	register(l.grpcServer)
 	go func() { _ = l.grpcServer.Serve(localListener{l}) }() // ends with Close
 	return l
 }
 
-// Dial returns a connection for the calls of a user. It blocks until the server
-// accepts the connection.
+// Dial returns a connection on which all calls are made as this user. It blocks
+// until the server accepts the connection or ctx ends. After
+// [LocalServer.Close], it returns [chaterr.ErrClosed].
 func (l *LocalServer) Dial(ctx context.Context, user string) (net.Conn, error) {
 	clientConn, serverConn := net.Pipe()
 	select {
@@ -53,8 +60,12 @@ func (l *LocalServer) Dial(ctx context.Context, user string) (net.Conn, error) {
 	}
 }
 
-// Invoke calls a method of chat.admin.v1 as the host program. Such calls are
-// rare, so each has a connection of its own.
+// Invoke calls a unary method of chat.admin.v1 as the host program. Such calls
+// are rare, so each call has a connection of its own.
+//
+// The error wraps a sentinel of package chaterr. If the call fails without a
+// reason from its handler, for example because ctx ends, the error wraps
+// [chaterr.ErrUnknownOutcome].
 func (l *LocalServer) Invoke(ctx context.Context, method string, req, resp any) error {
 	conn, err := grpc.NewClient("passthrough:in-process", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.Dial(ctx, "") }))
@@ -68,7 +79,9 @@ func (l *LocalServer) Invoke(ctx context.Context, method string, req, resp any) 
 	return grpcerr.FromStatus(err)
 }
 
-// Close closes all connections and waits for their calls.
+// Close closes all connections and cancels their calls. It does not wait for
+// the handlers of these calls; [Service.Drain] does that. Close may be called
+// more than once.
 func (l *LocalServer) Close() {
 	l.closeOnce.Do(func() { close(l.closed) })
 	l.grpcServer.Stop()
@@ -104,8 +117,9 @@ type localConn struct {
 	user string
 }
 
-// localCreds give each connection a localInfo with its user. Connections from a
-// network cannot have one.
+// localCreds are transport credentials that attach a localInfo with the user to
+// each connection. A connection from a network cannot get a localInfo, so
+// localUser can trust it.
 type localCreds struct{}
 
 type localInfo struct {

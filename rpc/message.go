@@ -35,10 +35,17 @@ func (s *Service) send(ctx context.Context, r *chatpb.SendRequest) (*state.Resul
 
 // newSendCommand validates a request and returns its command.
 func newSendCommand(caller state.Actor, r *chatpb.SendRequest) (*state.Command, error) {
-	if r == nil { // see decodeSends
-		return nil, grpcerr.Invalid("send", "cannot be decoded, for example because a string is not UTF-8 or a list is too long")
+	if r == nil { // package guard leaves nil for a send that it cannot decode
+		return nil, grpcerr.Invalid("send",
+			"cannot be decoded, for example because a string is not UTF-8 or a list is too long")
 	}
-	command := &state.SendMessage{Text: r.Text, ReplyTo: r.ReplyTo, MentionsEveryone: r.MentionsEveryone, Silent: r.Silent, Data: r.Data}
+	command := &state.SendMessage{
+		Text:             r.Text,
+		ReplyTo:          r.ReplyTo,
+		MentionsEveryone: r.MentionsEveryone,
+		Silent:           r.Silent,
+		Data:             r.Data,
+	}
 	var err error
 	if command.Mentions, command.Attachments, err = convertContent(r); err != nil {
 		return nil, err
@@ -82,7 +89,14 @@ func convertContent(c content) (mentions []string, attachments []*state.Attachme
 		mentions = append(mentions, name)
 	}
 	for _, a := range c.GetAttachments() {
-		out := &state.Attachment{Uri: a.GetUri(), Name: a.GetName(), MediaType: a.GetMediaType(), SizeBytes: a.GetSizeBytes(), Sha256: a.GetSha256(), Data: a.GetData()}
+		out := &state.Attachment{
+			Uri:       a.GetUri(),
+			Name:      a.GetName(),
+			MediaType: a.GetMediaType(),
+			SizeBytes: a.GetSizeBytes(),
+			Sha256:    a.GetSha256(),
+			Data:      a.GetData(),
+		}
 		if !state.ValidAttachment(out) {
 			return nil, nil, grpcerr.Invalid("attachments", "has a file without uri, or with a field that is too long")
 		}
@@ -91,7 +105,9 @@ func convertContent(c content) (mentions []string, attachments []*state.Attachme
 	return mentions, attachments, nil
 }
 
-func (s messageService) ListMessages(ctx context.Context, r *chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error) {
+func (s messageService) ListMessages(
+	ctx context.Context, r *chatpb.ListMessagesRequest,
+) (*chatpb.ListMessagesResponse, error) {
 	p, err := parsePageRequest(r.PageSize, r.PageToken)
 	if err != nil {
 		return nil, err
@@ -103,7 +119,8 @@ func (s messageService) ListMessages(ctx context.Context, r *chatpb.ListMessages
 	if r.Order < chatpb.Order_ORDER_UNSPECIFIED || r.Order > chatpb.Order_ORDER_OLDEST_FIRST {
 		return nil, grpcerr.Invalid("order", "is %d", r.Order)
 	}
-	if r.Filter < chatpb.MessageFilter_MESSAGE_FILTER_UNSPECIFIED || r.Filter > chatpb.MessageFilter_MESSAGE_FILTER_MENTIONS {
+	if r.Filter < chatpb.MessageFilter_MESSAGE_FILTER_UNSPECIFIED ||
+		r.Filter > chatpb.MessageFilter_MESSAGE_FILTER_MENTIONS {
 		return nil, grpcerr.Invalid("filter", "is %d", r.Filter)
 	}
 	newestFirst := r.Order != chatpb.Order_ORDER_OLDEST_FIRST
@@ -125,14 +142,16 @@ func (s messageService) ListMessages(ctx context.Context, r *chatpb.ListMessages
 			first = max(first, firstOfPage)
 		}
 		pageBytes := 0
-		next, err := v.Messages(callerFromContext(ctx).Account, id, first, last, filter, newestFirst, maxExaminedRecords, func(m state.Message) bool {
+		add := func(m state.Message) bool {
 			if len(resp.Messages) == p.size || pageBytes+m.Bytes() > maxPageBytes && pageBytes > 0 {
 				return false
 			}
 			pageBytes += m.Bytes()
 			resp.Messages = append(resp.Messages, toMessage(m))
 			return true
-		})
+		}
+		account := callerFromContext(ctx).Account
+		next, err := v.Messages(account, id, first, last, filter, newestFirst, maxExaminedRecords, add)
 		if err != nil {
 			return err
 		}
@@ -143,8 +162,9 @@ func (s messageService) ListMessages(ctx context.Context, r *chatpb.ListMessages
 	return resp, s.ignoreMissingAccount(ctx, r.Target, err)
 }
 
-// ignoreMissingAccount returns err, unless it only says that the target is a
-// user of the host program who has never called.
+// ignoreMissingAccount returns nil instead of ErrNoSuchUser if the target is a
+// user of the host program who has no account yet. It returns other errors
+// unchanged.
 func (s *Service) ignoreMissingAccount(ctx context.Context, target *chatpb.Target, err error) error {
 	if errors.Is(err, chaterr.ErrNoSuchUser) {
 		name, _ := canonicalName("user", target.GetUser()) // resolveTarget has checked it
@@ -155,8 +175,8 @@ func (s *Service) ignoreMissingAccount(ctx context.Context, target *chatpb.Targe
 	return err
 }
 
-// quotedSeqs returns the numbers of the messages to which messages of a page
-// reply, without those on the page.
+// quotedSeqs returns the sequence numbers of the messages to which the messages
+// of a page reply. It omits the messages that are on the page themselves.
 func quotedSeqs(page []*chatpb.Message) (quoted []uint64) {
 	done := map[uint64]bool{0: true}
 	for _, m := range page {
@@ -170,12 +190,15 @@ func quotedSeqs(page []*chatpb.Message) (quoted []uint64) {
 	return quoted
 }
 
-// readMessages returns messages of a room, without those that the caller has
-// hidden or may not read. There are fewer if they have more than maxBytes.
-func readMessages(ctx context.Context, v *state.View, room uint64, seqs []uint64, maxBytes int) (messages []*chatpb.Message, err error) {
-	bytes := 0
+// readMessages returns the messages of a room with these sequence numbers. It
+// omits the messages that the caller has hidden or may not read, and all
+// further messages once their total size exceeds maxBytes.
+func readMessages(
+	ctx context.Context, v *state.View, room uint64, seqs []uint64, maxBytes int,
+) (messages []*chatpb.Message, err error) {
+	account, bytes := callerFromContext(ctx).Account, 0
 	for _, seq := range seqs {
-		if _, err := v.Messages(callerFromContext(ctx).Account, room, seq, seq, state.AllMessages, false, 1, func(m state.Message) bool {
+		if _, err := v.Messages(account, room, seq, seq, state.AllMessages, false, 1, func(m state.Message) bool {
 			if bytes += m.Bytes(); bytes <= maxBytes {
 				messages = append(messages, toMessage(m))
 			}
@@ -187,7 +210,9 @@ func readMessages(ctx context.Context, v *state.View, room uint64, seqs []uint64
 	return messages, nil
 }
 
-func (s messageService) BatchGetMessages(ctx context.Context, r *chatpb.BatchGetMessagesRequest) (*chatpb.BatchGetMessagesResponse, error) {
+func (s messageService) BatchGetMessages(
+	ctx context.Context, r *chatpb.BatchGetMessagesRequest,
+) (*chatpb.BatchGetMessagesResponse, error) {
 	id, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err
@@ -203,8 +228,9 @@ func (s messageService) BatchGetMessages(ctx context.Context, r *chatpb.BatchGet
 	return resp, err
 }
 
-// maxBatch is the number of messages that one call can read by their numbers.
-// Even the largest ones, of 60 KB, fit into a response.
+// maxBatch is the largest number of messages in a response of BatchGetMessages
+// or ListSavedMessages. So many messages fit into a response even if each has
+// the largest size, 60 KB.
 const maxBatch = 50
 
 func checkSeqs(seqs []uint64, most int) error {
@@ -214,13 +240,20 @@ func checkSeqs(seqs []uint64, most int) error {
 	return nil
 }
 
-func (s messageService) UpdateMessage(ctx context.Context, r *chatpb.UpdateMessageRequest) (*chatpb.UpdateMessageResponse, error) {
+func (s messageService) UpdateMessage(
+	ctx context.Context, r *chatpb.UpdateMessageRequest,
+) (*chatpb.UpdateMessageResponse, error) {
 	room, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err
 	}
 	draft := &chatpb.SendRequest{
-		OperationId: r.OperationId, Text: r.Text, Mentions: r.Mentions, MentionsEveryone: r.MentionsEveryone, Attachments: r.Attachments, Data: r.Data,
+		OperationId:      r.OperationId,
+		Text:             r.Text,
+		Mentions:         r.Mentions,
+		MentionsEveryone: r.MentionsEveryone,
+		Attachments:      r.Attachments,
+		Data:             r.Data,
 	}
 	if _, err := s.proposeDraft(ctx, draft, func() (*state.Command, error) {
 		mentions, attachments, err := convertContent(draft)
@@ -228,8 +261,14 @@ func (s messageService) UpdateMessage(ctx context.Context, r *chatpb.UpdateMessa
 			return nil, err
 		}
 		return newCommand(callerFromContext(ctx), r.OperationId, &state.UpdateMessage{
-			Room: room, Seq: r.Seq, Text: draft.Text, Mentions: mentions, MentionsEveryone: draft.MentionsEveryone, Attachments: attachments,
-			Data: draft.Data, Revision: r.Revision,
+			Room:             room,
+			Seq:              r.Seq,
+			Text:             draft.Text,
+			Mentions:         mentions,
+			MentionsEveryone: draft.MentionsEveryone,
+			Attachments:      attachments,
+			Data:             draft.Data,
+			Revision:         r.Revision,
 		})
 	}); err != nil {
 		return nil, err
@@ -238,8 +277,8 @@ func (s messageService) UpdateMessage(ctx context.Context, r *chatpb.UpdateMessa
 	return &chatpb.UpdateMessageResponse{Message: message}, err
 }
 
-// readChangedMessage returns a message after a change of the caller was
-// committed. It is nil if the caller can no longer read it.
+// readChangedMessage returns a message after the caller's change was committed.
+// It returns nil if the caller cannot read the message any more.
 func (s messageService) readChangedMessage(ctx context.Context, room, seq uint64) (*chatpb.Message, error) {
 	if isRefusedRetry(ctx) {
 		return nil, nil
@@ -249,7 +288,7 @@ func (s messageService) readChangedMessage(ctx context.Context, room, seq uint64
 		messages, err = readMessages(ctx, v, room, []uint64{seq}, math.MaxInt)
 		return err
 	})
-	// the caller has left the room since
+	// The caller may have left the room since the change.
 	if errors.Is(err, chaterr.ErrNoSuchRoom) || errors.Is(err, chaterr.ErrNotMember) {
 		err = nil
 	}
@@ -259,7 +298,9 @@ func (s messageService) readChangedMessage(ctx context.Context, room, seq uint64
 	return messages[0], err
 }
 
-func (s messageService) DeleteMessages(ctx context.Context, r *chatpb.DeleteMessagesRequest) (*chatpb.DeleteMessagesResponse, error) {
+func (s messageService) DeleteMessages(
+	ctx context.Context, r *chatpb.DeleteMessagesRequest,
+) (*chatpb.DeleteMessagesResponse, error) {
 	id, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err
@@ -281,14 +322,17 @@ func (s messageService) React(ctx context.Context, r *chatpb.ReactRequest) (*cha
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.proposeCommand(ctx, r.OperationId, &state.React{Room: id, Seq: r.Seq, Key: key, Remove: r.Remove}); err != nil {
+	command := &state.React{Room: id, Seq: r.Seq, Key: key, Remove: r.Remove}
+	if _, err := s.proposeCommand(ctx, r.OperationId, command); err != nil {
 		return nil, err
 	}
 	message, err := s.readChangedMessage(ctx, id, r.Seq)
 	return &chatpb.ReactResponse{Message: message}, err
 }
 
-func (s messageService) ListReactions(ctx context.Context, r *chatpb.ListReactionsRequest) (*chatpb.ListReactionsResponse, error) {
+func (s messageService) ListReactions(
+	ctx context.Context, r *chatpb.ListReactionsRequest,
+) (*chatpb.ListReactionsResponse, error) {
 	p, err := parsePageRequest(r.PageSize, r.PageToken)
 	if err != nil {
 		return nil, err
@@ -320,7 +364,9 @@ func (s messageService) ListReactions(ctx context.Context, r *chatpb.ListReactio
 	return resp, err
 }
 
-func (s messageService) PinMessage(ctx context.Context, r *chatpb.PinMessageRequest) (*chatpb.PinMessageResponse, error) {
+func (s messageService) PinMessage(
+	ctx context.Context, r *chatpb.PinMessageRequest,
+) (*chatpb.PinMessageResponse, error) {
 	id, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err
@@ -329,7 +375,9 @@ func (s messageService) PinMessage(ctx context.Context, r *chatpb.PinMessageRequ
 	return &chatpb.PinMessageResponse{}, err
 }
 
-func (s messageService) SaveMessage(ctx context.Context, r *chatpb.SaveMessageRequest) (*chatpb.SaveMessageResponse, error) {
+func (s messageService) SaveMessage(
+	ctx context.Context, r *chatpb.SaveMessageRequest,
+) (*chatpb.SaveMessageResponse, error) {
 	id, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err
@@ -338,7 +386,9 @@ func (s messageService) SaveMessage(ctx context.Context, r *chatpb.SaveMessageRe
 	return &chatpb.SaveMessageResponse{}, err
 }
 
-func (s messageService) ReportMessage(ctx context.Context, r *chatpb.ReportMessageRequest) (*chatpb.ReportMessageResponse, error) {
+func (s messageService) ReportMessage(
+	ctx context.Context, r *chatpb.ReportMessageRequest,
+) (*chatpb.ReportMessageResponse, error) {
 	id, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err
@@ -350,7 +400,9 @@ func (s messageService) ReportMessage(ctx context.Context, r *chatpb.ReportMessa
 	return &chatpb.ReportMessageResponse{}, err
 }
 
-func (s messageService) ListSavedMessages(ctx context.Context, r *chatpb.ListSavedMessagesRequest) (*chatpb.ListSavedMessagesResponse, error) {
+func (s messageService) ListSavedMessages(
+	ctx context.Context, r *chatpb.ListSavedMessagesRequest,
+) (*chatpb.ListSavedMessagesResponse, error) {
 	p, err := parsePageRequest(r.PageSize, r.PageToken)
 	if err != nil {
 		return nil, err
@@ -385,8 +437,8 @@ func (s messageService) ListSavedMessages(ctx context.Context, r *chatpb.ListSav
 	return resp, err
 }
 
-// maxPageBytes limits the text of the messages in one page. It is far below the
-// 4 MiB that a gRPC client accepts.
+// maxPageBytes is the size at which a page of messages, rooms or exported
+// records is full. It is far below the 4 MiB that a gRPC client accepts.
 const maxPageBytes = 1 << 20
 
 // messageRange returns the first and the last sequence number that a request
@@ -402,7 +454,9 @@ func messageRange(r *chatpb.ListMessagesRequest, lastSeq uint64) (first, last ui
 	return max(first, r.AfterSeq+1), last
 }
 
-func (s messageService) HideMessages(ctx context.Context, r *chatpb.HideMessagesRequest) (*chatpb.HideMessagesResponse, error) {
+func (s messageService) HideMessages(
+	ctx context.Context, r *chatpb.HideMessagesRequest,
+) (*chatpb.HideMessagesResponse, error) {
 	id, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err

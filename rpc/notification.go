@@ -8,7 +8,9 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-func (s roomService) UpdateNotificationSettings(ctx context.Context, r *chatpb.UpdateNotificationSettingsRequest) (*chatpb.UpdateNotificationSettingsResponse, error) {
+func (s roomService) UpdateNotificationSettings(
+	ctx context.Context, r *chatpb.UpdateNotificationSettingsRequest,
+) (*chatpb.UpdateNotificationSettingsResponse, error) {
 	id, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err
@@ -17,7 +19,8 @@ func (s roomService) UpdateNotificationSettings(ctx context.Context, r *chatpb.U
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.proposeCommand(ctx, r.OperationId, &state.UpdateNotificationSettings{Room: id, Settings: settings}); err != nil {
+	command := &state.UpdateNotificationSettings{Room: id, Settings: settings}
+	if _, err := s.proposeCommand(ctx, r.OperationId, command); err != nil {
 		return nil, err
 	}
 	room, err := s.readChangedRoom(ctx, id)
@@ -25,7 +28,11 @@ func (s roomService) UpdateNotificationSettings(ctx context.Context, r *chatpb.U
 }
 
 func parseNotificationSettings(s *chatpb.NotificationSettings) (*state.NotificationSettings, error) {
-	out := &state.NotificationSettings{Level: state.NotificationLevel(s.GetLevel()), MarkedUnread: s.GetMarkedUnread(), Favorite: s.GetFavorite()}
+	out := &state.NotificationSettings{
+		Level:        state.NotificationLevel(s.GetLevel()),
+		MarkedUnread: s.GetMarkedUnread(),
+		Favorite:     s.GetFavorite(),
+	}
 	if out.Level < 0 || out.Level > state.NotifyNone {
 		return nil, grpcerr.Invalid("notification_settings.level", "is %d", out.Level)
 	}

@@ -12,13 +12,13 @@ import (
 	"example.com/chat/internal/limit"
 )
 
-// maxWaitingPasswords is the number of calls that wait until their password is
-// hashed.
+// maxWaitingPasswords is the number of calls that may wait for their turn to
+// hash or verify a password.
 const maxWaitingPasswords = 64
 
-// passwords hashes and verifies passwords. Each hash occupies a core and 19
-// MiB, and raft needs processor time too. Therefore client addresses take
-// turns, on half of the cores.
+// passwords hashes and verifies passwords. Each hash occupies a core and 19 MiB
+// of memory, and raft needs processor time too. Therefore hashes run on at most
+// half of the cores, and client addresses take turns.
 type passwords struct {
 	turns         *limit.Turns[netip.Prefix]
 	failures      *limit.Rates[netip.Prefix]
@@ -27,7 +27,8 @@ type passwords struct {
 	verify        func(password, phc string) (bool, error) // auth.VerifyPassword, except in tests
 }
 
-// loginTarget is an account for which a client address has a wrong password.
+// loginTarget is the key for the backoff after a wrong password: the name of an
+// account, and the client address that has tried it.
 type loginTarget struct {
 	name   string
 	client netip.Prefix
@@ -44,7 +45,7 @@ func newPasswords(o Options) *passwords {
 	}
 }
 
-// hashPassword returns the hash of a new password.
+// hashPassword returns the hash of a new password, as a PHC string.
 func (s *Service) hashPassword(ctx context.Context, password string) (phc string, err error) {
 	err = s.passwords.turns.Do(ctx, s.clientAddressOf(ctx).network, func() error {
 		phc, err = auth.HashPassword(password)
@@ -53,9 +54,10 @@ func (s *Service) hashPassword(ctx context.Context, password string) (phc string
 	return phc, err
 }
 
-// verifyPassword returns ErrBadCredentials if the password of an account is
-// wrong. For an account with nothing but a name it takes the same time, so that
-// callers cannot find out which names exist.
+// verifyPassword returns ErrBadCredentials if password is not the password of
+// the account. For an account that does not exist, pass an Account with only a
+// name. The check then takes the same time, so that callers cannot find out
+// which names exist.
 func (s *Service) verifyPassword(ctx context.Context, a state.Account, password string) error {
 	if len(password) > maxPasswordBytes {
 		return chaterr.ErrBadCredentials
@@ -77,9 +79,10 @@ func (p *passwords) check(a state.Account, password string) error {
 	return err
 }
 
-// checkLimited is check, and limits the failures of a client. Only few checks
-// run at a time, so that it does not matter that it counts each as a failure
-// until it has succeeded.
+// checkLimited is like check, but limits the failures of a client address, for
+// each account and in total. It counts each check as a failure until the check
+// has succeeded. This does not hinder correct logins, because only a few checks
+// run at a time.
 func (p *passwords) checkLimited(a state.Account, password string, client netip.Prefix) error {
 	target := loginTarget{a.Name, client}
 	if wait := p.nameFailures.Wait(target); wait > 0 {
@@ -100,8 +103,9 @@ func (p *passwords) checkLimited(a state.Account, password string, client netip.
 	return err
 }
 
-// takeRegistration counts a registration. The caller must call undo if it
-// creates no account.
+// takeRegistration counts a new account against the rate of the client's
+// address, or returns a [chaterr.RateError]. The caller must call undo if it
+// then creates no account.
 func (s *Service) takeRegistration(ctx context.Context) (undo func(), err error) {
 	client := s.clientAddressOf(ctx)
 	if client.isShared {

@@ -16,32 +16,46 @@ const (
 	// maxPresenceUsers is the number of users whose presence one call or stream
 	// may ask for.
 	maxPresenceUsers = 500
+
 	// presenceInterval is the shortest time between two updates of the
-	// presences of a stream.
+	// presences on a stream.
 	presenceInterval = 500 * time.Millisecond
-	// maxPresencesWithoutTurn is the number of users that a stream reads
-	// without waiting for the turn of its account.
+
+	// maxPresencesWithoutTurn is the number of users whose presence a stream
+	// may read without waiting for the turn of its account.
 	maxPresencesWithoutTurn = 32
 )
 
 // watchedUser is a user whose presence a caller has asked for.
 type watchedUser struct {
-	name    string
-	account uint64   // 0 if it is not known
-	refused bool     // by the Authorizer; account stays 0
-	mustAsk bool     // the permission of the Authorizer has expired
-	isSent  bool     // the stream has sent last
-	last    presence // see isSent
+	name string
+	// account is 0 if the user has no account yet, or is refused.
+	account uint64
+
+	// refused is true if the Authorizer has refused the user when the call
+	// began.
+	refused bool
+
+	// mustAsk is true if the permission of the Authorizer has expired. The
+	// stream must ask again before it sends the next presence.
+	mustAsk bool
+
+	// isSent is true if the stream has sent a presence of the user, and last is
+	// the latest presence that it has sent.
+	isSent bool
+	last   presence
 }
 
 // presence is the presence of a user as a caller may see it. The zero value
-// stands for a hidden or unknown one.
+// means that the presence is hidden or unknown.
 type presence struct {
 	state          chatpb.PresenceState
 	lastActivityMS int64
 }
 
-func (s accountService) BatchGetPresences(ctx context.Context, r *chatpb.BatchGetPresencesRequest) (*chatpb.BatchGetPresencesResponse, error) {
+func (s accountService) BatchGetPresences(
+	ctx context.Context, r *chatpb.BatchGetPresencesRequest,
+) (*chatpb.BatchGetPresencesResponse, error) {
 	users, err := s.parseWatchedUsers(ctx, "users", r.Users)
 	if err != nil {
 		return nil, err
@@ -62,9 +76,11 @@ func (s accountService) BatchGetPresences(ctx context.Context, r *chatpb.BatchGe
 	})
 }
 
-// parseWatchedUsers returns the users with valid names, each once and sorted,
-// and asks the Authorizer about each of them.
-func (s *Service) parseWatchedUsers(ctx context.Context, field string, names []string) (users []*watchedUser, err error) {
+// parseWatchedUsers returns a watchedUser for each valid name, sorted and
+// without duplicates. It asks the Authorizer about each user.
+func (s *Service) parseWatchedUsers(
+	ctx context.Context, field string, names []string,
+) (users []*watchedUser, err error) {
 	if len(names) > maxPresenceUsers {
 		return nil, grpcerr.Invalid(field, "has %d users, at most %d are allowed", len(names), maxPresenceUsers)
 	}
@@ -85,7 +101,7 @@ func (s *Service) parseWatchedUsers(ctx context.Context, field string, names []s
 
 func (u *watchedUser) needsAccount() bool { return u.account == 0 && !u.refused }
 
-// findAccounts sets the accounts of the users that need one.
+// findAccounts looks up the account of each user for whom needsAccount is true.
 func findAccounts(v *state.View, users []*watchedUser) (err error) {
 	for _, u := range users {
 		if u.needsAccount() && err == nil {
@@ -95,8 +111,8 @@ func findAccounts(v *state.View, users []*watchedUser) (err error) {
 	return err
 }
 
-// readPresence returns the presence of an account, which may be 0 or deleted,
-// for a viewer.
+// readPresence returns the presence of an account as the viewer may see it. It
+// returns the zero presence if the account is 0 or deleted.
 func (s *Service) readPresence(v *state.View, viewer, account uint64) (presence, error) {
 	a, exists, err := v.Account(account)
 	if err != nil || !exists {
@@ -119,8 +135,8 @@ func toPresence(user string, p presence) *chatpb.Presence {
 	return &chatpb.Presence{User: user, State: p.state, LastActivityTime: toTimestamp(p.lastActivityMS)}
 }
 
-// watchUsers makes a subscription report the changes of users, and adds their
-// current presences to s.signals.
+// watchUsers makes a subscription report when the presence of these users
+// changes, and adds their current presences to s.signals.
 func (s *eventStream) watchUsers(ctx context.Context, sub *fanout.Subscription, users []*watchedUser) error {
 	if err := s.withViewFor(ctx, users, func(v *state.View) error { return findAccounts(v, users) }); err != nil {
 		return err
@@ -132,7 +148,8 @@ func (s *eventStream) watchUsers(ctx context.Context, sub *fanout.Subscription, 
 		}
 	}
 	sub.WatchPresence(accounts...)
-	// in a new view, so that no change of the privacy settings is missed
+	// Read the presences in a new view, which begins after WatchPresence, so
+	// that no change of the privacy settings is missed.
 	return s.updatePresences(ctx, users)
 }
 
@@ -151,24 +168,26 @@ func (s *eventStream) collectPresences(ctx context.Context, sub *fanout.Subscrip
 	}
 	users := s.selectWatched(func(u *watchedUser) bool { return s.updateAll || slices.Contains(changed, u.account) })
 	s.updateAll, s.nextPresenceUpdate = false, time.Now().Add(presenceInterval)
-	// for the changes until then; harmless after the end of the stream
+	// Changes that arrive during the interval need a wake-up at its end. The
+	// timer is harmless if the stream has ended by then.
 	time.AfterFunc(presenceInterval, sub.Wake)
 	return s.updatePresences(ctx, users)
 }
 
-// updatePresences adds the presences of users to s.signals, unless the client
-// has them already. A repeated presence would reveal when a hidden user
-// connects.
+// updatePresences adds the presences of users to s.signals, except those that
+// the client has already. A repeated presence would reveal the moment at which
+// a user with hidden presence connects.
 func (s *eventStream) updatePresences(ctx context.Context, users []*watchedUser) error {
 	for _, u := range users {
-		u.mustAsk = u.mustAsk && s.visibility.hidesUser(ctx, chatpb.AccountService_BatchGetPresences_FullMethodName, u.name)
+		u.mustAsk = u.mustAsk &&
+			s.visibility.hidesUser(ctx, chatpb.AccountService_BatchGetPresences_FullMethodName, u.name)
 	}
 	if err := s.visibility.Err(); err != nil {
 		return err
 	}
 	return s.withViewFor(ctx, users, func(v *state.View) error {
 		for _, u := range users {
-			if u.mustAsk { // the Authorizer refuses now
+			if u.mustAsk { // the Authorizer has just refused
 				continue
 			}
 			p, err := s.readPresence(v, s.caller.Account, u.account)
@@ -180,15 +199,18 @@ func (s *eventStream) updatePresences(ctx context.Context, users []*watchedUser)
 			}
 			if !u.isSent || p != u.last {
 				u.isSent, u.last = true, p
-				s.signals = append(s.signals, &chatpb.Signal{Kind: &chatpb.Signal_Presence{Presence: toPresence(u.name, p)}})
+				s.signals = append(s.signals, &chatpb.Signal{
+					Kind: &chatpb.Signal_Presence{Presence: toPresence(u.name, p)},
+				})
 			}
 		}
 		return nil
 	})
 }
 
-// withViewFor calls a function that reads users, unless there are none. Many
-// users count as a list, see withViewInTurn.
+// withViewFor calls read, which reads the records of these users, with a view.
+// It does nothing if there are no users. Many users cost as much as a list, so
+// the read then waits for a turn; see withViewInTurn.
 func (s *eventStream) withViewFor(ctx context.Context, users []*watchedUser, read func(*state.View) error) error {
 	switch {
 	case len(users) == 0:

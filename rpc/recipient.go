@@ -11,9 +11,14 @@ import (
 // view.
 const recipientsPerView = 256
 
-// Recipients calls f for each account to notify of a message, until f returns
-// false. f may be slow, because no view is open during the call.
-func (s *Service) Recipients(ctx context.Context, roomID string, seq uint64, online func(account uint64) bool, f func(state.Recipient) bool) error {
+// Recipients calls f for each account that should be notified of a message,
+// until f returns false. It skips the accounts for which online returns true,
+// and the users who may not list the messages of the room according to
+// [Options.Authorizer]. f may be slow, because no view of the state is open
+// while f runs.
+func (s *Service) Recipients(
+	ctx context.Context, roomID string, seq uint64, online func(account uint64) bool, f func(state.Recipient) bool,
+) error {
 	room, err := parseRoomID(roomID)
 	if err != nil {
 		return err
@@ -42,7 +47,9 @@ func (s *Service) authorizeRecipient(ctx context.Context, user string, room uint
 		return true, nil
 	}
 	a := Action{User: user, Method: chatpb.MessageService_ListMessages_FullMethodName}
-	a.Request = &chatpb.ListMessagesRequest{Target: &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: formatRoomID(room)}}}
+	a.Request = &chatpb.ListMessagesRequest{
+		Target: &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: formatRoomID(room)}},
+	}
 	err := s.withView(func(v *state.View) error {
 		account, ok, _ := v.AccountByName(user) // Parent returns the error
 		parent, err := v.Parent(room)
@@ -62,7 +69,9 @@ func (s *Service) authorizeRecipient(ctx context.Context, user string, room uint
 	return refusal == nil, nil
 }
 
-// Badge returns state.View.Badge for a user, or 0 if the user has no account.
+// Badge returns the number of unread messages to show for a user; see
+// [state.View.Badge]. It returns 0 if the user has no account, and an error if
+// the name is invalid.
 func (s *Service) Badge(user string) (badge int, err error) {
 	name, err := canonicalName("user", user)
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 const responseBytesPerSecond, responseBurst = 8 << 20, 2 * time.Second
 
 // countResponse applies the limits for large responses to the response of a
-// unary call: the limit for their memory, and their rate.
+// unary call. It returns an error if unread responses use too much memory, and
+// waits if the account exceeds responseBytesPerSecond.
 func (s *Service) countResponse(ctx context.Context, method string, m proto.Message) error {
 	size := proto.Size(m)
 	if size <= guard.SmallMessageBytes {
@@ -35,8 +36,8 @@ func (s *Service) countResponse(ctx context.Context, method string, m proto.Mess
 }
 
 // delayResponse waits while the large responses of a user exceed their rate.
-// Their encoding and compression take no turns, and could otherwise occupy all
-// processors.
+// Responses are encoded and compressed outside of the turns for reads, so this
+// work could otherwise occupy all processors.
 func (s *Service) delayResponse(ctx context.Context, size int) error {
 	account := callerFromContext(ctx).Account
 	if _, local := localUser(ctx); local || account == 0 {

@@ -22,7 +22,9 @@ type roomService struct {
 
 var _ chatpb.RoomServiceServer = roomService{}
 
-func (s roomService) OpenDirectRoom(ctx context.Context, r *chatpb.OpenDirectRoomRequest) (*chatpb.OpenDirectRoomResponse, error) {
+func (s roomService) OpenDirectRoom(
+	ctx context.Context, r *chatpb.OpenDirectRoomRequest,
+) (*chatpb.OpenDirectRoomResponse, error) {
 	name, err := canonicalName("name", r.Name)
 	if err != nil {
 		return nil, err
@@ -41,10 +43,16 @@ func (s roomService) CreateRoom(ctx context.Context, r *chatpb.CreateRoomRequest
 		return nil, err
 	}
 	command := &state.CreateRoom{
-		Name: name, Kind: state.RoomKind(r.Kind), Rules: toStateRules(r.Rules), DisplayName: r.DisplayName, Topic: r.Topic, AvatarUri: r.AvatarUri, Data: r.Data,
+		Name:        name,
+		Kind:        state.RoomKind(r.Kind),
+		Rules:       toStateRules(r.Rules),
+		DisplayName: r.DisplayName,
+		Topic:       r.Topic,
+		AvatarUri:   r.AvatarUri,
+		Data:        r.Data,
 	}
 	if command.Kind == state.PublicRoom {
-		command.Kind = 0 // also works before the cluster supports private rooms
+		command.Kind = 0 // the state takes 0 as PublicRoom
 	}
 	if err := checkRoomFields(command.Rules, r.DisplayName, r.Topic, r.AvatarUri, r.Data); err != nil {
 		return nil, err
@@ -90,7 +98,14 @@ func (s roomService) UpdateRoom(ctx context.Context, r *chatpb.UpdateRoomRequest
 	if err != nil {
 		return nil, err
 	}
-	command := &state.UpdateRoom{Room: id, Rules: toStateRules(r.Rules), DisplayName: r.DisplayName, Topic: r.Topic, AvatarUri: r.AvatarUri, Data: r.Data}
+	command := &state.UpdateRoom{
+		Room:        id,
+		Rules:       toStateRules(r.Rules),
+		DisplayName: r.DisplayName,
+		Topic:       r.Topic,
+		AvatarUri:   r.AvatarUri,
+		Data:        r.Data,
+	}
 	if r.Name != nil {
 		name, err := canonicalNewName("name", *r.Name)
 		if err != nil {
@@ -98,7 +113,8 @@ func (s roomService) UpdateRoom(ctx context.Context, r *chatpb.UpdateRoomRequest
 		}
 		command.Name = &name
 	}
-	if err := checkRoomFields(command.Rules, r.GetDisplayName(), r.GetTopic(), r.GetAvatarUri(), r.GetData()); err != nil {
+	err = checkRoomFields(command.Rules, r.GetDisplayName(), r.GetTopic(), r.GetAvatarUri(), r.GetData())
+	if err != nil {
 		return nil, err
 	}
 	if _, err := s.proposeCommand(ctx, r.OperationId, command); err != nil {
@@ -135,7 +151,9 @@ func (s roomService) SetRole(ctx context.Context, r *chatpb.SetRoleRequest) (*ch
 
 func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*chatpb.JoinRoomResponse, error) {
 	id, err := s.resolveRoomID(ctx, r)
-	// the name had another room, or none
+	// The host program was asked about the room that had this name at that
+	// time. Refuse the call if the name has moved to another room since, or if
+	// it had no room.
 	if call := hostCallFromContext(ctx); call != nil && call.action.RoomID != formatRoomID(id) {
 		err = cmp.Or(call.refusal, err, chaterr.ErrNoSuchRoom)
 	}
@@ -153,9 +171,10 @@ func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*
 	return &chatpb.JoinRoomResponse{Room: room}, err
 }
 
-// resolveRoomID returns the ID of the room that a request means by its ID or
-// name. Without a public directory, it accepts only IDs that the caller knows,
-// because IDs are small numbers that callers could guess.
+// resolveRoomID returns the ID of the room that a request names by its ID or by
+// its name. IDs are small numbers that callers could guess. So if the caller
+// has no access to the directory, an ID is accepted only for a room that the
+// caller knows.
 func (s roomService) resolveRoomID(ctx context.Context, r *chatpb.JoinRoomRequest) (id uint64, err error) {
 	name := ""
 	if _, ok := r.Room.(*chatpb.JoinRoomRequest_RoomId); ok {
@@ -166,7 +185,7 @@ func (s roomService) resolveRoomID(ctx context.Context, r *chatpb.JoinRoomReques
 	if err != nil || id != 0 && s.hasDirectory(ctx) {
 		return id, err
 	}
-	// the room or the invitation may be newer than the state of this node
+	// The room or the invitation may be newer than the state of this node.
 	if err := s.waitLinearizable(ctx); err != nil {
 		return 0, err
 	}
@@ -225,7 +244,9 @@ func addRooms(page *[]*chatpb.Room, p pageRequest) func(state.Room) bool {
 	}
 }
 
-func (s roomService) SearchRooms(ctx context.Context, r *chatpb.SearchRoomsRequest) (*chatpb.SearchRoomsResponse, error) {
+func (s roomService) SearchRooms(
+	ctx context.Context, r *chatpb.SearchRoomsRequest,
+) (*chatpb.SearchRoomsResponse, error) {
 	p, err := parsePageRequest(r.PageSize, r.PageToken)
 	if err != nil {
 		return nil, err
@@ -246,14 +267,17 @@ func (s roomService) SearchRooms(ctx context.Context, r *chatpb.SearchRoomsReque
 			resp.Rooms = append(resp.Rooms, toRoom(room))
 			return err
 		}
-		next, err := v.PublicRooms(callerFromContext(ctx).Account, p.after, maxExaminedRecords, pattern.matches, addRooms(&resp.Rooms, p))
+		account := callerFromContext(ctx).Account
+		next, err := v.PublicRooms(account, p.after, maxExaminedRecords, pattern.matches, addRooms(&resp.Rooms, p))
 		resp.NextPageToken = encodePageToken(next)
 		return err
 	})
 	return resp, err
 }
 
-func (s roomService) ListMembers(ctx context.Context, r *chatpb.ListMembersRequest) (*chatpb.ListMembersResponse, error) {
+func (s roomService) ListMembers(
+	ctx context.Context, r *chatpb.ListMembersRequest,
+) (*chatpb.ListMembersResponse, error) {
 	p, err := parsePageRequest(r.PageSize, r.PageToken)
 	if err != nil {
 		return nil, err
@@ -269,7 +293,8 @@ func (s roomService) ListMembers(ctx context.Context, r *chatpb.ListMembersReque
 	resp := &chatpb.ListMembersResponse{}
 	err = s.withViewInTurn(ctx, func(v *state.View) error {
 		room, err := v.VisibleRoom(callerFromContext(ctx).Account, id)
-		if err == nil && room.Role < state.RoleReader && (room.Role < state.RoleInvited || r.Role < chatpb.MemberRole_MEMBER_ROLE_MODERATOR) {
+		if err == nil && room.Role < state.RoleReader &&
+			(room.Role < state.RoleInvited || r.Role < chatpb.MemberRole_MEMBER_ROLE_MODERATOR) {
 			err = chaterr.ErrNotMember
 		}
 		if err != nil {
@@ -295,9 +320,9 @@ func (s roomService) ListMembers(ctx context.Context, r *chatpb.ListMembersReque
 	return resp, err
 }
 
-// readChangedRoom returns a room, as the caller sees it, after a change of the
-// caller was committed. In a retry, the caller may have left the room already.
-// Of a private room or a thread, it then gets only the ID.
+// readChangedRoom returns a room as the caller sees it, after the caller's
+// change was committed. In a retry, the caller may have left the room already.
+// If the room is private or a thread, the result then has only the ID.
 func (s *Service) readChangedRoom(ctx context.Context, id uint64) (room *chatpb.Room, err error) {
 	if isRefusedRetry(ctx) {
 		return toRoom(state.Room{ID: id}), nil
@@ -313,15 +338,19 @@ func (s *Service) readChangedRoom(ctx context.Context, id uint64) (room *chatpb.
 	return room, err
 }
 
-// readAfterChange is withViewInTurn after a change was committed.
+// readAfterChange is withViewInTurn for a read after a committed change. See
+// errorAfterChange for its errors.
 func (s *Service) readAfterChange(ctx context.Context, f func(*state.View) error) error {
 	return errorAfterChange(s.withViewInTurn(ctx, f))
 }
 
-// errorAfterChange converts the error of a read after a committed change, which
-// must not say that the change was not done.
+// errorAfterChange converts the error of a read that follows a committed
+// change. Some errors would tell the client that the change was not made, so
+// errorAfterChange wraps these errors in ErrUnknownOutcome.
 func errorAfterChange(err error) error {
-	for _, notDone := range []error{chaterr.ErrClosed, chaterr.ErrFault, chaterr.ErrOverloaded, chaterr.ErrUnauthenticated} {
+	for _, notDone := range []error{
+		chaterr.ErrClosed, chaterr.ErrFault, chaterr.ErrOverloaded, chaterr.ErrUnauthenticated,
+	} {
 		if errors.Is(err, notDone) {
 			return fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, err)
 		}

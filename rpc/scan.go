@@ -8,22 +8,24 @@ import (
 	"example.com/chat/internal/grpcerr"
 )
 
-// withScanView is withViewInTurn for calls that read thousands of messages.
-// They have turns of their own on half of the processors, so that lists never
-// wait for them.
+// withScanView is like withViewInTurn, but for calls that read thousands of
+// messages. These calls have separate turns on half of the processors, so that
+// lists never wait behind them.
 func (s *Service) withScanView(ctx context.Context, read func(*state.View) error) error {
 	return s.scans.Do(ctx, callerFromContext(ctx).Account, func() error { return s.withCancelableView(ctx, read) })
 }
 
-// withReplayView is withCancelableView for the stored events of a stream. The
-// streams of one account read one after the other. Accounts do not wait for
-// each other, because all clients of a failed node subscribe at once.
+// withReplayView is withCancelableView for reading the stored events of a
+// stream. The streams of one account read one after the other. Different
+// accounts do not wait for each other, because all clients of a failed node
+// subscribe at the same time.
 func (s *Service) withReplayView(ctx context.Context, read func(*state.View) error) error {
 	return s.replays.Do(ctx, callerFromContext(ctx).Account, func() error { return s.withCancelableView(ctx, read) })
 }
 
-// decodeCursor returns the struct of numbers in a page token, which is zero for
-// the first page. A caller can forge all numbers.
+// decodeCursor decodes a page token of encodeCursor. C is a struct of numbers,
+// and is zero for the first page. Do not trust the numbers, because a caller
+// can forge them.
 func decodeCursor[C comparable](p pageRequest) (cursor C, err error) {
 	if p.after == "" {
 		return cursor, nil
@@ -40,7 +42,7 @@ func encodeCursor[C comparable](cursor C) string {
 	if cursor == *new(C) {
 		return ""
 	}
-	// fails only for types without a fixed size
+	// Append fails only for types without a fixed size.
 	data, _ := binary.Append(nil, binary.BigEndian, cursor)
 	return encodePageToken(string(data))
 }

@@ -17,12 +17,15 @@ import (
 
 const (
 	maxSearchTerms = 16
-	// searchCacheBytes is sufficient for the filters of about six million
-	// messages.
+
+	// searchCacheBytes is the size of the cache for search filters. It holds
+	// the filters of about six million messages.
 	searchCacheBytes = 32 << 20
 )
 
-func (s messageService) SearchMessages(ctx context.Context, r *chatpb.SearchMessagesRequest) (*chatpb.SearchMessagesResponse, error) {
+func (s messageService) SearchMessages(
+	ctx context.Context, r *chatpb.SearchMessagesRequest,
+) (*chatpb.SearchMessagesResponse, error) {
 	p, pageErr := parsePageRequest(r.PageSize, r.PageToken)
 	from, tokenErr := decodeCursor[search.Cursor](p)
 	q, sender, queryErr := parseQuery(r)
@@ -82,8 +85,8 @@ func parseQuery(r *chatpb.SearchMessagesRequest) (q search.Query, sender string,
 	return q, sender, cmp.Or(err, startErr, endErr)
 }
 
-// parseTimeBound rounds a time up to milliseconds, which is the precision of
-// the times of messages.
+// parseTimeBound converts a time to Unix milliseconds, the precision of the
+// times of messages. It rounds up, and returns defaultMS for nil.
 func parseTimeBound(field string, t *timestamppb.Timestamp, defaultMS int64) (int64, error) {
 	if t == nil {
 		return defaultMS, nil
@@ -94,8 +97,9 @@ func parseTimeBound(field string, t *timestamppb.Timestamp, defaultMS int64) (in
 	return t.AsTime().Add(time.Millisecond - 1).UnixMilli(), nil
 }
 
-// findAllowedRooms asks the Authorizer about the rooms that a page would read.
-// It returns nil if no Authorizer applies.
+// findAllowedRooms asks the Authorizer about each room that the next page of a
+// search would read, and returns the answers by room ID. It returns nil if no
+// Authorizer applies to the call.
 func (s *Service) findAllowedRooms(ctx context.Context, q search.Query, from search.Cursor) (map[uint64]bool, error) {
 	visibility := s.newVisibility(ctx)
 	if visibility == nil {

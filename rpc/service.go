@@ -1,10 +1,23 @@
-// Package rpc implements the gRPC services of chat.v1, which clients call, and
-// of chat.admin.v1.
+// Package rpc implements the handlers of the gRPC services: chat.v1, which
+// clients call, and AdminService of chat.admin.v1. Host programs do not need
+// this package, because package chat sets it up for them. Its API can change in
+// any version.
 //
-// A handler validates its request, proposes a command or reads the replicated
-// state, and converts the result. Service authenticates the callers of all
-// methods, provides the consistency that a call asks for, and converts errors
-// to gRPC statuses.
+// # The path of a call
+//
+// [Service] wraps each method, so that every call takes the same steps:
+//   - Service authenticates the caller, and waits until the node has the state
+//     that the call asks for (caller.go, consistency.go).
+//   - The host program can refuse the call (action.go).
+//   - The handler validates the request, proposes a command or reads the
+//     replicated state, and converts the result. Handlers are in the file of
+//     their noun, such as message.go and room.go.
+//   - Service removes from the response what the host program hides, and
+//     converts an error to a gRPC status (visibility.go, service.go).
+//
+// The checks of a handler give quick and precise errors. The state can change
+// after these checks, so package state checks each command again when it
+// applies the command. The schemas in chatpb and adminpb document the methods.
 package rpc
 
 import (
@@ -39,7 +52,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Keys of the request metadata. AccountService in chat.v1 documents them.
+// These are the keys of the request metadata. AccountService in chat.v1
+// documents their values.
 const (
 	authorizationKey = "authorization"
 	indexKey         = "chat-index"
@@ -47,100 +61,151 @@ const (
 )
 
 // serversKey is the key of the trailer metadata with the addresses of the
-// servers. EventService documents it.
+// servers. EventService in chat.v1 documents it.
 const serversKey = "chat-servers"
 
 const (
-	// failurePause is the minimum time by which an error is delayed if the
-	// calls of an account fail more often than failuresPerSecond.
+	// failurePause is the shortest time by which the error of a unary call is
+	// delayed if the calls of its account fail more often than
+	// failuresPerSecond.
 	failurePause = 500 * time.Millisecond
-	// unaryFailureCost is the number of failed sends on a stream that a failed
-	// unary call counts as.
+
+	// unaryFailureCost is the weight of a failed unary call in that rate. A
+	// failed send on a stream has the weight 1.
 	unaryFailureCost = 10
-	// maxAccountReads is the number of lists and searches of one account that
-	// run at a time. Further ones wait, up to maxWaitingReads of all accounts.
+
+	// maxAccountReads is the number of lists and searches that run for one
+	// account at a time. Further reads wait, and at most maxWaitingReads of
+	// them may wait for all accounts together.
 	maxAccountReads, maxWaitingReads = 4, 1024
 )
 
-// Replica is the replicated state machine.
+// Replica is the replicated state machine, as far as the handlers use it. Its
+// methods must be safe for concurrent use.
 type Replica interface {
-	// Propose replicates a command and returns its result after this node has
-	// applied it. No rates apply to a context of limit.Exempt.
+	// Propose replicates a command, and returns its result after this node has
+	// applied the command. The rates of accounts do not apply if ctx comes from
+	// [limit.Exempt].
 	Propose(ctx context.Context, c *state.Command) (*state.Result, error)
+
 	// Submit proposes several commands and does not wait for their results. It
-	// calls done once for each of them.
+	// calls done once for each command, with the command's index in commands.
 	Submit(ctx context.Context, commands []*state.Command, done func(i int, r *state.Result, err error))
+
 	// Linearizable waits until this node has applied all commands that were
 	// acknowledged before the call.
 	Linearizable(ctx context.Context) error
+
 	// WaitApplied waits until this node has applied the log entry with this
 	// index.
 	WaitApplied(ctx context.Context, index uint64) error
+
 	// Applied returns the index of the last log entry that this node has
 	// applied.
 	Applied() uint64
-	// LeaderlessFor returns how long this node has known no leader. It is 0 if
-	// the node knows one.
+
+	// LeaderlessFor returns how long this node has been without a leader, or 0
+	// if the node knows a leader.
 	LeaderlessFor() time.Duration
+
+	// View returns a view of the current state of this node. The caller must
+	// close the view.
 	View() (*state.View, error)
 }
 
-// Options are the dependencies of a Service. The functions of the host program,
-// from Authenticator to BeforeCommit, can be nil.
+// Options are the dependencies and settings of a [Service]. Replica, Hub,
+// Signals, Status and Logger are required.
 type Options struct {
+	// Replica replicates the commands, and provides the state for reads.
 	Replica Replica
-	Hub     *fanout.Hub
+
+	// Hub delivers committed events to the streams of this node.
+	Hub *fanout.Hub
+
+	// Signals exchanges presence and the signals of users with the other nodes.
 	Signals *signals.Exchange
-	// Authenticator returns the user who makes a call. nil means that callers
-	// need a session token from Login.
+
+	// Authenticator returns the name of the user who makes a call. If it is
+	// nil, callers need a session token from Login.
 	Authenticator func(ctx context.Context) (user string, err error)
-	// UserExists reports whether the host program has a user with a canonical
-	// name. nil means that only users who have made a call have an account.
+
+	// UserExists reports whether the host program has a user with this
+	// canonical name. Such a user gets an account as soon as a change names the
+	// user. If UserExists is nil, a host user has no account before the user's
+	// own first call.
 	UserExists func(ctx context.Context, user string) (bool, error)
-	// Authorizer can refuse a call of a user. It must not change the
-	// attachments.
+
+	// Authorizer refuses a call of a user by returning an error. It is also
+	// asked about the rooms and users in results, and a refusal then hides
+	// them. It must not change the attachments. If it is nil, only the rules of
+	// the chat apply.
 	Authorizer func(ctx context.Context, a Action) error
-	// BeforeCommit can change the content of a message, which is in the fields
-	// of draft from text on, or refuse the message.
+
+	// BeforeCommit runs before a message is sent or edited. It can change the
+	// content of the message in draft, such as the text and the attachments, or
+	// refuse the message by returning an error. It may be nil.
 	BeforeCommit func(ctx context.Context, a Action, draft *chatpb.SendRequest) error
-	// ReservedNames are names that nobody can register.
+
+	// ReservedNames are the names of accounts that only the host program uses.
+	// Nobody can register these names.
 	ReservedNames []string
-	// PublicDirectory lets users list all accounts and public rooms. Otherwise
-	// they find only exact names.
+
+	// PublicDirectory lets users other than guests list all accounts and public
+	// rooms. If it is false, users find an account or a room only by its exact
+	// name.
 	PublicDirectory bool
-	// ClientAddress returns the address of the client behind a proxy. It can be
-	// nil, and false means that the call did not come through the proxy.
+
+	// ClientAddress returns the address of the client if a call has come
+	// through a proxy, and false otherwise. If it is nil or returns false, the
+	// address of the connection is used.
 	ClientAddress func(ctx context.Context) (netip.Addr, bool)
-	// FailedLoginsPerMinute and RegistrationsPerHour are the rates of one
-	// client address, with bursts of three minutes and of one hour. A negative
-	// value means no limit.
+
+	// FailedLoginsPerMinute and RegistrationsPerHour limit the failed logins
+	// and the new accounts of one client address. An address may use the failed
+	// logins of three minutes at once, and the registrations of one hour. A
+	// negative value means no limit.
 	FailedLoginsPerMinute, RegistrationsPerHour int
-	// Failed is closed when the node has failed permanently, which ends all
-	// event streams.
+
+	// Failed is closed when the node has failed permanently. All Subscribe and
+	// Connect streams then end.
 	Failed <-chan struct{}
-	// Stall returns an error while the node receives no new log entries, or
-	// cannot pass changes on. It must not block. nil means that it never
-	// stalls.
+
+	// Stall returns an error while the node is stalled, which means that it
+	// receives no new log entries or cannot pass changes on to the leader. The
+	// service then sends its clients to other nodes. Stall must not block. If
+	// it is nil, the node never counts as stalled.
 	Stall func() error
-	// Status returns the status of the node with all fields, in a new message.
-	// It must not block.
+
+	// Status returns the status of the node with all fields. It must return a
+	// new message each time, because the service removes what a caller may not
+	// see. It must not block.
 	Status func() *chatpb.GetStatusResponse
+
+	// Logger receives unexpected errors and the audit log of operators.
 	Logger *zap.Logger
-	// ObserveRequest receives the time of each unary call, and CountError the
-	// reason of each failed call and message. They must be fast, and may be
-	// nil.
+
+	// ObserveRequest receives the duration of each unary call, for metrics. It
+	// must be fast, and may be nil.
 	ObserveRequest func(method string, d time.Duration)
-	CountError     func(reason string)
+
+	// CountError receives the reason of each failed call, and of each failed
+	// send on a Connect stream. It must be fast, and may be nil.
+	CountError func(reason string)
 }
 
-// Service implements the services of chat.v1. It is safe for concurrent use.
+// Service implements the services of chat.v1, and AdminService of
+// chat.admin.v1. Create it with [New], add it to a gRPC server with
+// [Service.Register], and stop it with [Service.Drain]. A Service is safe for
+// concurrent use.
 type Service struct {
 	options    Options
 	log        *zap.Logger
 	createTime time.Time
 
-	// of new calls and of the calls that have begun since; never nil
-	refusal      atomic.Pointer[refusal]
+	// refusal says whether the node refuses calls. It is never nil. When a
+	// temporary refusal ends, a new value replaces it.
+	refusal atomic.Pointer[refusal]
+
 	stalled      atomic.Bool   // see updateStall
 	closes       *rate.Limiter // see closeConnIfStalled
 	eventStreams atomic.Int64  // number of Subscribe streams
@@ -150,12 +215,16 @@ type Service struct {
 	health       *healthReports
 
 	reads *limit.Turns[uint64] // lists and searches by account
-	// unary calls and sends on Connect streams, by account
+
+	// failedCalls counts failed unary calls and failed sends on Connect
+	// streams, by account.
 	failedCalls   *limit.Rates[uint64]
 	responses     *guard.Responses
 	responseBytes *limit.Rates[uint64]        // by account
 	userWaits     *limit.Shares[netip.Prefix] // see maxUserWaits; by client address
-	// calls of waitLinearizableAnonymous by client address
+
+	// anonymousWaits has the calls of waitLinearizableAnonymous, by client
+	// address.
 	anonymousWaits *limit.Shares[netip.Prefix]
 	newGuests      *limit.Rates[netip.Prefix] // by client address
 	guestRenewals  *limit.Rates[uint64]       // by account
@@ -167,15 +236,22 @@ type Service struct {
 	searchCache *search.Cache
 
 	mu sync.Mutex // guards the fields below
-	// number of Subscribe streams by session, and by account with the session 0
+
+	// subscribeStreams and connectStreams count the open streams of each
+	// session. The key with the session 0 has the sum of an account.
 	subscribeStreams map[state.Actor]int
-	connectStreams   map[state.Actor]int // number of Connect streams, in the same way
-	activeCalls      int                 // includes streams
-	// closed when activeCalls is 0 after Drain; nil before Drain
+	connectStreams   map[state.Actor]int
+
+	// activeCalls counts the unary calls and streams that Drain waits for.
+	activeCalls int
+
+	// idle is nil before Drain. After Drain, it is closed as soon as
+	// activeCalls is 0.
 	idle chan struct{}
 }
 
-// refusal ends calls when the node refuses them.
+// refusal announces to calls and streams that the node has begun to refuse
+// calls. A refusal starts at most once.
 type refusal struct {
 	started chan struct{} // closed when the node refuses calls
 	err     error         // the reason; read it only after started is closed
@@ -184,6 +260,8 @@ type refusal struct {
 	serving context.Context // see servingContext
 }
 
+// New returns a Service that accepts calls. Its health servers report the chat
+// as NOT_SERVING until [Service.UpdateHealth] says otherwise.
 func New(o Options) *Service {
 	if o.ObserveRequest == nil {
 		o.ObserveRequest = func(string, time.Duration) {}
@@ -195,31 +273,41 @@ func New(o Options) *Service {
 		o.CountError = func(string) {}
 	}
 	s := &Service{
-		options: o, log: o.Logger.Named("rpc"), createTime: time.Now(), closes: rate.NewLimiter(closesPerSecond, closeBurst),
-		subscribeStreams: map[state.Actor]int{}, connectStreams: map[state.Actor]int{}, hostUsers: hostUserCache{users: map[string]*hostUser{}},
-		passwords: newPasswords(o), reads: limit.NewTurns[uint64](2*runtime.GOMAXPROCS(0), maxAccountReads, maxWaitingReads),
-		failedCalls:    limit.NewRates[uint64](failuresPerSecond, time.Second, failureBurst),
-		anonymousWaits: limit.NewShares[netip.Prefix](maxAnonymousWaits), health: newHealthReports(),
-		responses:     guard.NewResponses(guard.MaxUnreadBytes, guard.MaxAccountUnreadBytes),
-		responseBytes: limit.NewRates[uint64](responseBytesPerSecond, time.Second, responseBurst),
-		userWaits:     limit.NewShares[netip.Prefix](maxUserWaits),
-		replays:       limit.NewTurns[uint64](math.MaxInt, 1, math.MaxInt),
-		hostCalls:     limit.NewTurns[uint64](math.MaxInt, maxAccountHostCalls, maxWaitingHostCalls),
-		signalRates:   limit.NewRates[uint64](signalsPerSecond, time.Second, signalBurst),
-		newGuests:     limit.NewRates[netip.Prefix](guestsPerSecond, time.Second, 10*time.Second),
-		guestRenewals: limit.NewRates[uint64](1, time.Minute, time.Minute),
-		scans:         limit.NewTurns[uint64](max(1, runtime.GOMAXPROCS(0)/2), 1, maxWaitingReads), searchCache: search.NewCache(searchCacheBytes),
+		options:          o,
+		log:              o.Logger.Named("rpc"),
+		createTime:       time.Now(),
+		closes:           rate.NewLimiter(closesPerSecond, closeBurst),
+		subscribeStreams: map[state.Actor]int{},
+		connectStreams:   map[state.Actor]int{},
+		hostUsers:        hostUserCache{users: map[string]*hostUser{}},
+		passwords:        newPasswords(o),
+		reads:            limit.NewTurns[uint64](2*runtime.GOMAXPROCS(0), maxAccountReads, maxWaitingReads),
+		failedCalls:      limit.NewRates[uint64](failuresPerSecond, time.Second, failureBurst),
+		anonymousWaits:   limit.NewShares[netip.Prefix](maxAnonymousWaits),
+		health:           newHealthReports(),
+		responses:        guard.NewResponses(guard.MaxUnreadBytes, guard.MaxAccountUnreadBytes),
+		responseBytes:    limit.NewRates[uint64](responseBytesPerSecond, time.Second, responseBurst),
+		userWaits:        limit.NewShares[netip.Prefix](maxUserWaits),
+		replays:          limit.NewTurns[uint64](math.MaxInt, 1, math.MaxInt),
+		hostCalls:        limit.NewTurns[uint64](math.MaxInt, maxAccountHostCalls, maxWaitingHostCalls),
+		signalRates:      limit.NewRates[uint64](signalsPerSecond, time.Second, signalBurst),
+		newGuests:        limit.NewRates[netip.Prefix](guestsPerSecond, time.Second, 10*time.Second),
+		guestRenewals:    limit.NewRates[uint64](1, time.Minute, time.Minute),
+		scans:            limit.NewTurns[uint64](max(1, runtime.GOMAXPROCS(0)/2), 1, maxWaitingReads),
+		searchCache:      search.NewCache(searchCacheBytes),
 	}
 	s.refusal.Store(&refusal{started: make(chan struct{})})
 	return s
 }
 
-// Register registers the services on the server of the host program.
-// Authentication is part of each method, so that the host needs no interceptor
-// for it. The host's own interceptors run first. A stream interceptor must not
-// modify the event frames that it sees, because other streams send the same
-// frames. The requests that it sees have the descriptors of package chatpb, but
-// other Go types.
+// Register registers the services of chat.v1 on a server of the host program.
+// Each method authenticates its callers itself, so the host program needs no
+// interceptor for that.
+//
+// The host's own interceptors run before the authentication. A stream
+// interceptor must not modify the event frames that it sees, because other
+// streams send the same frames. The requests that a stream interceptor sees
+// have the descriptors of package chatpb, but other Go types.
 func (s *Service) Register(r grpc.ServiceRegistrar) {
 	w := wrappingRegistrar{r, s, s.authenticateCall}
 	chatpb.RegisterAccountServiceServer(w, accountService{Service: s})
@@ -229,9 +317,13 @@ func (s *Service) Register(r grpc.ServiceRegistrar) {
 	chatpb.RegisterClusterServiceServer(w, clusterService{Service: s})
 }
 
-// Refuse rejects new calls and ends all streams with err, which must have a
-// code that makes clients try another node. It does not wait. If calls are
-// refused already, it only replaces a temporary reason.
+// Refuse makes new calls fail with err, and ends all streams with err. Only the
+// methods that report the status and the settings continue to work. err must
+// have a code that makes clients try another node. Refuse does not wait for the
+// streams to end.
+//
+// If calls are refused already, the first reason stays, unless it is one of the
+// temporary reasons that [Service.AcceptAgain] can end.
 func (s *Service) Refuse(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -247,8 +339,9 @@ func (s *Service) Refuse(err error) {
 	}
 }
 
-// AcceptAgain ends the refusal of calls if its reason was ErrNodeRemoved or
-// ErrOtherCluster.
+// AcceptAgain undoes [Service.Refuse] if the reason was temporary, that is,
+// [chaterr.ErrNodeRemoved] or [chaterr.ErrOtherCluster]. Otherwise it does
+// nothing.
 func (s *Service) AcceptAgain() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -273,7 +366,8 @@ func (r *refusal) reason() error {
 	}
 }
 
-// withRefusal returns a context that also ends like servingContext.
+// withRefusal returns a context that ends with ctx, and also when
+// servingContext ends.
 func (s *Service) withRefusal(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	serving := s.servingContext()
@@ -282,8 +376,8 @@ func (s *Service) withRefusal(ctx context.Context) (context.Context, context.Can
 }
 
 // servingContext returns a context that ends when the node refuses calls or has
-// failed, with the reason as its cause. All streams share the goroutine that
-// waits for this.
+// failed, with the reason as its cause. All streams share this context, so that
+// one goroutine can wait for all of them.
 func (s *Service) servingContext() context.Context {
 	r := s.refusal.Load()
 	r.once.Do(func() {
@@ -301,8 +395,10 @@ func (s *Service) servingContext() context.Context {
 	return r.serving
 }
 
-// Drain calls Refuse with ErrDraining and waits until all active calls have
-// ended. It returns an error only if ctx ends first.
+// Drain stops the service for good. It calls [Service.Refuse] with
+// [chaterr.ErrDraining], makes the health servers report NOT_SERVING, and waits
+// until all active calls and streams have ended. It returns an error only if
+// ctx ends first.
 func (s *Service) Drain(ctx context.Context) error {
 	s.Refuse(chaterr.ErrDraining)
 	s.health.shutdown()
@@ -323,8 +419,8 @@ func (s *Service) Drain(ctx context.Context) error {
 	}
 }
 
-// beginCall counts a call, for which endCall must be called. It returns the
-// reason if calls are refused.
+// beginCall counts a call as active, or returns the reason why calls are
+// refused. If it returns nil, the caller must call endCall.
 func (s *Service) beginCall() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -343,8 +439,8 @@ func (s *Service) endCall() {
 	}
 }
 
-// wrappingRegistrar wraps the methods of each service with handleCall, and
-// authorizes their callers.
+// wrappingRegistrar registers services whose methods run inside handleCall, and
+// only after their callers are authorized.
 type wrappingRegistrar struct {
 	registrar grpc.ServiceRegistrar
 	service   *Service
@@ -367,8 +463,12 @@ func (w wrappingRegistrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 	w.registrar.RegisterService(&wrapped, impl)
 }
 
+// wrapUnary adds the steps that all unary methods have in common. The
+// interceptor of the host program runs around these steps.
 func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.MethodDesc {
-	intercept := func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (resp any, err error) {
+	intercept := func(
+		ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
+	) (resp any, err error) {
 		start := time.Now()
 		defer func() { s.options.ObserveRequest(info.FullMethod, time.Since(start)) }()
 		err = s.handleCall(ctx, info.FullMethod, func() error {
@@ -384,11 +484,17 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 		})
 		return resp, err
 	}
-	return grpc.MethodDesc{MethodName: desc.MethodName, Handler: func(srv any, ctx context.Context, decode func(any) error, hostInterceptor grpc.UnaryServerInterceptor) (any, error) {
+	handler := func(
+		srv any, ctx context.Context, decode func(any) error, hostInterceptor grpc.UnaryServerInterceptor,
+	) (any, error) {
 		chain := intercept
 		if hostInterceptor != nil {
-			chain = func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-				resp, err := hostInterceptor(ctx, req, info, func(ctx context.Context, req any) (any, error) { return intercept(ctx, req, info, handle) })
+			chain = func(
+				ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
+			) (any, error) {
+				resp, err := hostInterceptor(ctx, req, info, func(ctx context.Context, req any) (any, error) {
+					return intercept(ctx, req, info, handle)
+				})
 				return resp, grpcerr.NameHostRefusal(err)
 			}
 		}
@@ -396,7 +502,8 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 			defer guard.UntrackSmallRequest(ctx, req)
 			return guard.ReceiveRequest(decode, req)
 		}, chain)
-	}}
+	}
+	return grpc.MethodDesc{MethodName: desc.MethodName, Handler: handler}
 }
 
 // runUnary runs the handler of a call whose caller is authorized.
@@ -418,17 +525,17 @@ func (s *Service) runUnary(ctx context.Context, method string, req any, handle g
 	return resp, nil
 }
 
-// pauseFailedCall delays an error if too many calls of the account have failed,
-// so that a caller who repeats refused calls at once does not occupy all
-// processors. Calls that succeed are never delayed.
+// pauseFailedCall delays the error of a call if too many calls of the account
+// have failed. A caller who repeats refused calls at once could otherwise
+// occupy all processors. Calls that succeed do not pause here.
 func (s *Service) pauseFailedCall(ctx context.Context) {
 	if account := callerFromContext(ctx).Account; account == 0 || s.failedCalls.TakeN(account, unaryFailureCost) == 0 {
 		return
 	}
-	// random, so that the calls do not end together
+	// The pause is random, so that the calls do not all end at the same time.
 	ctx, cancel := context.WithTimeout(ctx, failurePause+rand.N(failurePause/2))
 	defer cancel()
-	// an error only ends the pause
+	// An error only means that the pause has ended early.
 	_ = s.waitInShare(ctx, s.userWaits, func(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
@@ -454,9 +561,10 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc) grpc.StreamDe
 	return desc
 }
 
-// setServersTrailer tells a client where to continue. It may know only servers
-// that have left the cluster, and may not be able to call GetStatus before this
-// node stops.
+// setServersTrailer sends the addresses of the servers to a client whose stream
+// ends, so that the client knows where to continue. The client may know only
+// servers that have left the cluster, and may have no time to call GetStatus
+// before this node stops.
 func (s *Service) setServersTrailer(stream grpc.ServerStream) {
 	trailer := metadata.MD{}
 	for _, server := range s.options.Status().Servers {
@@ -472,15 +580,17 @@ type requestStream struct{ grpc.ServerStream }
 
 func (s requestStream) RecvMsg(req any) error {
 	if _, isFrame := req.(*chatpb.ConnectRequest); !isFrame {
-		// the number of streams of an account is limited from here on
+		// Once the request has arrived, the stream does not count as a slow
+		// call. The limits for the streams of an account apply instead.
 		defer guard.UntrackCall(s.Context())
 	}
 	return guard.ReceiveRequest(s.ServerStream.RecvMsg, req)
 }
 
 // handleCall runs the handler of a call and converts its error to a gRPC
-// status. It refuses the call after Refuse, except for status methods. A panic
-// becomes an error too, because the process belongs to the host program.
+// status. After Refuse, it refuses all calls except those of status methods. A
+// panic becomes an error too, because the process belongs to the host program
+// and must not crash.
 func (s *Service) handleCall(ctx context.Context, method string, handle func() error) (err error) {
 	s.closeConnIfStalled(ctx)
 	if methodAccess[method] != accessStatus {
@@ -499,7 +609,8 @@ func (s *Service) handleCall(ctx context.Context, method string, handle func() e
 // already logged.
 var errPanic = errors.New("panic")
 
-// runWithRecover logs a panic of run and returns errPanic instead.
+// runWithRecover calls run. If run panics, it logs the panic and returns
+// errPanic.
 func (s *Service) runWithRecover(method string, run func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -541,10 +652,12 @@ func (s *Service) withView(read func(*state.View) error) error {
 }
 
 // withCancelableView is withView for calls that read the data of users. It
-// fails if the caller has lost access while the call waited, and the reads fail
-// when ctx ends. After every hundred reads, the goroutine yields the processor.
-// Otherwise long reads on all processors could delay the heartbeats of a leader
-// until it loses its leadership.
+// fails if the caller has lost access while the call waited, and the reads of
+// the view fail when ctx ends.
+//
+// Long reads on all processors could delay the heartbeats of a leader until it
+// loses its leadership. Therefore the goroutine yields the processor after
+// every hundred reads.
 func (s *Service) withCancelableView(ctx context.Context, read func(*state.View) error) error {
 	return s.withView(func(v *state.View) error {
 		if err := s.requireAccess(ctx, v); err != nil {
@@ -562,14 +675,16 @@ func (s *Service) withCancelableView(ctx context.Context, read func(*state.View)
 }
 
 // withViewInTurn is withCancelableView for lists and searches. Accounts take
-// turns, so that one of them cannot occupy all processors. read must not call
-// functions of the host program, which may be slow.
+// turns, so that one account cannot occupy all processors. read must not call
+// functions of the host program, because a slow function would hold the turn.
 func (s *Service) withViewInTurn(ctx context.Context, read func(*state.View) error) error {
 	return s.reads.Do(ctx, callerFromContext(ctx).Account, func() error { return s.withCancelableView(ctx, read) })
 }
 
 // proposeCommand proposes a command for the caller and returns its result.
-func (s *Service) proposeCommand(ctx context.Context, operationID string, payload proto.Message) (*state.Result, error) {
+func (s *Service) proposeCommand(
+	ctx context.Context, operationID string, payload proto.Message,
+) (*state.Result, error) {
 	command, err := newCommand(callerFromContext(ctx), operationID, payload)
 	if err != nil {
 		return nil, err

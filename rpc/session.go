@@ -24,8 +24,11 @@ func (s accountService) Logout(ctx context.Context, r *chatpb.LogoutRequest) (*c
 	return &chatpb.LogoutResponse{}, err
 }
 
-func (s accountService) ListSessions(ctx context.Context, _ *chatpb.ListSessionsRequest) (*chatpb.ListSessionsResponse, error) {
-	// the sessions of a host user belong to nodes, and not to devices
+func (s accountService) ListSessions(
+	ctx context.Context, _ *chatpb.ListSessionsRequest,
+) (*chatpb.ListSessionsResponse, error) {
+	// The sessions of a host user belong to nodes. They say nothing about the
+	// user's own logins.
 	if s.isIdentifiedByHost(ctx) {
 		return nil, chaterr.ErrHostAccounts
 	}
@@ -39,11 +42,16 @@ func (s accountService) ListSessions(ctx context.Context, _ *chatpb.ListSessions
 	})
 }
 
-func (s accountService) UpdateSession(ctx context.Context, r *chatpb.UpdateSessionRequest) (*chatpb.UpdateSessionResponse, error) {
+func (s accountService) UpdateSession(
+	ctx context.Context, r *chatpb.UpdateSessionRequest,
+) (*chatpb.UpdateSessionResponse, error) {
 	if s.isIdentifiedByHost(ctx) {
 		return nil, chaterr.ErrHostAccounts
 	}
-	if err := cmp.Or(checkSize("label", r.GetLabel(), state.MaxDisplayName), checkSize("push_token", r.GetPushToken(), state.MaxPushToken)); err != nil {
+	if err := cmp.Or(
+		checkSize("label", r.GetLabel(), state.MaxDisplayName),
+		checkSize("push_token", r.GetPushToken(), state.MaxPushToken),
+	); err != nil {
 		return nil, err
 	}
 	_, err := s.proposeCommand(ctx, r.OperationId, &state.UpdateSession{Label: r.Label, PushToken: r.PushToken})
@@ -51,12 +59,17 @@ func (s accountService) UpdateSession(ctx context.Context, r *chatpb.UpdateSessi
 }
 
 func toSession(s state.Session, caller state.Actor) *chatpb.Session {
-	return &chatpb.Session{Id: formatSessionID(s.ID), CreateTime: toTimestamp(s.CreateTimeMS), Label: s.Label, Current: s.ID == caller.Session}
+	return &chatpb.Session{
+		Id:         formatSessionID(s.ID),
+		CreateTime: toTimestamp(s.CreateTimeMS),
+		Label:      s.Label,
+		Current:    s.ID == caller.Session,
+	}
 }
 
 func formatSessionID(n uint64) string { return "s" + strconv.FormatUint(n, 10) }
 
-// parseSessionID returns 0 for an empty ID.
+// parseSessionID reverses formatSessionID. It returns 0 for an empty ID.
 func parseSessionID(id string) (uint64, error) {
 	n, _ := strconv.ParseUint(strings.TrimPrefix(id, "s"), 10, 64)
 	if id != "" && (n == 0 || id != formatSessionID(n)) {

@@ -16,9 +16,11 @@ import (
 )
 
 const (
+	// maxSignalBytes limits the data of a signal.
 	maxSignalBytes = 1024
-	// signalsPerSecond is the rate of one account on one node, with a burst of
-	// signalBurst.
+
+	// signalsPerSecond is the rate at which one account may send signals
+	// through one node. The signals of signalBurst may be sent at once.
 	signalsPerSecond, signalBurst = 10, 5 * time.Second
 )
 
@@ -35,7 +37,8 @@ func (s eventService) SendSignal(ctx context.Context, r *chatpb.SendSignalReques
 		}
 		return err
 	})
-	// otherwise the direct room or the thread does not exist yet
+	// Room is 0 if the direct room or the thread does not exist yet. The signal
+	// then has no receivers.
 	if err == nil && signal.Room != 0 {
 		s.options.Signals.Send(signal)
 	}
@@ -49,8 +52,8 @@ func checkSignal(r *chatpb.SendSignalRequest) error {
 	return checkSize("data", string(r.Data), maxSignalBytes)
 }
 
-// takeSignalRate counts a signal of the caller, or returns ErrRateLimited. The
-// host program has no rate.
+// takeSignalRate counts a signal against the rate of the caller, or returns a
+// [chaterr.RateError]. The rate does not apply to the host program.
 func (s *Service) takeSignalRate(ctx context.Context) error {
 	if _, local := localUser(ctx); local {
 		return nil
@@ -91,7 +94,11 @@ func (s *eventStream) collectSignals(ctx context.Context, sub *fanout.Subscripti
 func toSignal(s *fanout.Signal, user string) *chatpb.Signal {
 	room := formatRoomID(s.Room)
 	if s.ReadSeq != 0 {
-		return &chatpb.Signal{Kind: &chatpb.Signal_ReadMarker{ReadMarker: &chatpb.ReadMarker{RoomId: room, User: user, Seq: s.ReadSeq}}}
+		return &chatpb.Signal{Kind: &chatpb.Signal_ReadMarker{
+			ReadMarker: &chatpb.ReadMarker{RoomId: room, User: user, Seq: s.ReadSeq},
+		}}
 	}
-	return &chatpb.Signal{Kind: &chatpb.Signal_UserSignal{UserSignal: &chatpb.UserSignal{RoomId: room, User: user, Name: s.Name, Data: s.Data}}}
+	return &chatpb.Signal{Kind: &chatpb.Signal_UserSignal{
+		UserSignal: &chatpb.UserSignal{RoomId: room, User: user, Name: s.Name, Data: s.Data},
+	}}
 }

@@ -9,18 +9,20 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// A stalled node answers, but receives no new log entries or cannot pass
-// changes on to the leader. Its clients would wait in silence, so it sends them
-// to other nodes: it refuses changes and reads that would have to wait, and it
-// ends its streams. Other reads continue, because the other nodes may be
-// stalled, too.
+// A stalled node still answers calls, but it receives no new log entries, or
+// cannot pass changes on to the leader. Its clients would wait without noticing
+// the problem, so the node sends them to other nodes: it refuses changes and
+// the reads that would have to wait, and it ends its streams. The other reads
+// continue to work, because the other nodes may be stalled too.
 
-// errStalled does not name nodes, because strangers can receive it.
-var errStalled = fmt.Errorf("%w: this node is cut off from the leader, or lags behind; continue on another node", chaterr.ErrNoLeader)
+// errStalled sends a client to another node. Its text names no nodes, because
+// strangers can receive it.
+var errStalled = fmt.Errorf("%w: this node is cut off from the leader, or lags behind; continue on another node",
+	chaterr.ErrNoLeader)
 
-// updateStall records whether the node is stalled, because checkStall would
-// cost too much for each delivery. Subscribe streams wait for events, so they
-// are woken when a stall begins.
+// updateStall records in s.stalled whether the node is stalled, because a call
+// of checkStall for each delivery would cost too much. When a stall begins, it
+// wakes the Subscribe streams, which would otherwise go on waiting for events.
 func (s *Service) updateStall() {
 	stalled := s.options.Stall() != nil
 	if wasStalled := s.stalled.Swap(stalled); stalled && !wasStalled {
@@ -28,8 +30,8 @@ func (s *Service) updateStall() {
 	}
 }
 
-// checkStall returns errStalled if the caller should continue on another node.
-// A client in this process has no other node.
+// checkStall returns errStalled if the node is stalled. It returns nil for a
+// client within the process, because that client has no other node to go to.
 func (s *Service) checkStall(ctx context.Context) error {
 	if s.options.Stall() == nil {
 		return nil
@@ -40,14 +42,15 @@ func (s *Service) checkStall(ctx context.Context) error {
 	return errStalled
 }
 
-// While no node has a leader, all nodes are stalled, and new connections would
-// only burden them with handshakes. So a node closes at most closesPerSecond
-// connections, after a burst of closeBurst.
+// closesPerSecond and closeBurst limit how many connections closeConnIfStalled
+// closes. While the cluster has no leader, all nodes are stalled, and new
+// connections would only burden them with handshakes.
 const closesPerSecond, closeBurst = 500, 2000
 
-// closeConnIfStalled closes an HTTP connection after the response to a call.
-// Behind a TCP load balancer, only a new connection reaches another node, and a
-// web page cannot make its browser open one. gRPC clients do that themselves.
+// closeConnIfStalled closes the HTTP connection of a call after the response,
+// if the node is stalled or refuses calls. Behind a TCP load balancer, only a
+// new connection reaches another node, and a web page cannot make its browser
+// open a new connection. gRPC clients reconnect by themselves.
 func (s *Service) closeConnIfStalled(ctx context.Context) {
 	t, isHTTP := grpc.ServerTransportStreamFromContext(ctx).(interface{ CloseConnection() })
 	if isHTTP && (s.checkStall(ctx) != nil || s.refusal.Load().reason() != nil) && s.closes.Allow() {

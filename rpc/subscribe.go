@@ -25,33 +25,45 @@ import (
 
 const (
 	// heartbeatInterval is the time after which a silent stream sends a frame
-	// without events. HTTP/2 pings could not replace these frames, because a
+	// without events. HTTP/2 pings cannot replace these frames, because a
 	// server with default options closes connections that ping so often.
 	heartbeatInterval = 5 * time.Second
-	// heartbeatSlot is the time by which a heartbeat may be early. The
+
+	// heartbeatSlot is the time by which a heartbeat may be early. All
 	// heartbeats of a slot are sent together, because waking the process for
-	// each of them costs much processor time.
+	// each heartbeat costs much processor time.
 	heartbeatSlot = 100 * time.Millisecond
+
 	// minStreamTime is how long a new stream continues on a stalled node.
-	// Stored events and signals thus remain available if no node has a leader.
+	// Clients can thus read stored events and signals even if no node has a
+	// leader.
 	minStreamTime = 2 * time.Second
-	// timePerStream makes that time longer if a node has many streams, because
-	// their clients subscribe again and again.
+
+	// timePerStream extends that time on a node with many streams, whose
+	// clients would all subscribe again and again. A new stream continues for
+	// at least timePerStream times the number of open streams.
 	timePerStream = time.Millisecond
+
 	// maxSubscribeStreams is the number of Subscribe streams that a session may
-	// have. The streams share their queued events, so that many of them need
-	// little more memory than one.
+	// have. The streams share their queued events, so many streams need little
+	// more memory than one.
 	maxSubscribeStreams = 32
-	// maxAccountStreams is the number of Subscribe streams, and of Connect
-	// streams, that an account may have.
+
+	// maxAccountStreams is the number of Subscribe streams that an account may
+	// have. The same limit applies separately to its Connect streams.
 	maxAccountStreams = 64
-	// maxFrameEvents is the number of events in one frame.
+
+	// maxFrameEvents is the largest number of events in one frame.
 	maxFrameEvents = 256
-	// maxSubscribeBytes limits a request, which its stream keeps in memory. It
-	// suffices for maxPresenceUsers of the longest names.
+
+	// maxSubscribeBytes limits the request of Subscribe, because the stream
+	// keeps its request in memory. The limit leaves room for maxPresenceUsers
+	// names of the greatest length.
 	maxSubscribeBytes = 40 << 10
-	// maxCursorBytes is longer than any cursor.
+
+	// maxCursorBytes is longer than any valid cursor.
 	maxCursorBytes = 256
+
 	// sessionCheckInterval is the time between two checks whether the session
 	// of a stream has expired. A logout ends the stream at once, but there is
 	// no event for the expiry of a session.
@@ -66,11 +78,17 @@ type eventService struct {
 
 var _ chatpb.EventServiceServer = eventService{}
 
-// Subscribe and the functions down to sendLive leave most work to others, so
-// that their stack frames are small. Go shrinks the stack of a waiting stream
-// only if it uses less than a quarter. The profile idle of internal/dev/bench
-// shows the effect.
-func (s eventService) Subscribe(r *chatpb.SubscribeRequest, stream grpc.ServerStreamingServer[chatpb.SubscribeResponse]) (err error) {
+// Subscribe streams the events and signals of the caller. EventService in
+// chat.v1 documents the protocol.
+//
+// A node has many streams that wait, and Go shrinks the stack of a goroutine
+// only if less than a quarter of the stack is in use. Therefore Subscribe and
+// the functions down to sendLive keep their stack frames small, and leave most
+// work to other functions. The profile idle of internal/dev/bench shows the
+// effect.
+func (s eventService) Subscribe(
+	r *chatpb.SubscribeRequest, stream grpc.ServerStreamingServer[chatpb.SubscribeResponse],
+) (err error) {
 	ctx, cancel := s.withRefusal(stream.Context())
 	defer cancel()
 	events, err := s.openEventStream(ctx, r, stream)
@@ -82,17 +100,23 @@ func (s eventService) Subscribe(r *chatpb.SubscribeRequest, stream grpc.ServerSt
 }
 
 // errAuthenticateAgain makes clients resume a subscription with a new stream.
-var errAuthenticateAgain = gstatus.Error(codes.Unavailable, "the stream must be authenticated again; subscribe with the last cursor")
+var errAuthenticateAgain = gstatus.Error(codes.Unavailable,
+	"the stream must be authenticated again; subscribe with the last cursor")
 
-// resumeIfHostUser returns the error for a stream that has ended with err. The
-// devices of a host user share their sessions, so only the Authenticator knows
-// which device has logged out. The streams of a deleted account do not resume:
-// that would create it again.
+// resumeIfHostUser returns the error that the client receives for a stream that
+// has ended with err.
+//
+// All clients of a host user share one session on a node. When that session
+// ends, only the Authenticator knows which client has logged out. So these
+// clients get errAuthenticateAgain, and the Authenticator decides about each
+// new stream. The streams of a disabled or deleted account do not resume,
+// because a new stream would create a deleted account again.
 func (s *eventStream) resumeIfHostUser(ctx context.Context, err error) error {
-	if _, local := localUser(ctx); local || s.options.Authenticator == nil || !errors.Is(err, chaterr.ErrUnauthenticated) {
+	_, local := localUser(ctx)
+	if local || s.options.Authenticator == nil || !errors.Is(err, chaterr.ErrUnauthenticated) {
 		return err
 	}
-	// the Authenticator has refused
+	// If the session is still active, the Authenticator itself has refused.
 	if s.withView(func(v *state.View) error { return requireSession(v, s.caller) }) == nil {
 		return err
 	}
@@ -103,10 +127,12 @@ func (s *eventStream) resumeIfHostUser(ctx context.Context, err error) error {
 	return errAuthenticateAgain
 }
 
-// openEventStream checks a request, and makes the caller online or away. The
-// stream must be closed.
-func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeRequest, stream grpc.ServerStreamingServer[chatpb.SubscribeResponse]) (*eventStream, error) {
-	// a longer cursor fails with its own error
+// openEventStream checks a request, counts the stream, and makes the user
+// online or away. The caller must close the returned stream.
+func (s *Service) openEventStream(
+	ctx context.Context, r *chatpb.SubscribeRequest, stream grpc.ServerStreamingServer[chatpb.SubscribeResponse],
+) (*eventStream, error) {
+	// A cursor that is too long fails later, with ErrBadCursor.
 	if size := proto.Size(r); size > maxSubscribeBytes && len(r.Cursor) <= maxCursorBytes {
 		return nil, grpcerr.Invalid("request", "has %d bytes, at most %d are allowed", size, maxSubscribeBytes)
 	}
@@ -115,8 +141,14 @@ func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeReques
 		return nil, err
 	}
 	events := &eventStream{
-		Service: s, caller: callerFromContext(ctx), stream: stream, presence: node.Online, roomSignals: r.RoomSignals,
-		omitOffline: r.Cursor != "" && s.options.Signals.Recovering(), visibility: s.newVisibility(ctx), lastSessionCheck: time.Now(),
+		Service:          s,
+		caller:           callerFromContext(ctx),
+		stream:           stream,
+		presence:         node.Online,
+		roomSignals:      r.RoomSignals,
+		omitOffline:      r.Cursor != "" && s.options.Signals.Recovering(),
+		visibility:       s.newVisibility(ctx),
+		lastSessionCheck: time.Now(),
 	}
 	if r.Away {
 		events.presence = node.Away
@@ -136,7 +168,8 @@ func (s *Service) openEventStream(ctx context.Context, r *chatpb.SubscribeReques
 // ended.
 func (s *eventStream) close(reason error) {
 	delay := signals.ResumeTime
-	if s.refusal.Load().reason() != nil || errors.Is(reason, chaterr.ErrFault) || errors.Is(reason, chaterr.ErrNoLeader) {
+	if s.refusal.Load().reason() != nil ||
+		errors.Is(reason, chaterr.ErrFault) || errors.Is(reason, chaterr.ErrNoLeader) {
 		delay = signals.FailoverTime // the client must find another node
 	}
 	s.options.Signals.Disconnect(s.caller.Account, s.presence, delay)
@@ -160,8 +193,9 @@ func countSessionStreams(streams map[state.Actor]int) (count int) {
 	return count
 }
 
-// openStream counts a new stream of a session and of its account, or returns
-// ErrLimit. streams is s.subscribeStreams or s.connectStreams.
+// openStream counts a new stream of a session and of its account. It returns
+// ErrLimit if the session has limit streams already, or if the account has
+// maxAccountStreams. streams is s.subscribeStreams or s.connectStreams.
 func (s *Service) openStream(streams map[state.Actor]int, caller state.Actor, limit int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -195,9 +229,11 @@ type eventStream struct {
 	clusterID string
 	position  state.Position // events up to here are sent
 	blocks    state.Blocks   // of the caller
-	// the caller has hidden messages; other streams need no view for a changed
-	// message
-	hasHidden  bool
+
+	// hasHidden is true if the caller has hidden any message. Only then does
+	// the stream need a view to decide about a changed message.
+	hasHidden bool
+
 	visibility *visibility
 
 	earliestEnd                     time.Time // on a stalled node; see minStreamTime
@@ -205,14 +241,18 @@ type eventStream struct {
 
 	presence           node.Presence    // of the caller on this stream
 	roomSignals        bool             // of the request
-	signals            []*chatpb.Signal // for the next call of sendEvents
+	signals            []*chatpb.Signal // for the next sendEvents
 	watched            []*watchedUser
 	nextPresenceUpdate time.Time // see presenceInterval
-	// the next update must read all users, for example because the caller hides
-	// presence now
+
+	// updateAll makes the next update read the presence of all watched users,
+	// for example because the caller's privacy settings have changed.
 	updateAll bool
-	// the client may know better than this node who is connected; see
-	// Exchange.Recovering
+
+	// omitOffline keeps the stream from reporting a user as offline in the
+	// first update. After a restart of this node, a client that resumes may
+	// know better than the node who is connected; see
+	// [signals.Exchange.Recovering].
 	omitOffline bool
 }
 
@@ -237,9 +277,10 @@ func (s *eventStream) run(ctx context.Context, cursor string) error {
 	}
 }
 
-// setStartPosition sets the position to that of a cursor. If the cursor is
-// newer than the state of this node, it waits for that state. It refuses the
-// cursor of another cluster, which could make it wait in vain.
+// setStartPosition sets s.position to the position of a cursor, or to the end
+// of the applied log if the cursor is empty. If the cursor is newer than the
+// state of this node, it waits for that state. It refuses the cursor of another
+// cluster, because that wait might never succeed.
 func (s *eventStream) setStartPosition(ctx context.Context, cursorText string) error {
 	if err := s.setPositionToNow(); err != nil || cursorText == "" {
 		return err
@@ -252,7 +293,8 @@ func (s *eventStream) setStartPosition(ctx context.Context, cursorText string) e
 		return err
 	}
 	if c.Cluster != s.clusterID {
-		return fmt.Errorf("%w: the cursor belongs to cluster %q, and this is cluster %q", chaterr.ErrOtherCluster, c.Cluster, s.clusterID)
+		return fmt.Errorf("%w: the cursor belongs to cluster %q, and this is cluster %q",
+			chaterr.ErrOtherCluster, c.Cluster, s.clusterID)
 	}
 	s.position = c.Position
 	return s.waitApplied(ctx, c.Index)
@@ -266,8 +308,9 @@ func (s *eventStream) setPositionToNow() error {
 }
 
 // sendFromPosition sends the stored events after s.position, and then new
-// events as they are committed. It returns fanout.ErrLagged if the hub has left
-// out events. Call it again then.
+// events as they are committed. It returns [fanout.ErrLagged] if the hub has
+// dropped events for this stream. Another call then reads the missing events
+// from the state.
 func (s *eventStream) sendFromPosition(ctx context.Context) error {
 	sub := s.options.Hub.Subscribe(s.caller)
 	defer sub.Close()
@@ -281,7 +324,7 @@ func (s *eventStream) sendFromPosition(ctx context.Context) error {
 }
 
 // setUpSubscription makes a new subscription receive the events of the caller's
-// rooms, and the signals of the request.
+// rooms, and the signals that the request has asked for.
 func (s *eventStream) setUpSubscription(ctx context.Context, sub *fanout.Subscription) error {
 	var rooms []uint64
 	if err := s.withReplayView(ctx, func(v *state.View) (err error) {
@@ -294,7 +337,9 @@ func (s *eventStream) setUpSubscription(ctx context.Context, sub *fanout.Subscri
 	if s.roomSignals {
 		sub.EnableSignals()
 	}
-	s.nextPresenceUpdate = time.Time{} // its timer wakes the previous subscription
+	// A pending timer would wake only the previous subscription, so the next
+	// update must not wait for it.
+	s.nextPresenceUpdate = time.Time{}
 	return s.watchUsers(ctx, sub, s.watched)
 }
 
@@ -303,7 +348,8 @@ func (s *eventStream) setUpSubscription(ctx context.Context, sub *fanout.Subscri
 func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) error {
 	var backlog state.Backlog
 	for more := true; more; {
-		// a slow stream may never reach sendLive
+		// Check the caller here too, because a slow stream may never reach
+		// sendLive.
 		if err := s.checkCaller(ctx, sub, time.Now()); err != nil {
 			return err
 		}
@@ -320,7 +366,8 @@ func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) 
 				return err
 			}
 			events = slices.DeleteFunc(events, func(e state.Event) bool {
-				// the next call returns the error
+				// After an error, HasHiddenMessages below returns the same
+				// error.
 				hidden, _ := v.ChangesHiddenMessage(s.caller.Account, &e)
 				return hidden
 			})
@@ -329,7 +376,9 @@ func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) 
 		}); err != nil {
 			return err
 		}
-		events = slices.DeleteFunc(events, func(e state.Event) bool { return s.blocks.Hides(&e) || s.visibility.hidesEvent(ctx, &e) })
+		events = slices.DeleteFunc(events, func(e state.Event) bool {
+			return s.blocks.Hides(&e) || s.visibility.hidesEvent(ctx, &e)
+		})
 		if err := s.visibility.Err(); err != nil {
 			return err
 		}
@@ -350,9 +399,10 @@ func requireSession(v *state.View, caller state.Actor) error {
 	return err
 }
 
-// sendLive sends new events as they are committed, signals and heartbeats. A
-// frame has all events that are ready. To be fast, the loop waits only in
-// sub.Next. The heartbeat timer and the end of ctx wake it there.
+// sendLive sends new events as they are committed, as well as signals and
+// heartbeats. A frame has all events that are ready. For speed, the loop waits
+// in only one place, sub.Next. The heartbeat timer and the end of ctx wake the
+// loop there.
 func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) error {
 	defer context.AfterFunc(ctx, sub.Wake)()
 	s.nextHeartbeat = s.heartbeatAfter(time.Now())
@@ -366,21 +416,25 @@ func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) er
 		}
 		now := time.Now()
 		if err := s.sendReady(ctx, sub, batches, now); err != nil || ctx.Err() != nil {
-			// a client that polls must learn of a stall, too
+			// A client that polls with short deadlines must learn of a stall
+			// too.
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 				err = s.checkStall(ctx)
 			}
 			return cmp.Or(err, context.Cause(ctx))
 		}
-		if !now.Before(timerEnd) { // not after each frame, to be fast
+		// Resetting the timer after each frame would be slow, so the timer is
+		// set again only after it has fired.
+		if !now.Before(timerEnd) {
 			timerEnd = s.nextWake(now)
 			timer.Reset(time.Until(timerEnd))
 		}
 	}
 }
 
-// nextWake returns when the stream must wake without an event. updateStall
-// wakes it only once, which may be before earliestEnd.
+// nextWake returns when the stream must wake even without an event. That is
+// usually the next heartbeat. But updateStall wakes a stream only once,
+// possibly before earliestEnd, so the stream also wakes at earliestEnd.
 func (s *eventStream) nextWake(now time.Time) time.Time {
 	if now.Before(s.earliestEnd) && s.earliestEnd.Before(s.nextHeartbeat) {
 		return s.earliestEnd
@@ -389,7 +443,9 @@ func (s *eventStream) nextWake(now time.Time) time.Time {
 }
 
 // sendReady sends batches and the queued signals, or a heartbeat if one is due.
-func (s *eventStream) sendReady(ctx context.Context, sub *fanout.Subscription, batches []*fanout.Batch, now time.Time) error {
+func (s *eventStream) sendReady(
+	ctx context.Context, sub *fanout.Subscription, batches []*fanout.Batch, now time.Time,
+) error {
 	if err := s.checkCaller(ctx, sub, now); err != nil {
 		return err
 	}
@@ -411,7 +467,9 @@ func (s *eventStream) sendReady(ctx context.Context, sub *fanout.Subscription, b
 	return s.sendEvents(ctx, nil)
 }
 
-// checkCaller repeats the checks of the caller once in sessionCheckInterval.
+// checkCaller repeats the checks of the caller once in sessionCheckInterval. It
+// checks the session, discards the answers of the Authorizer, and looks for
+// watched users who have got an account since the last check.
 func (s *eventStream) checkCaller(ctx context.Context, sub *fanout.Subscription, now time.Time) error {
 	if now.Sub(s.lastSessionCheck) < sessionCheckInterval {
 		return nil
@@ -427,20 +485,22 @@ func (s *eventStream) checkCaller(ctx context.Context, sub *fanout.Subscription,
 	return s.watchUsers(ctx, sub, s.selectWatched((*watchedUser).needsAccount))
 }
 
-// heartbeatAfter returns when a heartbeat is due after a frame.
+// heartbeatAfter returns when the next heartbeat is due if a frame was sent at
+// this time. The result is rounded down to a heartbeatSlot.
 func (s *Service) heartbeatAfter(sent time.Time) time.Time {
 	return sent.Add(heartbeatInterval - sent.Sub(s.createTime)%heartbeatSlot)
 }
 
-// sendBatches sends the events of batches. If there is one batch that fits into
-// a frame and has only new events, it sends the frame that all streams with
-// this batch share.
+// sendBatches sends the events of batches that the caller may see. In the usual
+// case, there is one batch that fits into a frame and needs no filtering. The
+// stream then sends the frame that all streams share for this batch.
 func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) error {
 	batches, err := s.omitUnreadable(ctx, batches)
 	if err != nil {
 		return err
 	}
-	if len(batches) == 1 && len(s.blocks) == 0 && len(batches[0].Events) <= maxFrameEvents && batches[0].Events[0].After(s.position) {
+	if len(batches) == 1 && len(s.blocks) == 0 &&
+		len(batches[0].Events) <= maxFrameEvents && batches[0].Events[0].After(s.position) {
 		b := batches[0]
 		return s.sendUpTo(ctx, s.sharedFrame(b), b.Events[len(b.Events)-1].Position)
 	}
@@ -448,7 +508,7 @@ func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) 
 	for _, b := range batches {
 		shared := s.sharedFrame(b)
 		for i := range b.Events {
-			// sendStored has sent the earlier ones
+			// sendStored has already sent the events up to s.position.
 			if !b.Events[i].After(s.position) || s.blocks.Hides(&b.Events[i]) {
 				continue
 			}
@@ -468,13 +528,17 @@ func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) 
 	return s.sendUpTo(ctx, frame, s.position)
 }
 
-// omitUnreadable removes the events that the rules of their room or the
-// Authorizer hide from the caller, and the changes of hidden messages. If the
-// blocks of the caller have changed, it reads them again. It also sets
-// updateAll and hasHidden.
-func (s *eventStream) omitUnreadable(ctx context.Context, batches []*fanout.Batch) (readable []*fanout.Batch, err error) {
+// omitUnreadable removes the batches that the rules of their room or the
+// Authorizer hide from the caller, and the changes of messages that the caller
+// has hidden. It also keeps s.blocks, s.updateAll and s.hasHidden up to date
+// with the events that it sees.
+func (s *eventStream) omitUnreadable(
+	ctx context.Context, batches []*fanout.Batch,
+) (readable []*fanout.Batch, err error) {
 	readable = slices.DeleteFunc(batches, func(b *fanout.Batch) bool {
-		e := &b.Events[0] // further events of a batch are messages in the same room
+		// The first event decides for its batch, because any further events are
+		// messages in the same room.
+		e := &b.Events[0]
 		s.updateAll = s.updateAll || e.Kind == state.AccountChanged
 		s.hasHidden = s.hasHidden || e.Kind == state.MessagesHidden
 		if s.visibility.hidesEvent(ctx, e) {
@@ -486,7 +550,8 @@ func (s *eventStream) omitUnreadable(ctx context.Context, batches []*fanout.Batc
 		}
 		canRead, hidden := true, false
 		err = s.withView(func(v *state.View) (err error) {
-			// later calls return the same error
+			// After an error, the later calls of the view return the same
+			// error.
 			hidden, err = v.ChangesHiddenMessage(s.caller.Account, e)
 			if e.Restricted {
 				canRead, err = v.CanRead(s.caller.Account, e)
@@ -506,8 +571,8 @@ func (s *eventStream) sharedFrame(b *fanout.Batch) *chatpb.SubscribeResponse {
 	return b.Once(func(events []state.Event) any { return s.toFrame(events) }).(*chatpb.SubscribeResponse)
 }
 
-// sendUpTo sets the position to that of the frame's last event and sends the
-// frame.
+// sendUpTo sends a frame, and advances s.position to position, up to which the
+// frame is complete.
 func (s *eventStream) sendUpTo(ctx context.Context, frame *chatpb.SubscribeResponse, position state.Position) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -516,8 +581,8 @@ func (s *eventStream) sendUpTo(ctx context.Context, frame *chatpb.SubscribeRespo
 	return s.stream.Send(frame)
 }
 
-// sendEvents sends a frame that no other stream shares, with s.signals. Without
-// events, the frame is a heartbeat.
+// sendEvents sends events and s.signals in a frame that no other stream shares.
+// A frame without events serves as a heartbeat, and has the time of the node.
 func (s *eventStream) sendEvents(ctx context.Context, events []state.Event) error {
 	frame := s.toFrame(events)
 	frame.Cursor = s.cursorAt(s.position)

@@ -7,7 +7,9 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-func (s roomService) ListThreads(ctx context.Context, r *chatpb.ListThreadsRequest) (*chatpb.ListThreadsResponse, error) {
+func (s roomService) ListThreads(
+	ctx context.Context, r *chatpb.ListThreadsRequest,
+) (*chatpb.ListThreadsResponse, error) {
 	p, err := parsePageRequest(r.PageSize, r.PageToken)
 	if err != nil {
 		return nil, err

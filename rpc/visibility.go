@@ -9,16 +9,19 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// refusalLifetime is the time for which a stream omits the events of a refused
-// room without asking again. It is short, because the host program may not know
-// a new room yet.
+// refusalLifetime is how long a stream omits the events of a refused room
+// before it asks the Authorizer again. The time is short, because the host
+// program may have refused a new room only because it did not know the room
+// yet.
 const refusalLifetime = time.Second
 
-// visibility asks the Authorizer about the rooms and users in the results of a
-// call. The nil visibility hides nothing.
+// visibility asks the Authorizer which rooms and users the results of a call
+// may contain, and caches the answers for rooms. A nil *visibility hides
+// nothing.
 //
-// Its methods call the host program, so no view may be open. After an error
-// they hide everything.
+// Its methods call the host program, which may be slow, so no view may be open
+// during a call. After an error the methods hide everything, and Err returns
+// the error.
 type visibility struct {
 	service *Service
 	call    Action
@@ -41,8 +44,8 @@ func (s *Service) newVisibility(ctx context.Context) *visibility {
 }
 
 // omitHidden removes the hidden rooms, their messages and the hidden users from
-// a response. SearchMessages does not read hidden rooms, because its page
-// tokens would reveal matches.
+// a response. SearchMessages is not filtered here, because its page tokens
+// would still reveal matches. It does not read hidden rooms in the first place.
 func (v *visibility) omitHidden(ctx context.Context, resp any) error {
 	if v == nil {
 		return nil
@@ -72,8 +75,9 @@ func (v *visibility) omitHidden(ctx context.Context, resp any) error {
 	return v.err
 }
 
-// hidesEvent is false for the end of the caller's membership, so that clients
-// discard the room.
+// hidesEvent reports whether an event belongs to a hidden room. The event that
+// ends the caller's own membership is never hidden, so that clients discard the
+// room.
 func (v *visibility) hidesEvent(ctx context.Context, e *state.Event) bool {
 	if v == nil || e.Room == 0 {
 		return false
@@ -116,7 +120,8 @@ func (v *visibility) refuses(ctx context.Context, a Action) bool {
 	return refusal != nil
 }
 
-// forgetRooms discards the answers of the Authorizer.
+// forgetRooms discards the cached answers of the Authorizer, so that it is
+// asked again.
 func (v *visibility) forgetRooms() {
 	if v != nil {
 		v.rooms = nil
