@@ -43,16 +43,19 @@ This command makes the first operator:
 `
 
 // adminCommand is a command of the tool admin. It has the name of its method in
-// chat.admin.v1.
+// chat.admin.v1. The fields are those of a [tool].
 type adminCommand struct {
 	name, usage, description string
-	run                      func(context.Context, *adminCall) error
+	run                      func(context.Context, *call) error
 }
 
+// adminCommands contains all commands, in the order of the help.
 var adminCommands = []adminCommand{
 	{"list-accounts", "[PATTERN]", "list accounts", listAccounts},
-	{"create-account", "NAME [--kind KIND] [--password] [--operator]", "create the account of a person or a bot", createAccount},
-	{"update-account", "NAME [--kind KIND] [--password] [--operator] [--disabled] [--end-sessions]", "change or disable an account, or end its sessions", updateAccount},
+	{"create-account", "NAME [--kind KIND] [--password] [--operator]",
+		"create the account of a person or a bot", createAccount},
+	{"update-account", "NAME [--kind KIND] [--password] [--operator] [--disabled] [--end-sessions]",
+		"change or disable an account, or end its sessions", updateAccount},
 	{"create-token", "NAME [--label TEXT]", "print a new token for a bot", createToken},
 	{"delete-account", "NAME [--erase] [--yes]", "delete an account", deleteAccount},
 	{"list-rooms", "[PATTERN] [--user NAME]", "list public and private rooms, or the rooms of a user", listRooms},
@@ -63,19 +66,23 @@ var adminCommands = []adminCommand{
 	{"list-reports", "[--resolved]", "list the open reports of the last 30 days", listReports},
 	{"resolve-report", "REPORT [--resolution TEXT]", "mark a report as resolved", resolveReport},
 	{"get-settings", "", "show the settings of the cluster", getSettings},
-	{"update-settings", "[--edit-window TIME] [--delete-window TIME] [--retention TIME] [--guests-allowed] [--registration-closed] [--yes]", "change settings of the cluster", updateSettings},
+	{"update-settings",
+		"[--edit-window TIME] [--delete-window TIME] [--retention TIME] " +
+			"[--guests-allowed] [--registration-closed] [--yes]",
+		"change settings of the cluster", updateSettings},
 	{"list-attachments", "", "list the URIs to which messages refer", listAttachments},
 	{"list-sinks", "", "show the progress of sinks, such as push notifications", listSinks},
 	{"get-cluster", "", "show the nodes and the findings of the cluster", getCluster},
 }
 
-// runAdmin runs the command that args[0] names.
+// runAdmin runs the command that args[0] names, or prints the help.
 func runAdmin(ctx context.Context, args []string, in io.Reader, out io.Writer) error {
 	var names []string
 	var list strings.Builder
 	for _, c := range adminCommands {
 		if len(args) > 0 && args[0] == c.name {
-			return tool{"admin " + c.name, c.usage, c.description, true, c.call}.execute(ctx, args[1:], in, out)
+			t := tool{"admin " + c.name, c.usage, c.description, true, c.runWithTable}
+			return newCall(t, in, out).execute(ctx, args[1:])
 		}
 		names = append(names, c.name)
 		fmt.Fprintf(&list, "  %-16s  %s\n", c.name, c.description)
@@ -87,7 +94,8 @@ func runAdmin(ctx context.Context, args []string, in io.Reader, out io.Writer) e
 	case strings.HasPrefix(args[0], "-"):
 		return config.UsageErrorf("admin: write a command before the flags; see standalone admin --help")
 	default:
-		return config.UsageErrorf("admin: unknown command %q%s; see standalone admin --help", args[0], suggestName(args[0], names))
+		return config.UsageErrorf("admin: unknown command %q%s; see standalone admin --help",
+			args[0], suggestName(args[0], names))
 	}
 }
 
@@ -100,8 +108,8 @@ func suggestName(word string, names []string) string {
 	return ""
 }
 
-// adminFlags contains the flags of the commands of admin. Pointers are nil for
-// absent flags.
+// adminFlags contains the flags of the commands of admin. A pointer is nil if
+// its flag is absent, and the command then leaves the value as it is.
 type adminFlags struct {
 	kind                                   chatpb.AccountKind
 	role                                   chatpb.MemberRole
@@ -111,6 +119,7 @@ type adminFlags struct {
 	settings                               adminpb.UpdateSettingsRequest
 }
 
+// addTo defines the flags in a set.
 func (f *adminFlags) addTo(s *flag.FlagSet) {
 	addSwitch := func(p **bool, name, usage string) {
 		s.BoolFunc(name, usage+";\n--"+name+"=false reverses it", func(text string) error {
@@ -139,24 +148,19 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 	s.StringVar(&f.label, "label", "", "a `text` that describes the token")
 	s.StringVar(&f.resolution, "resolution", "", "a `text` for other operators")
 	s.BoolVar(&f.password, "password", false, "ask for a new password, or read it from the standard input")
-	s.BoolVar(&f.endSessions, "end-sessions", false, "end all sessions of the account, which revokes the tokens of a bot")
-	s.BoolVar(&f.erase, "erase", false, "also delete all messages and reactions of the account,\nor of senders whose accounts are deleted")
+	s.BoolVar(&f.endSessions, "end-sessions", false,
+		"end all sessions of the account, which revokes the tokens of a bot")
+	s.BoolVar(&f.erase, "erase", false,
+		"also delete all messages and reactions of the account,\nor of senders whose accounts are deleted")
 	s.BoolVar(&f.resolved, "resolved", false, "list the resolved reports instead")
 	addSwitch(&f.operator, "operator", "let the user manage all accounts, rooms and settings")
 	addSwitch(&f.disabled, "disabled", "refuse the logins of the account, and end its sessions")
 	addSwitch(&f.settings.GuestsAllowed, "guests-allowed", "let people chat as guests, without a registration")
-	addSwitch(&f.settings.RegistrationClosed, "registration-closed", "let only operators create accounts with passwords")
+	addSwitch(&f.settings.RegistrationClosed, "registration-closed",
+		"let only operators create accounts with passwords")
 	addLimit(&f.settings.EditWindow, "edit-window", "the `time` in which authors can edit their messages")
 	addLimit(&f.settings.DeleteWindow, "delete-window", "the `time` in which authors can delete their messages")
 	addLimit(&f.settings.Retention, "retention", "the `time` after which messages are removed")
-}
-
-// adminCall is one execution of an adminCommand.
-type adminCall struct {
-	*toolFlags
-	api adminpb.AdminServiceClient
-	in  io.Reader
-	out *tabwriter.Writer
 }
 
 // adminAdvice contains the next step of the operator after an error.
@@ -171,15 +175,20 @@ var adminAdvice = map[error]string{
 	client.ErrUnknownOutcome: "check the result before you try again",
 }
 
-func (c adminCommand) call(ctx context.Context, t *toolFlags, in io.Reader, out io.Writer) error {
-	var text strings.Builder // tabwriter writes each cell separately
-	a := &adminCall{t, t.cluster, in, tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)}
-	err := c.run(ctx, a)
-	_ = a.out.Flush() // cannot fail in memory
+// runWithTable runs a command, aligns the columns of its output, and adds
+// advice to its error.
+func (a adminCommand) runWithTable(ctx context.Context, c *call) error {
+	var text strings.Builder // collects the table, because tabwriter writes each cell separately
+	out, table := c.out, tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	c.out = table
+	err := a.run(ctx, c)
+	c.out = out
+	_ = table.Flush() // cannot fail in memory
 	if _, err := io.WriteString(out, text.String()); err != nil {
 		return err
 	}
-	// ErrNoLeader from another node would say that nothing was done
+	// The error has the answers of all nodes. If one node may have made the
+	// change, ErrNoLeader from another node must not say that nothing was done.
 	if errors.Is(err, client.ErrUnknownOutcome) {
 		err = client.ErrUnknownOutcome
 	}
@@ -192,29 +201,30 @@ func (c adminCommand) call(ctx context.Context, t *toolFlags, in io.Reader, out 
 }
 
 // pattern returns the optional argument of a list.
-func (a *adminCall) pattern() string { return strings.Join(a.arguments, "") }
+func (c *call) pattern() string { return strings.Join(c.arguments, "") }
 
-// printRow prints a line of a table or, with --json, an object unless it is
-// nil. The cells may contain text of users.
-func (a *adminCall) printRow(object any, cells ...string) {
+// printRow prints the cells as a line of a table. With --json, it prints the
+// object instead, or nothing if the object is nil. The cells may contain text
+// of users, so printRow removes control characters from them.
+func (c *call) printRow(object any, cells ...string) {
 	if m, ok := object.(proto.Message); ok {
-		// cannot fail for a response
+		// A message that was decoded can always be encoded.
 		text, _ := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true}.Marshal(m)
 		object = json.RawMessage(text)
 	}
 	for i := range cells {
 		cells[i] = cli.Sanitize(cells[i])
 	}
-	if object != nil || !a.connection.JSON {
-		_ = a.print(a.out, object, "%s", strings.Join(cells, "\t")) // cannot fail in memory
+	if object != nil || !c.connection.JSON {
+		_ = c.print(object, "%s", strings.Join(cells, "\t")) // cannot fail in memory
 	}
 }
 
 // confirm prints a step that cannot be undone, and returns errNotConfirmed
 // without --yes.
-func (a *adminCall) confirm(step string) error {
-	a.printRow(map[string]any{"text": step}, step+"; this cannot be undone")
-	if !a.yes {
+func (c *call) confirm(step string) error {
+	c.printRow(map[string]any{"text": step}, step+"; this cannot be undone")
+	if !c.yes {
 		return errNotConfirmed
 	}
 	return nil
@@ -222,17 +232,18 @@ func (a *adminCall) confirm(step string) error {
 
 // printDone prints the success of a call whose response is empty, or returns
 // its error.
-func (a *adminCall) printDone(_ proto.Message, err error) error {
+func (c *call) printDone(_ proto.Message, err error) error {
 	if err == nil {
-		a.printRow(map[string]any{"done": true}, "done")
+		c.printRow(map[string]any{"done": true}, "done")
 	}
 	return err
 }
 
 // listAll returns the items of all pages of a list. token points to the page
-// token in req.
+// token in req, and items returns the items of a page.
 func listAll[Request any, Page interface{ GetNextPageToken() string }, Item any](
-	ctx context.Context, list func(context.Context, Request, ...grpc.CallOption) (Page, error), req Request, token *string, items func(Page) []Item,
+	ctx context.Context, list func(context.Context, Request, ...grpc.CallOption) (Page, error),
+	req Request, token *string, items func(Page) []Item,
 ) (all []Item, err error) {
 	for {
 		page, err := list(ctx, req)
@@ -265,6 +276,7 @@ func parseEnum[E fmt.Stringer](word string, allowed ...E) (none E, err error) {
 	return none, fmt.Errorf("want one of %s%s", strings.Join(names, ", "), suggestName(word, names))
 }
 
+// formatTimestamp returns a time in the local time zone, or "never" for nil.
 func formatTimestamp(t *timestamppb.Timestamp) string {
 	if t == nil {
 		return "never"

@@ -10,7 +10,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-const clockAdvice = "check the clock of this machine; the command status shows whether the time of the cluster is wrong"
+const clockAdvice = "check the clock of this machine; " +
+	"the command status shows whether the time of the cluster is wrong"
 
 // advice contains the next step of the user after an error.
 var advice = []struct {
@@ -19,7 +20,8 @@ var advice = []struct {
 }{
 	{syscall.ENOSPC, "free some space there, and repeat this command: no acknowledged message is lost"},
 	{syscall.EROFS, "choose a directory on a writable file system"},
-	{fs.ErrPermission, "run the program as a user with read and write permission; after restore or recover as root, use chown -R"},
+	{fs.ErrPermission, "run the program as a user with read and write permission; " +
+		"after restore or recover as root, use chown -R"},
 	{chat.ErrOtherNode, "use the --id of that node, or choose another --data-dir"},
 	{chat.ErrDataDirInUse, "each node needs a data directory of its own, and tools need that of a stopped node"},
 	{client.ErrOperationTooOld, clockAdvice},
@@ -28,7 +30,9 @@ var advice = []struct {
 		"move its data directory away and start it with --join; otherwise the command recover shows what it can save"},
 }
 
-// WithAdvice adds advice to an error if there is some for its cause.
+// WithAdvice adds the next step of the user to an error, if the cause of the
+// error is a known one, such as a full disk. It returns other errors and nil
+// unchanged.
 func WithAdvice(err error) error {
 	for _, a := range advice {
 		if errors.Is(err, a.cause) {

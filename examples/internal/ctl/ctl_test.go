@@ -29,7 +29,7 @@ func TestShellCommand(t *testing.T) {
 func TestParse_Environment(t *testing.T) {
 	t.Setenv("CHAT_SERVERS", "a:1,b:2")
 	t.Setenv("CHAT_SECRET_FILE", "there")
-	tool := newToolFlags(tools()[0])
+	tool := newCall(tools[0], nil, nil)
 	if err := tool.parse([]string{"--secret-file", "given"}); err != nil || len(tool.servers) != 2 || tool.secretFile != "given" {
 		t.Errorf("tool: %q, %q, %v", tool.servers, tool.secretFile, err)
 	}

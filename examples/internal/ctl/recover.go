@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -15,31 +14,39 @@ import (
 
 // recoverNode shows what a recovery would do. It recovers the node if --lost
 // contains all other servers.
-func recoverNode(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
+func recoverNode(ctx context.Context, c *call) error {
 	var lost []string
-	if t.lost != "" {
-		lost = strings.Split(t.lost, ",")
+	if c.lost != "" {
+		lost = strings.Split(c.lost, ",")
 	}
-	r, err := offline.Recover(ctx, t.dataDir, lost...)
-	if errors.Is(err, offline.ErrServersNotNamed) && t.lost == "" {
-		return printRecoveryPlan(t, r, out)
+	r, err := offline.Recover(ctx, c.dataDir, lost...)
+	if errors.Is(err, offline.ErrServersNotNamed) && c.lost == "" {
+		return printRecoveryPlan(c, r)
 	}
 	if err != nil {
 		return err
 	}
-	return t.print(out, map[string]any{"done": true, "node": r.NodeID, "cluster": r.NewClusterID, "old_data_dir": r.OldDataDir},
+	return c.print(
+		map[string]any{"done": true, "node": r.NodeID, "cluster": r.NewClusterID, "old_data_dir": r.OldDataDir},
 		"%s is the only node of the new cluster %s; the old directory is %s\n"+
 			"start this node as before, and the other nodes with empty directories and --join, but without --expect\n"+
-			"delete the old directory when the cluster works, because later deletions do not reach it", r.NodeID, r.NewClusterID, r.OldDataDir)
+			"delete the old directory when the cluster works, because later deletions do not reach it",
+		r.NodeID, r.NewClusterID, r.OldDataDir)
 }
 
-func printRecoveryPlan(t *toolFlags, r offline.Recovery, out io.Writer) error {
-	text := fmt.Sprintf("node %s at %s would become the only node of a new cluster\n", r.NodeID, r.Address)
-	if r.Address == "" {
-		text = fmt.Sprintf("node %s would become the only node of a new cluster\n", r.NodeID)
+// printRecoveryPlan prints what a recovery would keep and lose, and the command
+// that executes the recovery.
+func printRecoveryPlan(c *call, r offline.Recovery) error {
+	var text strings.Builder
+	line := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
+	if r.Address != "" {
+		line("node %s at %s would become the only node of a new cluster", r.NodeID, r.Address)
+	} else {
+		line("node %s would become the only node of a new cluster", r.NodeID)
 	}
 	if r.Address == "" && len(r.Damage) == 0 {
-		text += "  warning: it was removed, or has not joined completely; prefer the directory of one of these servers, or a newer backup\n"
+		line("  warning: it was removed, or has not joined completely; " +
+			"prefer the directory of one of these servers, or a newer backup")
 	}
 	var ids []string
 	for _, s := range r.Removed {
@@ -48,29 +55,35 @@ func printRecoveryPlan(t *toolFlags, r offline.Recovery, out io.Writer) error {
 		if slices.Contains(r.Unreachable, s.ID) {
 			reason = "cannot be reached, but may run"
 		}
-		text += fmt.Sprintf("  %s %s at %s %s\n", s.Role, s.ID, s.Address, reason)
+		line("  %s %s at %s %s", s.Role, s.ID, s.Address, reason)
 	}
 	lost := slices.Clone(ids)
 	if len(r.Damage) > 0 {
 		lost = append(lost, r.NodeID)
-		text += "  warning: the directory is damaged, so acknowledged changes may be lost, and the list of servers may be incomplete;\n" +
-			"  compare it with the other nodes and your newest backup; the old directory is kept\n    " + strings.Join(r.Damage, "\n    ") + "\n"
+		line("  warning: the directory is damaged, so acknowledged changes may be lost, " +
+			"and the list of servers may be incomplete;")
+		line("  compare it with the other nodes and your newest backup; the old directory is kept")
+		line("    %s", strings.Join(r.Damage, "\n    "))
 	}
-	text += fmt.Sprintf("  the new cluster has all usable log entries of this node, %d, including unacknowledged ones\n", r.LastEntry)
-	text += fmt.Sprintf("  its last change is from %s; later messages, deletions, bans, logouts and passwords are lost\n",
+	line("  the new cluster has all usable log entries of this node, %d, including unacknowledged ones", r.LastEntry)
+	line("  its last change is from %s; later messages, deletions, bans, logouts and passwords are lost",
 		r.LastTime.UTC().Format(time.RFC3339))
-	text += "  it does not know servers that were added later; if the cluster runs on such servers, do not recover\n"
-	text += fmt.Sprintf("  its last log entry has term %d in cluster %s\n", r.LastTerm, r.OldClusterID)
-	text += "  if several nodes have data, recover only one: the cluster with the newest change, then the highest term, then most log entries\n"
-	text += fmt.Sprintf("nothing was done; if %s can never run again as before, execute this command:\n%s recover --data-dir %s --lost %s",
-		strings.Join(lost, " and "), ShellCommand(os.Args[0]), ShellCommand(t.dataDir), strings.Join(lost, ","))
-	return t.print(out, map[string]any{"done": false, "node": r.NodeID, "last_entry": r.LastEntry, "last_time": r.LastTime,
-		"old_cluster": r.OldClusterID, "last_term": r.LastTerm, "removed": ids, "unreachable": append([]string{}, r.Unreachable...),
-		"damage": append([]string{}, r.Damage...)}, "%s", text)
+	line("  it does not know servers that were added later; if the cluster runs on such servers, do not recover")
+	line("  its last log entry has term %d in cluster %s", r.LastTerm, r.OldClusterID)
+	line("  if several nodes have data, recover only one: " +
+		"the cluster with the newest change, then the highest term, then most log entries")
+	line("nothing was done; if %s can never run again as before, execute this command:", strings.Join(lost, " and "))
+	return c.print(map[string]any{
+		"done": false, "node": r.NodeID, "last_entry": r.LastEntry, "last_time": r.LastTime,
+		"old_cluster": r.OldClusterID, "last_term": r.LastTerm, "removed": ids,
+		"unreachable": append([]string{}, r.Unreachable...), "damage": append([]string{}, r.Damage...),
+	}, "%s%s recover --data-dir %s --lost %s", &text, ShellCommand(os.Args[0]), c.dataDir, strings.Join(lost, ","))
 }
 
-func replayLog(_ context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
-	r, err := offline.Replay(t.dataDir)
+// replayLog applies the log in a copy of a data directory, and prints hashes of
+// the resulting state.
+func replayLog(_ context.Context, c *call) error {
+	r, err := offline.Replay(c.dataDir)
 	if err != nil {
 		return err
 	}
@@ -79,6 +92,7 @@ func replayLog(_ context.Context, t *toolFlags, _ io.Reader, out io.Writer) erro
 			"send some messages, end a follower with kill -9, and copy its directory before you start it again")
 	}
 	hash, records := fmt.Sprintf("%016x", r.Hash), fmt.Sprintf("%x", r.Content)
-	return t.print(out, map[string]any{"first_entry": r.From + 1, "last_entry": r.To, "level": r.Level, "hash": hash, "records": records},
-		"applied log entries %d to %d; level %d, hash %s, records %s", r.From+1, r.To, r.Level, hash, records)
+	return c.print(map[string]any{
+		"first_entry": r.From + 1, "last_entry": r.To, "level": r.Level, "hash": hash, "records": records,
+	}, "applied log entries %d to %d; level %d, hash %s, records %s", r.From+1, r.To, r.Level, hash, records)
 }

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -15,10 +14,6 @@ import (
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
-
-// ErrReported is the error of a tool whose output describes the problem
-// already.
-var ErrReported = errors.New("the cluster has a problem")
 
 // statusObject is the output of status --json.
 type statusObject struct {
@@ -41,6 +36,7 @@ type serverObject struct {
 	Lag        uint64    `json:"lag"`
 }
 
+// findingObject is a finding in the output with --json.
 type findingObject struct {
 	Code     cluster.Code `json:"code"`
 	Node     string       `json:"node,omitempty"`
@@ -49,6 +45,7 @@ type findingObject struct {
 	Fix      string       `json:"fix"`
 }
 
+// toServerObjects returns the servers of a status, sorted by their IDs.
 func toServerObjects(s cluster.Status) (objects []serverObject) {
 	for _, v := range s.Servers {
 		role := v.Role.String()
@@ -62,8 +59,8 @@ func toServerObjects(s cluster.Status) (objects []serverObject) {
 }
 
 // listMembers prints one line per server.
-func listMembers(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
-	s, err := t.requestStatus(ctx)
+func listMembers(ctx context.Context, c *call) error {
+	s, err := c.requestStatus(ctx)
 	if err != nil {
 		return err
 	}
@@ -75,7 +72,7 @@ func listMembers(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 		if v.Leaving {
 			state += " leaving"
 		}
-		if err := t.print(out, v, "%s %s %s %s", v.ID, cmp.Or(v.Address, "-"), v.Role, state); err != nil {
+		if err := c.print(v, "%s %s %s %s", v.ID, cmp.Or(v.Address, "-"), v.Role, state); err != nil {
 			return err
 		}
 	}
@@ -88,18 +85,18 @@ func listMembers(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) 
 // showStatus prints the status of the cluster as the leader knows it or,
 // without a leader, as another node knows it. It returns an error if there is
 // no leader or a critical finding.
-func showStatus(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
-	if t.ready {
-		return t.checkReady(ctx)
+func showStatus(ctx context.Context, c *call) error {
+	if c.ready {
+		return c.checkReady(ctx)
 	}
-	s, err := t.requestStatus(ctx)
+	s, err := c.requestStatus(ctx)
 	if err != nil {
 		return err
 	}
-	if t.connection.JSON {
-		err = t.print(out, toStatusObject(s), "")
+	if c.connection.JSON {
+		err = c.print(toStatusObject(s), "")
 	} else {
-		err = printStatus(out, s)
+		err = printStatus(c.out, s)
 	}
 	if err == nil && (s.Leader == "" || hasCritical(s.Findings)) {
 		err = ErrReported
@@ -119,7 +116,8 @@ func toStatusObject(s cluster.Status) statusObject {
 func printStatus(out io.Writer, s cluster.Status) error {
 	var b strings.Builder
 	hasLeader := s.Leader != ""
-	fmt.Fprintf(&b, "cluster %s, feature level %d, leader %s\n", cmp.Or(s.ClusterID, "unknown"), s.Level, cmp.Or(s.Leader, "unknown"))
+	fmt.Fprintf(&b, "cluster %s, feature level %d, leader %s\n",
+		cmp.Or(s.ClusterID, "unknown"), s.Level, cmp.Or(s.Leader, "unknown"))
 	fmt.Fprintf(&b, "the cluster %s\n", DescribeTolerance(s.FailuresTolerated))
 	if !hasLeader {
 		fmt.Fprintf(&b, "%s answers, but is not ready: %s\n", s.NodeID, cmp.Or(s.Detail, "it cannot call the leader"))
@@ -170,35 +168,8 @@ func hasCritical(findings []cluster.Finding) bool {
 	return slices.ContainsFunc(findings, func(f cluster.Finding) bool { return f.Critical })
 }
 
-// diagnoseCluster prints all problems of the cluster, one JSON object per line
-// with --json. It returns an error if one is critical, or if there is no
-// leader.
-func diagnoseCluster(ctx context.Context, t *toolFlags, _ io.Reader, out io.Writer) error {
-	diagnosis, err := t.cluster.Diagnose(ctx)
-	findings := diagnosis.Findings
-	for _, f := range findings {
-		if err := t.print(out, findingObject(f), "%s", describeFinding(f)); err != nil {
-			return err
-		}
-	}
-	if err == nil && !hasCritical(findings) {
-		var s cluster.Status
-		if s, err = t.requestStatus(ctx); err == nil && s.Leader == "" {
-			err = client.ErrNoLeader
-		}
-	}
-	switch {
-	case err != nil:
-		return err
-	case hasCritical(findings):
-		return ErrReported
-	case len(findings) == 0 && !t.connection.JSON:
-		return t.print(out, nil, "no problems were found")
-	}
-	return nil
-}
-
-// DescribeTolerance returns a text such as "tolerates 1 further failure".
+// DescribeTolerance returns a text such as "tolerates 1 further failure" for
+// [cluster.Status.FailuresTolerated]. The subject of the text is the cluster.
 func DescribeTolerance(failures int) string {
 	switch {
 	case failures < 0:
@@ -229,17 +200,18 @@ func describeLastAnswer(s serverObject) string {
 	}
 }
 
-// checkReady returns an error if a node of --servers cannot serve clients.
-func (t *toolFlags) checkReady(ctx context.Context) error {
+// checkReady returns [ErrReported] if a node of --servers cannot serve clients.
+// It calls the nodes as a client does, and therefore needs no secret.
+func (c *call) checkReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	for _, addr := range t.servers {
-		c, err := client.Dial(ctx, []string{addr}, client.WithoutDiscovery(), client.WithTLS(t.tls))
+	for _, addr := range c.servers {
+		node, err := client.Dial(ctx, []string{addr}, client.WithoutDiscovery(), client.WithTLS(c.tls))
 		if err != nil {
 			return ErrReported
 		}
-		s, err := c.Status(ctx)
-		_ = c.Close() // only read
+		s, err := node.Status(ctx)
+		_ = node.Close() // only read
 		if err != nil || !s.Ready {
 			return ErrReported
 		}

@@ -1,0 +1,95 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/admin"
+)
+
+const (
+	// connectTimeout limits the time until a node has answered. That takes two
+	// connections, and a slow name server delays each of them.
+	connectTimeout = 30 * time.Second
+	// electionTime is longer than the usual election of a leader.
+	electionTime = time.Second
+	// answerTimeout limits the time for the answers of single nodes.
+	answerTimeout = 2 * time.Second
+	// pollInterval is the pause between two requests for the status while a
+	// tool waits for a change.
+	pollInterval = 100 * time.Millisecond
+)
+
+// connect connects to the cluster. The caller must close the connection.
+func (c *call) connect(ctx context.Context) (*admin.Client, error) {
+	secrets, err := config.FindSecrets(c.secretFile, filepath.Join("data", config.SecretName))
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && c.secretFile == "" && c.tls != nil && c.tls.GetClientCertificate != nil:
+		// A cluster without a secret identifies operators by their
+		// certificates.
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, fmt.Errorf("read the cluster secret: %w; use --secret-file with the file of the nodes", err)
+	case err != nil:
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	if err := config.CheckServers(ctx, c.servers, c.tls); errors.As(err, new(config.TLSError)) {
+		return nil, config.UsageErrorf("%w", err)
+	} else if err != nil {
+		return nil, fmt.Errorf("%w; start a node, or correct --servers", err)
+	}
+	operator, err := admin.Dial(ctx, admin.Options{
+		Addresses: c.servers, ClusterSecret: secrets.Current, OldClusterSecret: secrets.Old, PeerTLS: c.tls,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%w; check that --secret-file is the file of the nodes, "+
+			"and that they use it without its line break", err)
+	}
+	return operator, nil
+}
+
+// requestStatus returns the status of the leader, and waits for an election if
+// necessary. If there is no leader after electionTime, it returns the status of
+// another node, in which Leader is empty.
+func (c *call) requestStatus(ctx context.Context) (cluster.Status, error) {
+	for start := time.Now(); ; {
+		s, err := c.cluster.Status(ctx)
+		if err != nil || s.Role == cluster.Leader {
+			return s, err
+		}
+		if time.Since(start) > electionTime {
+			s.Leader, s.FailuresTolerated = "", -1
+			c.callServers(ctx, s.Servers)
+			return s, nil
+		}
+		select {
+		case <-time.After(pollInterval):
+		case <-ctx.Done():
+			return s, context.Cause(ctx)
+		}
+	}
+}
+
+// callServers marks the servers that accept no connection as not alive. Without
+// a leader, a node knows only from gossip which servers answer, and gossip is
+// some seconds late.
+func (c *call) callServers(ctx context.Context, servers []cluster.Server) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	var calls sync.WaitGroup
+	for i := range servers {
+		calls.Go(func() {
+			s := &servers[i]
+			s.Alive = s.Alive && config.CheckServers(ctx, []string{s.Address}, c.tls) == nil
+		})
+	}
+	calls.Wait()
+}

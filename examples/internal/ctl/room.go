@@ -1,0 +1,219 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/client"
+)
+
+// deletedUser replaces the name of a user whose account is deleted.
+const deletedUser = "(deleted user)"
+
+func listRooms(ctx context.Context, c *call) error {
+	req := &adminpb.ListRoomsRequest{Pattern: strings.TrimPrefix(c.pattern(), "#"), User: c.user}
+	rooms, err := requestRooms(ctx, c, req)
+	if err != nil {
+		return err
+	}
+	c.printRow(nil, "ID", "KIND", "MEMBERS", "MESSAGES", "ROLE", "NAME")
+	for _, r := range rooms {
+		c.printRow(r, r.Id, formatEnum(r.Kind), fmt.Sprint(r.Members), fmt.Sprint(r.LastSeq),
+			formatEnum(r.Role), describeRoom(r))
+	}
+	return nil
+}
+
+func requestRooms(ctx context.Context, c *call, req *adminpb.ListRoomsRequest) ([]*chatpb.Room, error) {
+	return listAll(ctx, c.cluster.ListRooms, req, &req.PageToken, (*adminpb.ListRoomsResponse).GetRooms)
+}
+
+func describeRoom(r *chatpb.Room) string {
+	if r.Kind == chatpb.RoomKind_ROOM_KIND_DIRECT {
+		return cmp.Or(r.Peer, "a direct room")
+	}
+	return "#" + r.Name
+}
+
+// findRoomID returns the ID for an argument ROOM. A name must begin with #,
+// because a user could give a room a name that is the ID of another room.
+func findRoomID(ctx context.Context, c *call, room string) (string, error) {
+	name, isName := strings.CutPrefix(room, "#")
+	if !isName {
+		if strings.TrimRight(room, "0123456789") != "r" {
+			err := fmt.Errorf("%q is neither the ID of a room, such as r7, nor a name such as '#lobby'", room)
+			return "", c.wrapUsage(err)
+		}
+		return room, nil
+	}
+	rooms, err := requestRooms(ctx, c, &adminpb.ListRoomsRequest{Pattern: name})
+	rooms = slices.DeleteFunc(rooms, func(r *chatpb.Room) bool { return !strings.EqualFold(r.Name, name) })
+	switch len(rooms) {
+	case 0:
+		return "", cmp.Or(err, client.ErrNoSuchRoom)
+	case 1:
+		return rooms[0].Id, nil
+	default:
+		return "", fmt.Errorf("%d rooms have the name %q; use an ID from admin list-rooms", len(rooms), room)
+	}
+}
+
+func listRoomMembers(ctx context.Context, c *call) error {
+	room, err := findRoomID(ctx, c, c.arguments[0])
+	if err != nil {
+		return err
+	}
+	req := &adminpb.ListMembersRequest{RoomId: room, Role: c.role}
+	members, err := listAll(ctx, c.cluster.ListMembers, req, &req.PageToken, (*adminpb.ListMembersResponse).GetMembers)
+	if err != nil {
+		return err
+	}
+	c.printRow(nil, "NAME", "ROLE")
+	for _, m := range members {
+		c.printRow(m, cmp.Or(m.Name, deletedUser), formatEnum(m.Role))
+	}
+	return nil
+}
+
+func setRole(ctx context.Context, c *call) error {
+	user := c.arguments[1]
+	role, err := parseRole(c.arguments[2], chatpb.MemberRole_MEMBER_ROLE_NONE)
+	if err != nil {
+		return c.wrapUsage(fmt.Errorf("role %q: %w", c.arguments[2], err))
+	}
+	room, err := findRoomID(ctx, c, c.arguments[0])
+	if err == nil && role < chatpb.MemberRole_MEMBER_ROLE_READER {
+		err = confirmLastMember(ctx, c, room, user)
+	}
+	if err != nil {
+		return err
+	}
+	return c.printDone(c.cluster.SetRole(ctx, &adminpb.SetRoleRequest{RoomId: room, User: user, Role: role}))
+}
+
+// confirmLastMember requires --yes if the removal of a user deletes a room.
+func confirmLastMember(ctx context.Context, c *call, room, user string) error {
+	rooms, err := requestRooms(ctx, c, &adminpb.ListRoomsRequest{User: user})
+	for _, r := range rooms {
+		isLastMember := r.Members == 1 && r.Role >= chatpb.MemberRole_MEMBER_ROLE_READER
+		if r.Id == room && r.Kind == chatpb.RoomKind_ROOM_KIND_PRIVATE && isLastMember {
+			return c.confirm("remove the last member of " + describeRoom(r) + ", which deletes this private room")
+		}
+	}
+	// A user of a host program may have no account yet. SetRole creates it.
+	if errors.Is(err, client.ErrNoSuchUser) {
+		return nil
+	}
+	return err
+}
+
+// parseRole accepts the four roles of members, the role banned, and the role
+// other, which depends on the command.
+func parseRole(word string, other chatpb.MemberRole) (chatpb.MemberRole, error) {
+	return parseEnum(word, chatpb.MemberRole_MEMBER_ROLE_BANNED, other, chatpb.MemberRole_MEMBER_ROLE_READER,
+		chatpb.MemberRole_MEMBER_ROLE_MEMBER, chatpb.MemberRole_MEMBER_ROLE_MODERATOR,
+		chatpb.MemberRole_MEMBER_ROLE_OWNER)
+}
+
+func deleteRoom(ctx context.Context, c *call) error {
+	room, err := findRoomID(ctx, c, c.arguments[0])
+	if err == nil {
+		err = c.confirm("delete the room " + c.arguments[0] + " with its messages and threads")
+	}
+	if err != nil {
+		return err
+	}
+	return c.printDone(c.cluster.DeleteRoom(ctx, &adminpb.DeleteRoomRequest{RoomId: room}))
+}
+
+func deleteMessages(ctx context.Context, c *call) error {
+	var place string
+	var seqs []uint64
+	for _, id := range c.arguments {
+		i := strings.LastIndexByte(id, ':')
+		seq, err := strconv.ParseUint(id[i+1:], 10, 64)
+		if err != nil || i < 1 {
+			return c.wrapUsage(fmt.Errorf("%q is not the ID of a message, such as r7:5 or '#lobby:5'", id))
+		}
+		// One call deletes all its messages or none, but only in one room.
+		if place != "" && place != id[:i] {
+			return c.wrapUsage(errors.New("the messages name several rooms; run the command once for each room"))
+		}
+		place, seqs = id[:i], append(seqs, seq)
+	}
+	action := "delete " + strings.Join(c.arguments, " ") + " for everybody"
+	if c.erase {
+		action += ", and all messages and reactions of senders whose accounts are deleted"
+	}
+	room, err := findRoomID(ctx, c, place)
+	if err == nil {
+		err = c.confirm(action)
+	}
+	if err != nil {
+		return err
+	}
+	req := &adminpb.DeleteMessagesRequest{RoomId: room, Seqs: seqs, EraseDeletedSenders: c.erase}
+	return c.printDone(c.cluster.DeleteMessages(ctx, req))
+}
+
+// listReports prints each report with the messages around the reported message.
+func listReports(ctx context.Context, c *call) error {
+	req := &adminpb.ListReportsRequest{Resolved: c.resolved}
+	reports, err := listAll(ctx, c.cluster.ListReports, req, &req.PageToken, (*adminpb.ListReportsResponse).GetReports)
+	for _, m := range reports {
+		r := m.Report
+		c.printRow(m, fmt.Sprintf("report %s, %s, by %s in %s: %s",
+			r.Id, formatTimestamp(m.CreateTime), cmp.Or(r.Reporter, deletedUser), describeRoom(m.Room), r.Reason))
+		messages := append(r.Context, r.Message)
+		slices.SortFunc(messages, func(x, y *chatpb.Message) int { return cmp.Compare(x.GetSeq(), y.GetSeq()) })
+		for _, message := range messages {
+			mark := "    "
+			if message == r.Message {
+				mark = "  > "
+			}
+			c.printRow(nil, mark+describeMessage(message))
+		}
+		if m.MessageDeleted {
+			c.printRow(nil, "  the message is deleted")
+		}
+		if m.ResolveTime != nil {
+			c.printRow(nil, fmt.Sprintf("  resolved %s by %s: %s",
+				formatTimestamp(m.ResolveTime), cmp.Or(m.Resolver, "an operator"), cmp.Or(m.Resolution, "-")))
+		}
+	}
+	if err == nil && len(reports) == 0 {
+		c.printRow(nil, "no reports")
+	}
+	return err
+}
+
+func describeMessage(m *chatpb.Message) string {
+	sender := cmp.Or(m.GetSender(), deletedUser)
+	words := []string{fmt.Sprintf("%s:%d %s: %s", m.GetRoomId(), m.GetSeq(), sender, m.GetText())}
+	for _, file := range m.GetAttachments() {
+		words = append(words, "[attachment "+file.Uri+"]")
+	}
+	return strings.Join(words, " ")
+}
+
+func resolveReport(ctx context.Context, c *call) error {
+	req := &adminpb.ResolveReportRequest{ReportId: c.arguments[0], Resolution: c.resolution}
+	return c.printDone(c.cluster.ResolveReport(ctx, req))
+}
+
+func listAttachments(ctx context.Context, c *call) error {
+	req := &adminpb.ListAttachmentsRequest{}
+	uris, err := listAll(ctx, c.cluster.ListAttachments, req, &req.PageToken,
+		(*adminpb.ListAttachmentsResponse).GetUris)
+	for _, uri := range uris {
+		c.printRow(map[string]any{"uri": uri}, uri)
+	}
+	return err
+}

@@ -1,0 +1,100 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+)
+
+const day = 24 * time.Hour
+
+func getSettings(ctx context.Context, c *call) error {
+	resp, err := c.cluster.GetSettings(ctx, &adminpb.GetSettingsRequest{})
+	if err == nil {
+		printSettings(c, resp.Settings)
+	}
+	return err
+}
+
+func updateSettings(ctx context.Context, c *call) error {
+	if proto.Size(&c.settings) == 0 {
+		return c.wrapUsage(errors.New("no flag names a change"))
+	}
+	if err := confirmRetention(ctx, c); err != nil {
+		return err
+	}
+	resp, err := c.cluster.UpdateSettings(ctx, &c.settings)
+	if err == nil {
+		printSettings(c, resp.Settings)
+	}
+	return err
+}
+
+// confirmRetention requires --yes if the retention time becomes shorter,
+// because the cluster then removes messages.
+func confirmRetention(ctx context.Context, c *call) error {
+	resp, err := c.cluster.GetSettings(ctx, &adminpb.GetSettingsRequest{})
+	if err != nil {
+		return err
+	}
+	old, next := resp.Settings.Retention.AsDuration(), c.settings.Retention.AsDuration()
+	if next > 0 && (old == 0 || next < old) {
+		return c.confirm("remove messages older than " + formatTimeLimit(c.settings.Retention) +
+			" from all rooms without a retention time of their own")
+	}
+	return nil
+}
+
+func printSettings(c *call, s *chatpb.Settings) {
+	c.printRow(s, "edit-window", formatTimeLimit(s.EditWindow))
+	c.printRow(nil, "delete-window", formatTimeLimit(s.DeleteWindow))
+	c.printRow(nil, "retention", formatTimeLimit(s.Retention))
+	c.printRow(nil, "guests-allowed", fmt.Sprint(s.GuestsAllowed))
+	c.printRow(nil, "registration-closed", fmt.Sprint(s.RegistrationClosed))
+}
+
+// parseTimeLimit is time.ParseDuration, but also accepts a number of days.
+func parseTimeLimit(text string) (*durationpb.Duration, error) {
+	digits, hasUnit := strings.CutSuffix(text, "d")
+	// A number of days with 16 bits cannot overflow a Duration.
+	if n, err := strconv.ParseUint(digits, 10, 16); err == nil && hasUnit {
+		return durationpb.New(time.Duration(n) * day), nil
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		return nil, errors.New("want a time such as 15m, 24h or 30d, or 0 for no limit")
+	}
+	return durationpb.New(d), nil
+}
+
+func formatTimeLimit(limit *durationpb.Duration) string {
+	switch d := limit.AsDuration(); {
+	case d == 0:
+		return "no limit"
+	case d%day == 0:
+		return fmt.Sprintf("%dd", d/day)
+	default:
+		return d.String()
+	}
+}
+
+func listSinks(ctx context.Context, c *call) error {
+	resp, err := c.cluster.ListSinks(ctx, &adminpb.ListSinksRequest{})
+	if err != nil {
+		return err
+	}
+	c.printRow(nil, "NAME", "LAG", "MAX LAG")
+	for _, s := range resp.Sinks {
+		c.printRow(s, s.Name, s.Lag.AsDuration().String(), formatTimeLimit(s.MaxLag))
+	}
+	return nil
+}
