@@ -42,7 +42,8 @@ func (p proxies) contain(addr netip.Addr) bool {
 // Each proxy appends the address of its peer to the header X-Forwarded-For. But
 // a client can send this header with any addresses, so only its end can be
 // trusted. The client is therefore the last address that is not a proxy. If all
-// addresses are in the networks of the proxies, the client is the first address.
+// addresses are in the networks of the proxies, the client is the first
+// address.
 func (p proxies) clientAddress(ctx context.Context) (netip.Addr, bool) {
 	conn, ok := peer.FromContext(ctx)
 	if !ok {

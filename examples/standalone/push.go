@@ -21,9 +21,9 @@ import (
 // is separate from the cluster secret, which operators must be able to change.
 const pushSecretName = "push.secret"
 
-// addPushSink adds a sink for Web Push to the options of a node. The node does not
-// exist yet, so the sink gets it from the function node. The caller must close
-// the sender.
+// addPushSink adds a sink for Web Push to the options of a node. The node does
+// not exist yet, so the sink gets it from the function node. The caller must
+// close the sender.
 func addPushSink(o *chat.Options, contact string, node func() *chat.Node, out io.Writer) (*webpush.Sender, error) {
 	secret, err := findPushSecret(o.DataDir, out)
 	if err != nil {

@@ -1,6 +1,6 @@
 // Package config reads the configuration of programs that run nodes or connect
-// to them: files with the addresses of a cluster's nodes and values for the
-// flags of a node, environment variables, and the flags for connections.
+// to them: configuration files, environment variables, the flags for
+// connections and TLS, and the cluster secret.
 package config
 
 import (
@@ -34,8 +34,10 @@ type File struct {
 // Addrs returns the sorted addresses of the servers.
 func (f File) Addrs() []string { return slices.Sorted(maps.Values(f.Servers)) }
 
-// Read reads a file, such as
-// {"servers":{"server1":"localhost:8001"},"id":"server1","data-dir":"/var/lib/chat"}.
+// Read reads a file such as this:
+//
+//	{"servers":{"server1":"localhost:8001"},"id":"server1","data-dir":"data"}
+//
 // All keys except "servers" are the names of flags. Their values are strings,
 // numbers, booleans, or lists of them, which stand for values with commas.
 func Read(name string) (File, error) {
@@ -114,7 +116,8 @@ func (f File) SetFlags(s *flag.FlagSet, names []string) error {
 	for key, value := range f.Flags {
 		if !slices.Contains(names, key) {
 			keys := append([]string{servers}, names...)
-			return fmt.Errorf("unknown key %q%s", key, cmp.Or(suggest(key, keys), "; the keys are "+strings.Join(keys, ", ")))
+			return fmt.Errorf("unknown key %q%s", key,
+				cmp.Or(suggest(key, keys), "; the keys are "+strings.Join(keys, ", ")))
 		}
 		if given[key] {
 			continue

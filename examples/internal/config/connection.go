@@ -22,7 +22,8 @@ type Connection struct {
 
 // AddFlags adds the flags --servers, --json and those of TLS.
 func (c *Connection) AddFlags(s *flag.FlagSet) {
-	s.StringVar(&c.servers, "servers", "", "the `addresses` of nodes, host:port, separated by commas;\none that answers is enough")
+	s.StringVar(&c.servers, "servers", "", "the `addresses` of nodes, host:port, separated by commas;\n"+
+		"one that answers is enough")
 	s.BoolVar(&c.JSON, "json", false, "print one JSON object per line")
 	c.TLS.AddFlags(s)
 }
@@ -143,7 +144,8 @@ func checkServer(ctx context.Context, addr string, c *tls.Config) error {
 	case errors.As(err, &notTLS):
 		return TLSError{fmt.Errorf("%s does not use TLS; omit --tls-ca, --tls-cert and --tls-key", addr)}
 	default:
-		return TLSError{fmt.Errorf("%s: %w; use the --tls-ca of the nodes, and an address for which their certificates are valid", addr, err)}
+		return TLSError{fmt.Errorf("%s: %w; use the --tls-ca of the nodes, "+
+			"and an address for which their certificates are valid", addr, err)}
 	}
 }
 

@@ -76,7 +76,9 @@ func (k *keyPair) verifyChain(cert *tls.Certificate) error {
 	if err != nil {
 		return err
 	}
-	o := x509.VerifyOptions{Roots: k.roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
+	o := x509.VerifyOptions{
+		Roots: k.roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+	}
 	for _, c := range chain[1:] {
 		o.Intermediates.AddCert(c)
 	}

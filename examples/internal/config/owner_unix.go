@@ -9,8 +9,10 @@ import (
 	"syscall"
 )
 
-// checkOwner refuses a path that leads through a file of another user in a
-// directory in which all users can create files.
+// checkOwner protects against other users of the machine. In a directory in
+// which everybody can create files, such as /tmp, another user could have put a
+// secret or a data directory, and could then read all data. So checkOwner
+// refuses a path that leads through such a file of another user, except root.
 func checkOwner(name string) error {
 	name, err := filepath.Abs(name)
 	if err != nil {
@@ -19,13 +21,14 @@ func checkOwner(name string) error {
 	for dir := filepath.Dir(name); dir != name; name, dir = dir, filepath.Dir(dir) {
 		parent, parentErr := os.Stat(dir)
 		info, err := os.Lstat(name)
-		// the caller creates the file, or gets the error when it opens the file
+		// The caller creates a missing file, or gets the same error itself.
 		if parentErr != nil || err != nil {
 			continue
 		}
 		owner := int(info.Sys().(*syscall.Stat_t).Uid)
 		if parent.Mode().Perm()&0o002 != 0 && owner != os.Geteuid() && owner != 0 {
-			return fmt.Errorf("%s belongs to user %d, who could read all data; use a directory in which other users cannot create files", name, owner)
+			return fmt.Errorf("%s belongs to user %d, who could read all data; "+
+				"use a directory in which other users cannot create files", name, owner)
 		}
 		if target, err := filepath.EvalSymlinks(name); err == nil && info.Mode().Type() == os.ModeSymlink {
 			if err := checkOwner(target); err != nil {

@@ -15,32 +15,37 @@ import (
 )
 
 const (
-	// SecretName is the file with the cluster secret, in the parent of the
-	// nodes' data directories. Nodes prove with it that they belong to the
-	// cluster. A copy of the file admits nodes on other machines.
+	// SecretName is the default name of the file with the cluster secret. The
+	// file is in the parent of the nodes' data directories, so that all nodes
+	// on one machine share it. Nodes on other machines need a copy.
 	SecretName = "cluster.secret"
-	// minSecret is the length of a secret, in bytes.
+	// minSecret is the smallest length of a secret, in bytes.
 	minSecret = 32
 )
 
-// Secrets are the cluster secret and, while it is changed, the old one.
+// Secrets contains the cluster secret. Old is empty, except while an operator
+// changes the secret.
 type Secrets struct{ Current, Old []byte }
 
 // parseSecrets splits the content of a file or a variable. The second line, if
-// there is one, is the old secret. Random bytes that are not text are one
-// secret.
+// there is one, is the old secret. Content that is not text may contain line
+// breaks by chance, so all of it is one secret.
 func parseSecrets(text []byte) (s Secrets, err error) {
-	text = bytes.TrimRight(text, "\r\n") // so that CHAT_CLUSTER_SECRET="$(cat FILE)" is the same
+	// The shell removes the last line break in CHAT_CLUSTER_SECRET=$(cat FILE),
+	// and the file must give the same secret as that variable.
+	text = bytes.TrimRight(text, "\r\n")
 	lines := [][]byte{text}
 	if utf8.Valid(text) {
 		lines = bytes.Split(text, []byte("\n"))
 	}
 	if len(lines) > 2 {
-		return s, fmt.Errorf("%d lines, but want one with the cluster secret and, while the secret is changed, one with the old secret", len(lines))
+		return s, fmt.Errorf("%d lines, but want one with the cluster secret and, "+
+			"while the secret is changed, one with the old secret", len(lines))
 	}
 	for i, line := range lines {
 		if lines[i] = bytes.TrimRight(line, "\r"); len(lines[i]) < minSecret {
-			return s, fmt.Errorf("%d bytes in line %d, but a cluster secret needs at least %d; copy the secret of another node", len(lines[i]), i+1, minSecret)
+			return s, fmt.Errorf("%d bytes in line %d, but a cluster secret needs at least %d; "+
+				"copy the secret of another node", len(lines[i]), i+1, minSecret)
 		}
 	}
 	if s.Current = lines[0]; len(lines) == 2 {
@@ -49,9 +54,11 @@ func parseSecrets(text []byte) (s Secrets, err error) {
 	return s, nil
 }
 
-// NodeSecrets returns the cluster secret for the node with a data directory. It
-// creates the file if there is none, and neither --secret-file nor the
-// environment names a secret.
+// NodeSecrets returns the cluster secret for the node with a data directory.
+// secretFile is the value of --secret-file. If neither that flag nor the
+// environment gives a secret, NodeSecrets uses the file [SecretName] beside the
+// data directory. It creates this file if necessary, and prints a line about
+// the new file to out.
 func NodeSecrets(secretFile, dataDir string, out io.Writer) (Secrets, error) {
 	if err := checkOwner(dataDir); err != nil {
 		return Secrets{}, err
@@ -62,14 +69,16 @@ func NodeSecrets(secretFile, dataDir string, out io.Writer) (Secrets, error) {
 		return secret, err
 	}
 	if err := CreateSecret(name); err != nil {
-		return secret, fmt.Errorf("create a cluster secret, as neither --secret-file nor CHAT_CLUSTER_SECRET gives one: %w", err)
+		return secret, fmt.Errorf("create a cluster secret, "+
+			"as neither --secret-file nor CHAT_CLUSTER_SECRET gives one: %w", err)
 	}
 	_, _ = fmt.Fprintf(out, "%s contains the cluster secret; nodes on other machines need a copy of the file\n", name)
 	return FindSecrets("", name)
 }
 
-// FindSecrets reads a cluster secret: from the file that --secret-file names,
-// else from the environment, else from the file standard.
+// FindSecrets reads the cluster secret from the file named, which is the value
+// of --secret-file. If named is empty, it reads the variable
+// CHAT_CLUSTER_SECRET or, without that variable, the file standard.
 func FindSecrets(named, standard string) (Secrets, error) {
 	if text := os.Getenv("CHAT_CLUSTER_SECRET"); text != "" && named == "" {
 		s, err := parseSecrets([]byte(text))
@@ -80,14 +89,16 @@ func FindSecrets(named, standard string) (Secrets, error) {
 	}
 	name := cmp.Or(named, standard)
 	s, err := ReadSecrets(name)
-	// afterwards, because another user could create the file between a check
-	// and the read
+	// The check follows the read, because another user could create the file
+	// between an earlier check and the read.
 	if err == nil {
 		err = checkOwner(name)
 	}
 	return s, err
 }
 
+// ReadSecrets reads a file with one secret, or with the current and the old
+// secret on two lines. It refuses a file that all users can access.
 func ReadSecrets(name string) (s Secrets, err error) {
 	info, err := os.Stat(name)
 	if err != nil {
@@ -96,7 +107,8 @@ func ReadSecrets(name string) (s Secrets, err error) {
 	// Group access is allowed, because some service managers need it. On
 	// Windows, the mode says nothing about other users.
 	if info.Mode().Perm()&0o007 != 0 && runtime.GOOS != "windows" {
-		return s, fmt.Errorf("%s is accessible to all users of this machine, who could join the cluster; run chmod 600 on it", name)
+		return s, fmt.Errorf("%s is accessible to all users of this machine, who could join the cluster; "+
+			"run chmod 600 on it", name)
 	}
 	text, err := os.ReadFile(name)
 	if err != nil {

@@ -49,7 +49,8 @@ type demoPage struct {
 	status atomic.Pointer[pageStatus]
 }
 
-// listenDemoPage opens the port of the page, or a later port if that port is in use.
+// listenDemoPage opens the port of the page, or a later port if that port is in
+// use.
 func listenDemoPage(port int, commands chan<- string) (*demoPage, error) {
 	ports, err := FreePorts(port, 1)
 	if err != nil {
