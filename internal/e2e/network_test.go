@@ -48,7 +48,7 @@ func (f *networkFaults) wrap(from string, dial dialFunc) dialFunc {
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
-		// a firewall drops the packets
+		// Like a firewall that drops packets, the fault lets the dial hang.
 		if f.closedPort.Load() == to || f.cannotDial.Load() == from {
 			<-ctx.Done()
 			return nil, ctx.Err()
@@ -92,9 +92,9 @@ func (c *mtuConn) Close() error {
 	return c.Conn.Close()
 }
 
-// checkTraffic sends two messages of 3,000 bytes a second, and calls fault
-// after the first one. Each message must arrive once, within limit after it was
-// sent.
+// checkTraffic sends two messages of 3,000 bytes per second, and calls fault
+// after the first message. Each message must arrive exactly once, and at most
+// limit after its send began.
 func checkTraffic(t *testing.T, sender, reader *client.Client, limit time.Duration, fault func()) {
 	t.Helper()
 	const messages, pause = 24, 500 * time.Millisecond
@@ -107,7 +107,8 @@ func checkTraffic(t *testing.T, sender, reader *client.Client, limit time.Durati
 			if err != nil {
 				t.Errorf("the subscription has ended: %v", err)
 			} else if e.Kind == client.MessageSent {
-				if arrived = append(arrived, time.Now()); !strings.HasPrefix(e.Message.Text, fmt.Sprint(len(arrived), " ")) {
+				arrived = append(arrived, time.Now())
+				if !strings.HasPrefix(e.Message.Text, fmt.Sprint(len(arrived), " ")) {
 					t.Errorf("message %d is %.10q", len(arrived), e.Message.Text)
 				}
 			}
@@ -121,7 +122,8 @@ func checkTraffic(t *testing.T, sender, reader *client.Client, limit time.Durati
 	var longestSend, longestDelivery time.Duration
 	for i := 1; i <= messages; i++ {
 		began = append(began, time.Now())
-		if _, err := sender.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: fmt.Sprint(i, " ", strings.Repeat("x", 3000))}); err != nil {
+		text := fmt.Sprint(i, " ", strings.Repeat("x", 3000))
+		if _, err := sender.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: text}); err != nil {
 			t.Errorf("send %d: %v", i, err)
 			break
 		}
@@ -154,18 +156,19 @@ func clientAt(t *testing.T, c *chattest.Cluster, user string, n *chattest.Node, 
 	if shared {
 		var dials atomic.Int32
 		order := append([]*chattest.Node{n}, c.Others(n)...)
-		addr, options = "proxy:8443", append(options, client.WithoutDiscovery(), client.WithDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+		balance := func(ctx context.Context, _ string) (net.Conn, error) {
 			return dial(ctx, order[max(int(dials.Add(1))-2, 0)%len(order)].Addr)
-		}))
+		}
+		addr, options = "proxy:8443", append(options, client.WithoutDiscovery(), client.WithDialer(balance))
 	}
 	cl := mustGet(client.Dial(t.Context(), []string{addr}, options...))
 	t.Cleanup(func() { must(cl.Close()) })
 	return cl
 }
 
-// TestSingleFault: whatever fault hits the node of two clients or its leader,
-// sends and deliveries continue within 8 s, and within 15 s if all nodes share
-// an address.
+// TestSingleFault lets each kind of fault hit the node of two clients, or the
+// leader behind that node. It expects that sends and deliveries continue within
+// 8 s, or within 15 s if all nodes share an address.
 func TestSingleFault(t *testing.T) {
 	resetPeers := func(c *chattest.Cluster, n *chattest.Node) {
 		for _, other := range c.Others(n) {
@@ -192,17 +195,29 @@ func TestSingleFault(t *testing.T) {
 			f.cannotDial.Store(n.Addr)
 			resetPeers(c, n)
 		},
-		"receives no large packets": func(_ *chattest.Cluster, n *chattest.Node, f *networkFaults) { f.smallInbound.Store(n.Addr) },
-		"sends no large packets":    func(_ *chattest.Cluster, n *chattest.Node, f *networkFaults) { f.smallReturn.Store(n.Addr) },
+		"receives no large packets": func(_ *chattest.Cluster, n *chattest.Node, f *networkFaults) {
+			f.smallInbound.Store(n.Addr)
+		},
+		"sends no large packets": func(_ *chattest.Cluster, n *chattest.Node, f *networkFaults) {
+			f.smallReturn.Store(n.Addr)
+		},
 		"killed, with a slow name server": func(_ *chattest.Cluster, n *chattest.Node, f *networkFaults) {
 			f.dialDelay.Store(int64(5 * time.Second))
 			n.Kill()
 		},
 	}
-	quick := []string{"leader frozen", "their leader accepts no connections", "leader sends no large packets", "follower cut off, shared address"}
+	quick := []string{
+		"leader frozen",
+		"their leader accepts no connections",
+		"leader sends no large packets",
+		"follower cut off, shared address",
+	}
 	for name, fault := range faults {
 		for _, role := range []string{"leader", "follower", "their leader"} {
-			for suffix, limit := range map[string]time.Duration{"": 8 * time.Second, ", shared address": 15 * time.Second} {
+			for suffix, limit := range map[string]time.Duration{
+				"":                 8 * time.Second,
+				", shared address": 15 * time.Second,
+			} {
 				name := role + " " + name + suffix
 				t.Run(name, func(t *testing.T) {
 					if !slices.Contains(quick, name) {
@@ -212,9 +227,15 @@ func TestSingleFault(t *testing.T) {
 						var f networkFaults
 						c := chattest.New(t, 3, f.option())
 						leader, follower := c.Leader(), c.Others(c.Leader())[0]
-						n := map[string]*chattest.Node{"leader": leader, "follower": follower, "their leader": leader}[role]
-						home := map[string]*chattest.Node{"leader": leader, "follower": follower, "their leader": follower}[role]
-						alice, bob := clientAt(t, c, "alice", home, suffix != ""), clientAt(t, c, "bob", home, suffix != "")
+						n, home := leader, follower // the node with the fault, and that of the clients
+						switch role {
+						case "leader":
+							home = leader
+						case "follower":
+							n = follower
+						}
+						shared := suffix != ""
+						alice, bob := clientAt(t, c, "alice", home, shared), clientAt(t, c, "bob", home, shared)
 						time.Sleep(time.Second)
 						checkTraffic(t, alice, bob, limit, func() { fault(c, n, &f) })
 					})
@@ -225,11 +246,14 @@ func TestSingleFault(t *testing.T) {
 }
 
 func hasFinding(s cluster.Status, code, node string) bool {
-	return slices.ContainsFunc(s.Findings, func(f cluster.Finding) bool { return string(f.Code) == code && f.Node == node })
+	return slices.ContainsFunc(s.Findings, func(f cluster.Finding) bool {
+		return string(f.Code) == code && f.Node == node
+	})
 }
 
-// TestReady_OnlyHeartbeats: a follower that answers, but receives no entries or
-// cannot pass changes on, is not ready. The leader names it.
+// TestReady_OnlyHeartbeats creates a follower that answers heartbeats, but
+// receives no entries or cannot forward changes. It expects that the follower
+// is not ready, and that a finding of the leader names it.
 func TestReady_OnlyHeartbeats(t *testing.T) {
 	for code, tolerated := range map[string]int{"SERVER_LAGS": 0, "LEADER_UNREACHABLE": 1} {
 		t.Run(code, func(t *testing.T) {
@@ -253,22 +277,25 @@ func TestReady_OnlyHeartbeats(t *testing.T) {
 					t.Errorf("Ready returns %v", err)
 				}
 				s := leader.Status()
-				if !s.Ready || !hasFinding(s, code, n.Name) || s.FailuresTolerated != tolerated || hasFinding(s, "NO_FAILURE_TOLERATED", "") != (tolerated == 0) {
+				if !s.Ready || !hasFinding(s, code, n.Name) || s.FailuresTolerated != tolerated ||
+					hasFinding(s, "NO_FAILURE_TOLERATED", "") != (tolerated == 0) {
 					t.Errorf("the leader has %+v", s)
 				}
 				fault.Store("")
 				c.Until("the findings have ended", func() bool {
-					return n.Status().Ready && len(n.Status().Findings)+len(leader.Status().Findings) == 0 && leader.Status().FailuresTolerated == 1
+					return n.Status().Ready && len(n.Status().Findings)+len(leader.Status().Findings) == 0 &&
+						leader.Status().FailuresTolerated == 1
 				})
 			})
 		})
 	}
 }
 
-// TestCluster_SlowConnections: nodes and tools work if each connection takes
-// seconds to open.
+// TestCluster_SlowConnections delays each new connection by seconds. It expects
+// that the nodes still form a cluster, and that an operator can connect.
 func TestCluster_SlowConnections(t *testing.T) {
-	for _, delay := range heavy.Choose([]time.Duration{6 * time.Second}, []time.Duration{1500 * time.Millisecond, 6 * time.Second}) {
+	const short, long = 1500 * time.Millisecond, 6 * time.Second
+	for _, delay := range heavy.Choose([]time.Duration{long}, []time.Duration{short, long}) {
 		synctest.Test(t, func(t *testing.T) {
 			var f networkFaults
 			f.dialDelay.Store(int64(delay))
@@ -279,16 +306,19 @@ func TestCluster_SlowConnections(t *testing.T) {
 				t.Error("that is too long")
 			}
 			n := c.Nodes[0]
-			cluster := mustGet(admin.Dial(t.Context(), admin.Options{
-				Addresses: []string{n.Addr}, ClusterSecret: n.Options.ClusterSecret, Dial: f.wrap("tool", c.Dialer("tool")),
+			operator := mustGet(admin.Dial(t.Context(), admin.Options{
+				Addresses:     []string{n.Addr},
+				ClusterSecret: n.Options.ClusterSecret,
+				Dial:          f.wrap("tool", c.Dialer("tool")),
 			}))
-			must(cluster.Close())
+			must(operator.Close())
 		})
 	}
 }
 
-// TestSharedAddress_Reads: a node that is cut off still serves reads. They must
-// not keep a client on its connection.
+// TestSharedAddress_Reads cuts off the node of a client behind a load balancer.
+// The node still serves reads, but these successes must not keep the client on
+// its connection: a send must reach another node.
 func TestSharedAddress_Reads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
@@ -310,21 +340,26 @@ func TestSharedAddress_Reads(t *testing.T) {
 	})
 }
 
-// TestSubscribe_HostInterceptor: a subscription ends when the interceptors of
-// the host program begin to refuse its user.
+// TestSubscribe_HostInterceptor lets the interceptors of the host program begin
+// to refuse a user. It expects that the user's subscription ends with
+// HOST_REFUSED when it opens its next stream.
 func TestSubscribe_HostInterceptor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var revoked atomic.Bool
 		refusal := status.Error(codes.Unauthenticated, "revoked")
 		c := chattest.New(t, 1, chattest.WithServer(func(*chat.Node) *grpc.Server {
 			return grpc.NewServer(
-				grpc.UnaryInterceptor(func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+				grpc.UnaryInterceptor(func(
+					ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
+				) (any, error) {
 					if revoked.Load() {
 						return nil, refusal
 					}
 					return handle(ctx, req)
 				}),
-				grpc.StreamInterceptor(func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+				grpc.StreamInterceptor(func(
+					srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler,
+				) error {
 					if revoked.Load() {
 						return refusal
 					}
@@ -334,7 +369,8 @@ func TestSubscribe_HostInterceptor(t *testing.T) {
 		events := mustGet(c.Client("alice").Subscribe(t.Context(), client.SubscribeOptions{}))
 		revoked.Store(true)
 		must(events.WatchPresence("bob")) // opens a new stream
-		if _, err := events.Next(within(t, 10*time.Second)); status.Code(err) != codes.Unauthenticated || client.Reason(err) != "HOST_REFUSED" {
+		_, err := events.Next(within(t, 10*time.Second))
+		if status.Code(err) != codes.Unauthenticated || client.Reason(err) != "HOST_REFUSED" {
 			t.Errorf("got %v", err)
 		}
 	})
