@@ -108,7 +108,7 @@ func TestIdentity_TLS(t *testing.T) {
 		"authority for the clients of the host": {func(a, _ *Options, host *tls.Config) {
 			a.TLS.Certificates, host.ClientCAs = other.issue(t, "a"), other.pool
 		}, "b", Call, true, "is not from a trusted authority"},
-		"authorities of the system":        {func(_, b *Options, _ *tls.Config) { b.TLS.RootCAs = nil }, "b", Call, true, "RootCAs: the field is nil"},
+		"authorities of the system":        {func(_, b *Options, _ *tls.Config) { b.TLS.RootCAs = nil }, "b", Call, true, "no authorities are configured"},
 		"certificate of another authority": {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = other.issue(t, "a") }, "b", Call, false, "code = Unavailable"},
 		"the host is another node": {func(_, _ *Options, host *tls.Config) { host.Certificates = ours.issue(t, "host", "c") },
 			"b", Call, false, `the certificate is not one of node "b"`},
