@@ -14,12 +14,12 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// lockTimeout is how long opening a log waits for another process that has it
-// open, and may be about to end.
+// lockTimeout is how long opening a log waits for the lock. Another process
+// that holds the lock may be about to end.
 const lockTimeout = time.Second
 
-// prepareBolt checks the file of raft-boltdb. With create, it creates a missing
-// file.
+// prepareBolt checks the file of raft-boltdb for damage. A missing file is
+// created if create is true, and counts as damage otherwise.
 func prepareBolt(path string, create bool) error {
 	if _, err := os.Stat(path); create && errors.Is(err, fs.ErrNotExist) {
 		if err := createBolt(path); err != nil {
@@ -39,7 +39,8 @@ func prepareBolt(path string, create bool) error {
 // IsLocked reports whether a node has the log open. It changes no file, and
 // waits up to a second for the lock.
 func (l Location) IsLocked() bool {
-	if checkBolt(l.boltPath()) != nil { // bbolt could crash
+	// bbolt could crash the process if it opened a damaged file.
+	if checkBolt(l.boltPath()) != nil {
 		return false
 	}
 	s, err := openBolt(l.boltPath(), true)
@@ -49,12 +50,14 @@ func (l Location) IsLocked() bool {
 	return errors.Is(err, bbolt.ErrTimeout)
 }
 
-// openBolt opens raft-boltdb. If that panics because of damage, openBolt closes
-// and unlocks the file.
+// openBolt opens raft-boltdb, which locks the file. Damage can make bbolt panic
+// with the file still open, so openBolt closes the file itself after any
+// failure, and returns the panic as an error.
 func openBolt(path string, readOnly bool) (s *raftboltdb.BoltStore, err error) {
 	var file *os.File
-	// Without NoFreelistSync, the free list would be the larger part of each
-	// commit, and checkBolt does not check it.
+	// Without NoFreelistSync, bbolt would store its list of free pages. This
+	// list would be the larger part of each commit, and checkBolt does not
+	// check it.
 	o := &bbolt.Options{Timeout: lockTimeout, NoFreelistSync: true, ReadOnly: readOnly}
 	o.OpenFile = func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
 		file, err = os.OpenFile(name, flag, mode)
@@ -70,9 +73,10 @@ func openBolt(path string, readOnly bool) (s *raftboltdb.BoltStore, err error) {
 	return s, err
 }
 
-// createBolt creates an empty file under a temporary name and links it to its
-// own name when it is complete: bbolt cannot open what a power cut leaves of a
-// new file. A link never replaces the file of another process.
+// createBolt creates an empty database at path. bbolt cannot open a file whose
+// creation a power cut has interrupted, so the file gets its name only when it
+// is complete. createBolt uses a link for this, because a rename could replace
+// the file that another process has just created.
 func createBolt(path string) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), boltFile+".*.new")
 	if err != nil {
@@ -90,8 +94,8 @@ func createBolt(path string) error {
 	return errors.Join(err, tmp.Close(), os.Remove(tmp.Name()))
 }
 
-// removeUnfinishedBolt removes the temporary files of createBolt after a power
-// cut. The log must be locked.
+// removeUnfinishedBolt removes the temporary files that createBolt has left
+// behind after a power cut. The caller must hold the lock of the log.
 func removeUnfinishedBolt(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {

@@ -27,7 +27,9 @@ import (
 // before it writes the meta page. The 80 bytes at the beginning of that page
 // are in one sector, which a disk writes as a whole.
 func checkBolt(path string) (err error) {
-	for range 3 { // another process may have the file open and write the pages
+	// Another process may have the file open and be writing its pages, which
+	// looks like damage. So only damage that persists counts.
+	for range 3 {
 		if err = checkBoltOnce(path); !errors.Is(err, chaterr.ErrCorrupt) {
 			return err
 		}
@@ -55,7 +57,8 @@ func checkBoltOnce(path string) error {
 		return err
 	}
 	if need := max(newest.pages, other.pages); uint64(info.Size()/newest.pageSize) < need {
-		return fmt.Errorf("it has %d bytes, and %d pages of %d bytes must be there: %w", info.Size(), need, newest.pageSize, chaterr.ErrCorrupt)
+		return fmt.Errorf("it has %d bytes, and %d pages of %d bytes must be there: %w",
+			info.Size(), need, newest.pageSize, chaterr.ErrCorrupt)
 	}
 	if other.transaction > newest.transaction {
 		newest = other
@@ -64,17 +67,22 @@ func checkBoltOnce(path string) error {
 	return c.checkPage(newest.root)
 }
 
-// Format of a bbolt file. Numbers have the byte order of the machine, and sizes
-// are in bytes:
+// The sizes and constants of a bbolt file. Numbers have the byte order of the
+// machine. The parts of the file have these fields, with sizes in bytes:
 //
-//	page          number (8), kind (2), number of elements (2), number of continuation pages (4), elements
-//	meta page     magic, version, page size, flags (4 each), root, sequence, free list, number of pages,
-//	              transaction (8 each), FNV-1a hash of these fields (8)
-//	branch        offset and length of the key (4 each), page (8)
-//	leaf          1 for a bucket (4), offset and length of the key, length of the value (4 each)
-//	bucket        root, or 0 if its only page follows in the value; sequence (8 each)
+//	page       number (8), kind (2), number of elements (2),
+//	           number of continuation pages (4), elements
+//	meta page  magic, version, page size, flags (4 each),
+//	           root, sequence, free list, number of pages,
+//	           transaction (8 each), FNV-1a hash of these fields (8)
+//	branch     offset and length of the key (4 each), page (8)
+//	leaf       1 for a bucket (4), offset and length of the key,
+//	           length of the value (4 each)
+//	bucket     root, or 0 if its only page follows in the value (8),
+//	           sequence (8)
 //
-// Offsets begin at the element. A value follows its key.
+// The offset of a key counts from the beginning of its element. A value follows
+// its key.
 const (
 	pageHeaderSize = 16
 	metaSize       = 4*4 + 6*8
@@ -87,6 +95,7 @@ const (
 
 var byteOrder = binary.NativeEndian
 
+// meta contains the fields of a meta page that the check needs.
 type meta struct {
 	pageSize                 int64
 	root, pages, transaction uint64
@@ -100,15 +109,19 @@ func readMeta(f io.ReaderAt, offset int64) (meta, error) {
 	h := fnv.New64a()
 	_, _ = h.Write(b[:metaSize-8]) // never fails
 	m := meta{
-		pageSize: int64(byteOrder.Uint32(b[8:])), root: byteOrder.Uint64(b[16:]), pages: byteOrder.Uint64(b[40:]), transaction: byteOrder.Uint64(b[48:]),
+		pageSize:    int64(byteOrder.Uint32(b[8:])),
+		root:        byteOrder.Uint64(b[16:]),
+		pages:       byteOrder.Uint64(b[40:]),
+		transaction: byteOrder.Uint64(b[48:]),
 	}
-	if byteOrder.Uint32(b) != metaMagic || byteOrder.Uint64(b[metaSize-8:]) != h.Sum64() || m.pageSize < pageHeaderSize+metaSize {
+	if byteOrder.Uint32(b) != metaMagic || byteOrder.Uint64(b[metaSize-8:]) != h.Sum64() ||
+		m.pageSize < pageHeaderSize+metaSize {
 		return meta{}, fmt.Errorf("the meta page at %d is damaged: %w", offset, chaterr.ErrCorrupt)
 	}
 	return m, nil
 }
 
-// pageChecker checks the tree of pages.
+// pageChecker checks the tree of pages below a meta page.
 type pageChecker struct {
 	file io.ReaderAt
 	meta meta
@@ -134,7 +147,12 @@ func (c *pageChecker) checkPage(number uint64) error {
 		}
 		c.used[i] = true
 	}
-	n := treeNode{checker: c, first: first, offset: int64(number) * c.meta.pageSize, size: int64(more+1) * c.meta.pageSize}
+	n := treeNode{
+		checker: c,
+		first:   first,
+		offset:  int64(number) * c.meta.pageSize,
+		size:    int64(more+1) * c.meta.pageSize,
+	}
 	if err := n.checkElements(); err != nil {
 		return fmt.Errorf("page %d: %w", number, err)
 	}
@@ -145,11 +163,12 @@ func (c *pageChecker) checkPage(number uint64) error {
 // small bucket.
 type treeNode struct {
 	checker      *pageChecker
-	first        []byte // the beginning, which has been read
+	first        []byte // the first bytes, which are in memory
 	offset, size int64  // in the file
 }
 
-// read returns a part of the node.
+// read returns n bytes of the node, beginning at from. A range outside of the
+// node means that an offset or a length is damaged.
 func (t *treeNode) read(from, n int64) ([]byte, error) {
 	if from < 0 || n < 0 || from+n > t.size {
 		return nil, fmt.Errorf("%d bytes at %d of %d: %w", n, from, t.size, chaterr.ErrCorrupt)
@@ -162,6 +181,8 @@ func (t *treeNode) read(from, n int64) ([]byte, error) {
 	return b, err
 }
 
+// checkElements checks the header of the node, all its elements, and the order
+// of their keys.
 func (t *treeNode) checkElements() error {
 	header, err := t.read(0, pageHeaderSize)
 	if err != nil {
@@ -192,7 +213,8 @@ func (t *treeNode) checkElements() error {
 // checkElement checks an element and everything below it, and returns its key.
 func (t *treeNode) checkElement(kind uint16, element []byte, offset int64) (key []byte, err error) {
 	if kind == branchKind {
-		if key, err = t.read(offset+int64(byteOrder.Uint32(element)), int64(byteOrder.Uint32(element[4:]))); err != nil {
+		keyOffset, keySize := offset+int64(byteOrder.Uint32(element)), int64(byteOrder.Uint32(element[4:]))
+		if key, err = t.read(keyOffset, keySize); err != nil {
 			return nil, err
 		}
 		return key, t.checker.checkPage(byteOrder.Uint64(element[8:]))
@@ -220,6 +242,11 @@ func (t *treeNode) checkBucket(offset, size int64) error {
 	if root := byteOrder.Uint64(b); root != 0 {
 		return t.checker.checkPage(root)
 	}
-	inline := treeNode{checker: t.checker, first: b[bucketSize:], offset: t.offset + offset + bucketSize, size: size - bucketSize}
+	inline := treeNode{
+		checker: t.checker,
+		first:   b[bucketSize:],
+		offset:  t.offset + offset + bucketSize,
+		size:    size - bucketSize,
+	}
 	return inline.checkElements()
 }

@@ -11,13 +11,14 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// checksumStore stores a CRC32C with each entry and value, because neither raft
-// nor raft-boltdb does. Otherwise, a bit that flips on the disk could be
-// applied, or sent to followers. Reading fails with chaterr.ErrCorrupt if the
-// checksum differs or the data cannot be decoded.
+// checksumStore stores a CRC32C with each entry and each value. Neither raft
+// nor raft-boltdb has checksums, so a node could otherwise apply an entry in
+// which the disk has flipped a bit, or send this entry to followers. A read
+// fails with [chaterr.ErrCorrupt] if the checksum differs or the data cannot be
+// decoded.
 //
-// The checksum of an entry follows its Extensions, because raft decodes the
-// Data of configuration entries itself.
+// The checksum of an entry is appended to its Extensions. It cannot be part of
+// Data, because raft decodes the Data of configuration entries itself.
 type checksumStore struct{ Store }
 
 const checksumSize = crc32.Size
@@ -27,8 +28,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // StoreLog appends an entry.
 func (s checksumStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs appends entries. It stores copies, because raft continues to use
-// the entries.
+// StoreLogs appends entries. It adds the checksums to copies, because raft
+// continues to use the originals.
 func (s checksumStore) StoreLogs(logs []*raft.Log) error {
 	copies := make([]raft.Log, len(logs))
 	stored := make([]*raft.Log, len(logs))
@@ -65,8 +66,9 @@ func (s checksumStore) GetLog(index uint64, l *raft.Log) error {
 	return nil
 }
 
-// entryChecksum covers all fields that raft reads. It includes their lengths,
-// so that no byte can move from one field to the next.
+// entryChecksum returns the checksum of all fields of an entry except
+// AppendedAt, which does not affect consensus. It includes the lengths of Data
+// and Extensions, so that no byte can move from one to the other unnoticed.
 func entryChecksum(l *raft.Log) uint32 {
 	var head [33]byte
 	binary.BigEndian.PutUint64(head[0:], l.Index)
@@ -79,7 +81,7 @@ func entryChecksum(l *raft.Log) uint32 {
 	return crc32.Update(sum, castagnoli, l.Extensions)
 }
 
-// Set stores a value and a checksum of its key and the value.
+// Set stores a value, followed by a checksum of the key and the value.
 func (s checksumStore) Set(key, value []byte) error {
 	b := make([]byte, 0, len(value)+checksumSize)
 	b = append(b, value...)
@@ -103,7 +105,7 @@ func valueChecksum(key, value []byte) uint32 {
 	return crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 }
 
-// SetUint64 stores a number like a value.
+// SetUint64 stores a number as a value of eight bytes, with a checksum.
 func (s checksumStore) SetUint64(key []byte, n uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, n))
 }

@@ -9,9 +9,9 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// OpenDamaged opens the remains of a log that Open has refused, for reading.
-// The result has no term and no vote, and any or all of its entries may be
-// missing. Raft must never use it.
+// OpenDamaged opens the remains of a log that [Location.Open] has refused, so
+// that a recovery can read them. The result has no term and no vote, and any or
+// all of its entries may be missing. Raft must never use this log.
 func (l Location) OpenDamaged() (*Log, error) {
 	empty := raft.NewInmemStore()
 	entries, err := openEntryStore(l.FS, l.entriesPath(), false, true)

@@ -8,7 +8,8 @@ import (
 )
 
 // MissingFile returns the path of raft.db or of the directory of the entries if
-// it is not on the machine's disk, and otherwise "".
+// one of them does not exist, and "" if both exist. It looks at the machine's
+// disk and ignores [Location.FS].
 func (l Location) MissingFile() string {
 	for _, path := range []string{l.boltPath(), l.entriesPath()} {
 		if isMissing(path) {
@@ -18,10 +19,15 @@ func (l Location) MissingFile() string {
 	return ""
 }
 
-// SaveDeletedSegment checks whether the current segment was deleted or
-// truncated on the machine's disk. If so, it begins another one, starts to
-// write the entries from memory to a table, and returns the path. It must not
-// be called during or after Close.
+// SaveDeletedSegment protects the newest entries after another program has
+// deleted or truncated their segment file. Pebble does not notice this loss,
+// but still has the entries in memory. So SaveDeletedSegment begins another
+// segment, starts to write the entries to a table, and returns the path of the
+// lost file. It returns "" if the segment is intact, or if a write has failed
+// before.
+//
+// It looks at the machine's disk, and must not be called during or after
+// [Log.Close].
 func (l *Log) SaveDeletedSegment() (path string, err error) {
 	s := l.files.entries
 	current := s.segment.Load()
@@ -31,8 +37,8 @@ func (l *Log) SaveDeletedSegment() (path string, err error) {
 	return current.path, l.Flush()
 }
 
-// isLost reports whether the file is missing or was truncated, as by logrotate.
-// It ignores read errors.
+// isLost reports whether the file of the segment is missing or was truncated,
+// as logrotate would do. Other errors of the disk do not count as a loss.
 func (s *segment) isLost() bool {
 	written := s.written.Load()
 	f, err := os.Open(s.path)

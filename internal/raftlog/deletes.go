@@ -3,13 +3,15 @@ package raftlog
 // deleteBatchSize is the largest number of entries that are deleted at once.
 const deleteBatchSize = 4096
 
-// batchedDeletes deletes long ranges of entries in batches, so that new entries
-// are not delayed for long. A range at the beginning of the log is deleted from
-// its low end, and a range at the end of the log from its high end, so that a
-// crash between two batches leaves no gap.
+// batchedDeletes splits the deletion of a long range of entries into batches,
+// because one long deletion would delay new entries. A crash between two
+// batches must not leave a gap in the log. So a range at the beginning of the
+// log is deleted from its low end, and a range at the end of the log from its
+// high end.
 type batchedDeletes struct{ Store }
 
-// DeleteRange deletes a range of entries, which must include an end of the log.
+// DeleteRange deletes a range of entries, including both of its bounds. The
+// range must contain the first or the last entry of the log.
 func (s batchedDeletes) DeleteRange(from, to uint64) error {
 	first, err := s.Store.FirstIndex()
 	if err != nil {
@@ -19,8 +21,8 @@ func (s batchedDeletes) DeleteRange(from, to uint64) error {
 	if err != nil {
 		return err
 	}
-	// If a snapshot has emptied the log, raft deletes from index 0, which no
-	// log has.
+	// If a snapshot has emptied the log, raft asks to delete from index 0,
+	// although indexes begin at 1.
 	if from = max(from, first); first == 0 || from > to {
 		return nil
 	}

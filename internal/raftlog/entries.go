@@ -17,18 +17,23 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// entryStore keeps raft's log entries in Pebble, by index. A batch of entries
-// needs one fsync, of a segment file that is used again. raft-boltdb would need
-// two fsyncs, and would write whole pages. entryStore is safe for concurrent
-// use.
+// entryStore keeps raft's log entries in Pebble, with their indexes as keys.
+// Pebble needs one fsync for a batch of entries, on a segment file that it
+// recycles. raft-boltdb would need two fsyncs, and would write whole pages. An
+// entryStore is safe for concurrent use.
 type entryStore struct {
-	db    *pebble.DB
-	fault atomic.Pointer[error] // the first failed write; nothing is written after it
+	db *pebble.DB
 
-	segment atomic.Pointer[segment] // receives new entries
+	// fault is the error of the first failed write, or nil. Nothing is written
+	// after this failure.
+	fault atomic.Pointer[error]
+
+	// segment is the file that receives new entries.
+	segment atomic.Pointer[segment]
 }
 
-// segment is a file with the newest entries, which Pebble names *.log.
+// segment is a file of Pebble's write-ahead log, named *.log. It contains the
+// newest entries, until Pebble writes them to a table.
 type segment struct {
 	path    string
 	written atomic.Bool // the file is not empty
@@ -36,22 +41,28 @@ type segment struct {
 
 var _ raft.LogStore = (*entryStore)(nil)
 
-// randomSegmentSize returns the size at which Pebble begins another segment and
-// writes the remaining entries of the last one to a table. It is random, so
-// that the nodes of a cluster do not do this at the same time (see storeOptions
-// in package fsm).
+// randomSegmentSize returns the size in bytes at which Pebble begins another
+// segment, and writes the entries of the full segment to a table. The size is
+// random, so that the nodes of a cluster do not all do this work at the same
+// time (see storeOptions in package fsm).
 func randomSegmentSize() uint64 { return 6<<20 + rand.Uint64N(4<<20) }
 
-// openEntryStore opens the entries in a directory. With create, it creates them
-// if they are missing.
+// openEntryStore opens the Pebble database of the entries in dir. If create is
+// true, it creates a missing database.
 func openEntryStore(fs files.FS, dir string, create, readOnly bool) (*entryStore, error) {
 	s := &entryStore{}
 	db, err := files.OpenPebble(fs, dir, &pebble.Options{
-		ReadOnly: readOnly, ErrorIfNotExists: !create, MemTableSize: randomSegmentSize(), CacheSize: 1 << 20,
-		EventListener: &pebble.EventListener{WALCreated: func(i pebble.WALCreateInfo) { s.segment.Store(&segment{path: i.Path}) }},
+		ReadOnly:         readOnly,
+		ErrorIfNotExists: !create,
+		MemTableSize:     randomSegmentSize(),
+		CacheSize:        1 << 20,
+		EventListener: &pebble.EventListener{
+			WALCreated: func(i pebble.WALCreateInfo) { s.segment.Store(&segment{path: i.Path}) },
+		},
 	}, zap.NewNop(), func(err error) {
 		s.fault.CompareAndSwap(nil, &err)
-		if w, ok := fs.FS.(*files.Watched); ok { // the node fails now, and not at the next entry
+		// Let the node fail now, and not only when it stores the next entry.
+		if w, ok := fs.FS.(*files.Watched); ok {
 			w.Fail(err)
 		}
 	})
@@ -62,21 +73,26 @@ func openEntryStore(fs files.FS, dir string, create, readOnly bool) (*entryStore
 	return s, nil
 }
 
-// maxScannedBytes limits the entries that are read when the log is opened. The
-// log of a large state can have many gigabytes, but only followers need its old
-// part. If an entry is missing there, they receive a snapshot.
+// maxScannedBytes limits how much of the log is checked for gaps when the log
+// is opened. The log of a large state can have many gigabytes, and only
+// followers need its old part. If an entry is missing there, these followers
+// receive a snapshot instead.
 const maxScannedBytes = 256 << 20
 
-// Extent describes the entries of a log. It is zero if there are none.
+// Extent describes which entries a log has. It is the zero value if the log is
+// empty.
 type Extent struct {
-	First, Last uint64 // indexes
-	// Bytes is the size of the entries. Beyond the newest 256 MiB, it is an
-	// estimate.
+	// First and Last are the indexes of the oldest and the newest entry.
+	First, Last uint64
+
+	// Bytes is the total size of the entries. Only the newest 256 MiB are
+	// counted exactly, and the size of older entries is an estimate.
 	Bytes uint64
 }
 
-// readExtent reads the newest entries, up to maxBytes. It fails if an entry
-// between them is missing.
+// readExtent returns the extent of the log. It reads the newest maxBytes of
+// entries, and fails with [chaterr.ErrCorrupt] if they have a gap. For older
+// entries it uses Pebble's estimate of their size.
 func (s *entryStore) readExtent(maxBytes uint64) (e Extent, err error) {
 	it, err := s.db.NewIter(nil)
 	if err != nil {
@@ -106,7 +122,8 @@ func (s *entryStore) readExtent(maxBytes uint64) (e Extent, err error) {
 
 func entryKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }
 
-// readIndex returns the index to which move has moved an iterator, or 0.
+// readIndex positions a new iterator with move, and returns the index of the
+// entry there, or 0 if there is no entry.
 func (s *entryStore) readIndex(move func(*pebble.Iterator) bool) (index uint64, err error) {
 	it, err := s.db.NewIter(nil)
 	if err != nil {
@@ -118,10 +135,10 @@ func (s *entryStore) readIndex(move func(*pebble.Iterator) bool) (index uint64, 
 	return index, errors.Join(it.Error(), it.Close())
 }
 
-// FirstIndex returns 0 if there are no entries.
+// FirstIndex returns the index of the oldest entry, or 0 if the log is empty.
 func (s *entryStore) FirstIndex() (uint64, error) { return s.readIndex((*pebble.Iterator).First) }
 
-// LastIndex returns 0 if there are no entries.
+// LastIndex returns the index of the newest entry, or 0 if the log is empty.
 func (s *entryStore) LastIndex() (uint64, error) { return s.readIndex((*pebble.Iterator).Last) }
 
 // GetLog reads an entry.
@@ -131,7 +148,9 @@ func (s *entryStore) GetLog(index uint64, l *raft.Log) error {
 		return raft.ErrLogNotFound
 	}
 	if err != nil {
-		return cmp.Or(s.writeFault(), err) // after a failed write, tables may be missing
+		// After a failed write, tables may be missing. The failed write is then
+		// the cause to report.
+		return cmp.Or(s.writeFault(), err)
 	}
 	return errors.Join(decodeEntry(b, index, l), closer.Close())
 }
@@ -159,6 +178,7 @@ func (s *entryStore) DeleteRange(low, high uint64) error {
 	return s.commit(func(b *pebble.Batch) error { return b.DeleteRange(entryKey(low), entryKey(high+1), nil) })
 }
 
+// commit writes the batch that fill has prepared, and waits for the fsync.
 func (s *entryStore) commit(fill func(*pebble.Batch) error) error {
 	if err := s.writeFault(); err != nil {
 		return err
@@ -171,11 +191,13 @@ func (s *entryStore) commit(fill func(*pebble.Batch) error) error {
 	if err := b.Commit(pebble.Sync); err != nil {
 		return err
 	}
-	// otherwise the batch may be in either segment
+	// If Pebble has begun another segment meanwhile, the batch may be in either
+	// of the two, so neither is marked.
 	if current != nil && current == s.segment.Load() {
 		current.written.Store(true)
 	}
-	// Commit also succeeds if the write was discarded (see files.OpenPebble).
+	// Commit also succeeds if the write was discarded after a fault (see
+	// [files.OpenPebble]).
 	return errors.Join(s.writeFault(), b.Close())
 }
 
@@ -187,7 +209,8 @@ func (s *entryStore) writeFault() error {
 	return nil
 }
 
-// Close closes the files. It succeeds if a write has failed before.
+// Close closes the database. It does not report a write that has failed before
+// the call, but it does report a failure during the call.
 func (s *entryStore) Close() error {
 	known := s.writeFault()
 	err := s.db.Close()
@@ -219,12 +242,15 @@ func encodeEntry(b []byte, l *raft.Log) []byte {
 	return append(append(b, l.Data...), l.Extensions...)
 }
 
+// decodeEntry decodes b into l. It copies the data, because b belongs to
+// Pebble.
 func decodeEntry(b []byte, index uint64, l *raft.Log) error {
 	if len(b) < entryHeaderSize {
 		return fmt.Errorf("an entry of %d bytes: %w", len(b), chaterr.ErrCorrupt)
 	}
 	if b[0] != entryFormat {
-		return fmt.Errorf("an entry of format %d, this binary knows format %d: %w", b[0], entryFormat, chaterr.ErrUpgradeNeeded)
+		return fmt.Errorf("an entry of format %d, this binary knows format %d: %w",
+			b[0], entryFormat, chaterr.ErrUpgradeNeeded)
 	}
 	n := int64(binary.BigEndian.Uint32(b[18:]))
 	if n > int64(len(b)-entryHeaderSize) {

@@ -12,18 +12,19 @@ import (
 	"example.com/chat/internal/files"
 )
 
-// failStopStore stops the node, but not the process, at the first operation
-// that fails or takes too long.
+// failStopStore stops the node, but not the process, at the first disk
+// operation that fails or takes too long.
 //
-// Raft itself panics if it cannot write a vote or a term or cannot read a
-// committed entry (raft.go, setCurrentTerm and processLogs). It elects a leader
-// whose log cannot be written again and again (hashicorp/raft#614), and a
-// leader whose disk hangs remains the leader (#503, #666).
+// Raft handles such faults badly. It panics if it cannot write a vote or a
+// term, or cannot read a committed entry (raft.go, setCurrentTerm and
+// processLogs). A node that cannot write its log is elected leader again and
+// again (hashicorp/raft#614), and a leader whose disk hangs remains the leader
+// (#503, #666).
 //
 // After a failed fsync, the contents of the disk are unknown, so no operation
-// is repeated. The goroutine that called the operation ends, so that raft never
-// sees the error. An operation that hangs is not interrupted: its goroutine
-// ends when it returns.
+// is repeated. failStopStore ends the goroutine that called the operation, so
+// that raft never sees the error. An operation that hangs cannot be
+// interrupted: its goroutine ends when the operation returns.
 type failStopStore struct {
 	store   Store
 	timeout time.Duration
@@ -39,7 +40,9 @@ func newFailStopStore(s Store, timeout time.Duration, fail func(error)) *failSto
 	return &failStopStore{store: s, timeout: timeout, fail: fail}
 }
 
-// call runs one operation. It does not return if the store has failed.
+// call runs one operation, and returns nil or an error that means "not found".
+// If the operation fails in another way, or if the store has failed before,
+// call ends the goroutine instead of returning.
 func (s *failStopStore) call(name string, operation func() error) error {
 	if s.failed.Load() {
 		runtime.Goexit()
@@ -58,9 +61,10 @@ func (s *failStopStore) call(name string, operation func() error) error {
 	return nil // unreachable
 }
 
-// recoverPanic returns a panic of f as an error. bbolt panics on many kinds of
-// damage. A part of its mapped file that cannot be read is a bus error, which
-// would end the process otherwise.
+// recoverPanic calls f, and returns a panic of f as an error, because bbolt
+// panics on many kinds of damage. This includes the bus error that occurs when
+// a part of bbolt's mapped file cannot be read, which would otherwise end the
+// process.
 func recoverPanic(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

@@ -2,9 +2,9 @@
 // damage with checksums, and stops the node at the first disk operation that
 // fails or hangs.
 //
-// Log contains the data, also of a stopped node. Storage adds what a running
-// raft needs. DESIGN.md explains the layers between raft and the files, and the
-// defects of the raft library that they prevent.
+// A [Log] gives access to the data, also that of a stopped node. A [Storage]
+// adds what a running raft needs. DESIGN.md explains the layers between raft
+// and the files, and the defects of the raft library that these layers prevent.
 package raftlog
 
 import (
@@ -20,8 +20,8 @@ import (
 	"example.com/chat/internal/memdisk"
 )
 
-// Store contains log entries, and values under keys, such as the term and the
-// vote.
+// Store holds everything that raft writes to disk, except snapshots: the log
+// entries, and values under keys, such as the term and the vote.
 type Store interface {
 	raft.LogStore
 	raft.StableStore
@@ -34,23 +34,27 @@ const (
 	summaryFile = "raft.head"
 )
 
-// Location tells where the files of a log are:
+// Location tells where the files of a log are. A log has three parts:
 //
-//	raft.db    raft's term and vote, in raft-boltdb; locked while the log is open
+//	raft.db    raft's term and vote, in raft-boltdb; also the lock
 //	log/       raft's log entries, in Pebble
 //	raft.head  a summary of what the other two must contain
 type Location struct {
 	// Dir is the directory of raft.db. It is on the machine's disk, because
 	// raft-boltdb supports no other file system.
 	Dir string
+
 	// Memory replaces raft.db if a node keeps its data in memory. Otherwise it
 	// is nil.
 	Memory *memdisk.Disk
-	// FS is the file system of all other files, and Path is their directory.
+
+	// FS is the file system of log/ and raft.head, and Path is their parent
+	// directory in FS.
 	FS   files.FS
 	Path string
-	// WrapStore lets tests inject faults between the summary and the other
-	// files. Otherwise it is nil.
+
+	// WrapStore lets tests inject faults. It wraps the store of the entries and
+	// values, below the summary. Outside of tests it is nil.
 	WrapStore func(Store) Store
 }
 
@@ -58,25 +62,25 @@ func (l Location) boltPath() string    { return filepath.Join(l.Dir, boltFile) }
 func (l Location) entriesPath() string { return filepath.Join(l.Path, entriesDir) }
 func (l Location) summaryPath() string { return filepath.Join(l.Path, summaryFile) }
 
-// Log is a raft log on disk, with checksums for all entries and values. Values
-// must be used by one goroutine at a time, as raft does. Everything else is
-// safe for concurrent use.
+// Log is a raft log on disk, with checksums for all entries and values. Only
+// one goroutine at a time may read or write the values, as is the case in raft.
+// The methods for entries are safe for concurrent use.
 type Log struct {
 	Store
-	files *summarizedStore // nil after New
+	files *summarizedStore // nil in a log that New has returned
 }
 
-// New returns a log that uses a store without files, such as raft.InmemStore.
+// New returns a log on top of a store without files, such as [raft.InmemStore].
 func New(s Store) *Log { return newLog(s, nil) }
 
 func newLog(s Store, f *summarizedStore) *Log {
 	return &Log{Store: &voteStore{Store: checksumStore{batchedDeletes{s}}}, files: f}
 }
 
-// Open opens and locks a log. With create, it creates missing files. It fails
-// with chaterr.ErrDataDirInUse if the log is locked, and with
-// chaterr.ErrCorrupt if the log is damaged or has lost entries, its term or its
-// vote.
+// Open opens and locks the log. If create is true, it creates missing files. It
+// fails with [chaterr.ErrDataDirInUse] if the log is locked, and with
+// [chaterr.ErrCorrupt] if the log is damaged or has lost entries, its term or
+// its vote.
 func (l Location) Open(create bool) (*Log, error) {
 	if l.Memory != nil {
 		return l.openFiles(create)
@@ -117,8 +121,9 @@ func (l *Log) ExtentAtOpen() Extent {
 	return l.files.extentAtOpen
 }
 
-// Flush writes the entries of the current Pebble segment to a table, as Pebble
-// does when the segment is full. It does not wait.
+// Flush starts to write the entries of the current Pebble segment to a table,
+// as Pebble does when the segment is full. It does not wait for the table. The
+// log must come from [Location.Open].
 func (l *Log) Flush() error {
 	_, err := l.files.entries.db.AsyncFlush()
 	return err
@@ -147,8 +152,9 @@ func Term(s raft.StableStore) (uint64, error) {
 // SetTerm stores raft's current term. Raft must not be running.
 func SetTerm(s raft.StableStore, term uint64) error { return s.SetUint64([]byte(termKey), term) }
 
-// notFound is the text of the error that a raft.StableStore returns for a
-// missing key. Raft compares the text.
+// notFound is the text of the error that a [raft.StableStore] returns for a
+// missing key. There is no sentinel for this error, and raft compares the text,
+// too.
 const notFound = "not found"
 
 // isNotFound reports whether err means that an entry or a value does not exist,

@@ -8,37 +8,39 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// snapshotLog adds the last entry of the newest snapshot to a log that does not
-// contain it, and deletes entries that conflict with the snapshot. This
-// prevents three defects of raft, in a follower whose log conflicts with an
-// installed snapshot:
+// snapshotLog keeps the log consistent with the newest snapshot. Raft has three
+// defects in a follower whose log conflicts with a snapshot that it installs:
 //
-//   - The follower cannot prove that it has the snapshot's entry, so it
-//     installs the snapshot again and again (hashicorp/raft#697). snapshotLog
-//     returns that entry.
+//   - The follower cannot prove that it has the last entry of the snapshot, so
+//     it installs the snapshot again and again (hashicorp/raft#697).
+//     snapshotLog therefore returns this entry even if the log lacks it.
 //   - The conflicting entries stay in the log. If the node becomes the leader,
-//     it sends them to other followers, which apply entries that were never
-//     committed. snapshotLog deletes them (step 7 of InstallSnapshot in figure
-//     13 of the raft paper).
-//   - Raft remembers the last conflicting entry as its last entry. Its term is
-//     lower than that of the snapshot, so raft votes for candidates without the
-//     committed entries; and if it has the index of the snapshot's entry, raft
-//     never accepts the next entries. Raft reads its last entry only at its
-//     start, so snapshotLog requests a restart. It also ends raft's main
-//     goroutine, before that answers the leader.
+//     it sends them to other followers, which then apply entries that were
+//     never committed. snapshotLog therefore deletes the conflicting entries
+//     (step 7 of InstallSnapshot in figure 13 of the raft paper).
+//   - Raft remembers the last conflicting entry as the end of its log. The term
+//     of this entry is lower than that of the snapshot, so raft votes for
+//     candidates that lack committed entries. If the entry has the index of the
+//     snapshot, raft also never accepts the next entries. Raft reads the end of
+//     its log only when it starts, so snapshotLog requests a restart. It also
+//     ends raft's main goroutine before this goroutine answers the leader.
 type snapshotLog struct {
 	raft.LogStore
-	snapshot atomic.Pointer[entryID] // the last entry of the newest snapshot; nil if there is none
-	// requests a restart of raft, and does not wait; nil while raft does not
-	// run
+
+	// snapshot is the last entry of the newest snapshot, or nil if there is no
+	// snapshot.
+	snapshot atomic.Pointer[entryID]
+
+	// restart requests a restart of raft, and does not wait. It is nil while
+	// raft does not run.
 	restart func()
 }
 
 type entryID struct{ index, term uint64 }
 
-// GetLog returns the stored entry. It returns an empty entry for the snapshot's
-// entry only if the log does not contain that: leaders send the real one to
-// followers.
+// GetLog reads an entry. If the log lacks the last entry of the snapshot,
+// GetLog returns an empty entry with its index and term. It prefers the stored
+// entry, because a leader must send the real data to its followers.
 func (s *snapshotLog) GetLog(index uint64, l *raft.Log) error {
 	snapshot := s.snapshot.Load()
 	if snapshot == nil || snapshot.index != index {
@@ -79,8 +81,9 @@ func (s *snapshotLog) setSnapshot(index, term uint64) error {
 	return nil
 }
 
-// deleteEntries deletes the entries up to an index, or all entries: those after
-// a conflicting entry conflict as well.
+// deleteEntries deletes the entries up to index. If all is true, it also
+// deletes the later entries, because the entries after a conflicting entry
+// conflict as well.
 func (s *snapshotLog) deleteEntries(index uint64, all bool) error {
 	first, err := s.LogStore.FirstIndex()
 	if err != nil {

@@ -26,14 +26,17 @@ import (
 // summarizedStore keeps entries in Pebble and values in raft-boltdb, and a
 // summary of both in a third file.
 //
-// Without it, some damage would not be noticed. bbolt has no checksums below
-// its two meta pages, so a flipped bit can remove the vote. Pebble treats
-// damage at the end of a segment as a write that a power cut has interrupted.
+// Without the summary, some damage would go unnoticed. bbolt has no checksums
+// below its two meta pages, so a flipped bit can remove the vote. Pebble takes
+// damage at the end of a segment for a write that a power cut has interrupted,
+// and drops the entries there.
 //
-// The summary needs no fsync: it is written after each change, so after a power
-// cut it promises less than the stores contain, never more. Only before a
-// change removes something that it promises, it is updated and synced.
-// summarizedStore is safe for concurrent use.
+// The summary promises that the stores contain at least what it describes. It
+// normally needs no fsync: it is written after each change, so a power cut can
+// only make it promise too little. The exception is a change that removes
+// something promised. Before such a change, the summary is updated and synced.
+//
+// A summarizedStore is safe for concurrent use.
 type summarizedStore struct {
 	Store        // the entries and values; tests wrap them
 	entries      *entryStore
@@ -61,9 +64,9 @@ var (
 	_ valueStore = (*memdisk.Log)(nil)
 )
 
-// contents summarizes a log. The summary contains it in JSON, with its length
-// before it and a CRC32C after it. It is smaller than a sector, which a disk
-// writes as a whole.
+// contents describes what a log contains. The summary file stores this value as
+// JSON, with its length before it and a CRC32C after it. The file is smaller
+// than a sector, which a disk writes as a whole.
 type contents struct {
 	Format int               `json:"format"`
 	First  uint64            `json:"first"` // 0 if there are no entries
@@ -74,7 +77,8 @@ type contents struct {
 const summaryFormat = 1
 
 // summarizedKeys are the keys of the values that raft must never lose. Both
-// values begin with a term, which only grows.
+// values begin with a term in eight bytes. Terms only grow, so a comparison of
+// these bytes shows whether a value is outdated.
 var summarizedKeys = []string{termKey, voteKey}
 
 func (c contents) has(index uint64) bool { return c.First != 0 && c.First <= index && index <= c.Last }
@@ -88,8 +92,9 @@ func (c contents) encode() ([]byte, error) {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli)), nil
 }
 
-// decodeContents decodes the summary. The rest of a longer, earlier version may
-// follow in b.
+// decodeContents decodes the summary file, and reports whether it is intact and
+// has the known format. The file is overwritten in place, so the rest of a
+// longer summary may follow in b.
 func decodeContents(b []byte) (c contents, ok bool) {
 	if len(b) < 4 {
 		return c, false
@@ -101,18 +106,20 @@ func decodeContents(b []byte) (c contents, ok bool) {
 	return c, json.Unmarshal(b[4:n], &c) == nil && c.Format == summaryFormat
 }
 
-// checkPromised returns an error if something is missing that an earlier
-// summary has promised.
+// checkPromised returns an error if c lacks something that an earlier summary
+// has promised: the last entry, the term or the vote.
 func (c contents) checkPromised(promised contents) error {
 	if promised.Last > c.Last {
-		return fmt.Errorf("%s ends with entry %d, and had entry %d: %w", entriesDir, c.Last, promised.Last, chaterr.ErrCorrupt)
+		return fmt.Errorf("%s ends with entry %d, and had entry %d: %w",
+			entriesDir, c.Last, promised.Last, chaterr.ErrCorrupt)
 	}
 	for _, k := range summarizedKeys {
 		now, before := c.Values[k], promised.Values[k]
 		if len(before) < 8 {
 			continue
 		}
-		if len(now) < 8 || bytes.Compare(now[:8], before[:8]) < 0 || bytes.Equal(now[:8], before[:8]) && !bytes.Equal(now, before) {
+		if len(now) < 8 || bytes.Compare(now[:8], before[:8]) < 0 ||
+			bytes.Equal(now[:8], before[:8]) && !bytes.Equal(now, before) {
 			return fmt.Errorf("%s: raft's %s is an older one than it was: %w", boltFile, k, chaterr.ErrCorrupt)
 		}
 	}
@@ -159,8 +166,8 @@ func (c contents) withValue(key, value []byte) contents {
 	return c
 }
 
-// openStores opens raft-boltdb, which locks the log, and Pebble. It compares
-// them with the summary.
+// openStores opens raft-boltdb, which locks the log, and then Pebble. It fails
+// if they contain less than the summary promises.
 func (l Location) openStores(create, readOnly bool) (*summarizedStore, error) {
 	values, err := l.openValues(readOnly)
 	if err != nil {
@@ -230,9 +237,10 @@ func (s *summarizedStore) readContents() (c contents, err error) {
 	return c, nil
 }
 
-// checkSummary compares the contents with the summary. A damaged summary
-// promises nothing. The summary is created before the first term, so a missing
-// one was deleted, possibly to hide that entries are lost.
+// checkSummary compares the contents of the stores with the summary file. A
+// damaged summary promises nothing. A missing summary is an error if the log
+// has a term, because the summary is created before the first term. Somebody
+// has then deleted the file, possibly to hide that entries are lost.
 func (s *summarizedStore) checkSummary(fsys files.FS, name string) error {
 	b, err := fsys.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -272,10 +280,11 @@ func (s *summarizedStore) writeSummary(c contents) error {
 	return err
 }
 
-// updateLocked calls change, which changes the contents to next. The caller
-// holds writeLock.
+// updateLocked runs change, after which the stores have the contents next, and
+// updates the summary. The caller holds writeLock.
 func (s *summarizedStore) updateLocked(next contents, change func() error) error {
-	// after a power cut, the summary must not promise what change removes
+	// If change removes something, the summary must stop promising it first.
+	// Otherwise a power cut in between would look like damage.
 	if next.checkPromised(s.currentContents()) != nil {
 		if err := errors.Join(s.writeSummary(next), s.summary.SyncData()); err != nil {
 			return err
@@ -300,15 +309,15 @@ func (s *summarizedStore) currentContents() contents {
 	return s.contents
 }
 
-// FirstIndex returns 0 if there are no entries.
+// FirstIndex returns the index of the oldest entry, or 0 if the log is empty.
 func (s *summarizedStore) FirstIndex() (uint64, error) { return s.currentContents().First, nil }
 
-// LastIndex returns 0 if there are no entries.
+// LastIndex returns the index of the newest entry, or 0 if the log is empty.
 func (s *summarizedStore) LastIndex() (uint64, error) { return s.currentContents().Last, nil }
 
-// GetLog reads an entry. It fails with chaterr.ErrCorrupt if the entry is lost.
-// raft.ErrLogNotFound would be wrong then: raft would assume that a snapshot
-// has replaced the entry, or would panic.
+// GetLog reads an entry. If the log should have the entry but has lost it, the
+// error is [chaterr.ErrCorrupt]. With [raft.ErrLogNotFound], raft would assume
+// that a snapshot has replaced the entry, or would panic.
 func (s *summarizedStore) GetLog(index uint64, e *raft.Log) error {
 	existed := s.currentContents().has(index)
 	err := s.Store.GetLog(index, e)
@@ -341,8 +350,8 @@ func (s *summarizedStore) DeleteRange(low, high uint64) error {
 		return err
 	}
 	return s.updateLocked(next, func() error {
-		// before the deletion, so that a concurrent GetLog does not report the
-		// entries as lost
+		// The contents change before the deletion, so that a concurrent GetLog
+		// does not report the deleted entries as lost.
 		s.setContents(next)
 		return s.Store.DeleteRange(low, high)
 	})
@@ -360,15 +369,15 @@ func (s *summarizedStore) SetUint64(key []byte, n uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, n))
 }
 
-// Close closes the files. raft-boltdb is the last one, because it holds the
-// lock.
+// Close closes the files. It closes raft-boltdb last, because raft-boltdb holds
+// the lock of the log.
 func (s *summarizedStore) Close() error {
 	var err error
 	if s.summary != nil {
 		err = s.summary.Close()
 	}
 	if s.entries != nil {
-		// Pebble panics if an entry is being read
+		// Pebble panics if it is closed while an entry is being read.
 		err = errors.Join(err, recoverPanic(s.entries.Close))
 	}
 	return errors.Join(err, s.values.Close())

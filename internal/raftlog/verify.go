@@ -11,9 +11,10 @@ import (
 )
 
 // Verify reads the whole log of a stopped node and changes nothing. It calls
-// report for each problem, with the file in the error. It returns the first and
-// the last index, or 0 if there are no entries, and fails with
-// chaterr.ErrDataDirInUse if the log is locked.
+// report for each problem, with an error that names the file. It returns the
+// indexes of the first and the last entry, which are 0 if the log is empty. The
+// only error that it returns is [chaterr.ErrDataDirInUse], if the log is
+// locked.
 func (l Location) Verify(report func(error)) (first, last uint64, err error) {
 	err = recoverPanic(func() (err error) {
 		if err = checkBolt(l.boltPath()); err != nil {
@@ -54,7 +55,8 @@ func (l Location) verifyContents(report func(error)) (first, last uint64, err er
 		report(fmt.Errorf("%s: the vote: %w", l.boltPath(), err))
 	}
 	if term < max(entryTerm, voteTerm) {
-		report(fmt.Errorf("%s: %w: the term is %d, with entries of term %d and a vote in term %d", l.boltPath(), chaterr.ErrCorrupt, term, entryTerm, voteTerm))
+		report(fmt.Errorf("%s: %w: the term is %d, with entries of term %d and a vote in term %d",
+			l.boltPath(), chaterr.ErrCorrupt, term, entryTerm, voteTerm))
 	}
 	return first, last, nil
 }
@@ -68,7 +70,8 @@ func (l Location) verifyEntries(log *Log, first, last uint64, report func(error)
 			continue
 		}
 		if e.Term < term {
-			report(fmt.Errorf("%s: %w: entry %d is of term %d, after term %d", l.entriesPath(), chaterr.ErrCorrupt, i, e.Term, term))
+			report(fmt.Errorf("%s: %w: entry %d is of term %d, after term %d",
+				l.entriesPath(), chaterr.ErrCorrupt, i, e.Term, term))
 		}
 		term = e.Term
 	}

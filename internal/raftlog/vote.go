@@ -14,15 +14,16 @@ const (
 	// (raft.go, persistVote).
 	voteTermKey      = "LastVoteTerm"
 	voteCandidateKey = "LastVoteCand"
-	// voteKey is the key of the record that contains both.
+
+	// voteKey is the key of the one record in which voteStore stores both.
 	voteKey = "Vote"
 )
 
-// voteStore writes the term and the candidate of a vote in one record. Raft
-// writes them one after the other. After a crash between the two writes, it
-// would give the candidate of the old vote a vote in the new term, without a
-// comparison of their logs, so that committed entries could be lost
-// (hashicorp/raft#661).
+// voteStore writes the term and the candidate of a vote in one record, where
+// raft would write one after the other. A crash between raft's two writes
+// leaves the new term with the candidate of the old vote. Raft would then vote
+// for this candidate in the new term without comparing their logs, so that
+// committed entries could be lost (hashicorp/raft#661).
 //
 // Raft votes in one goroutine, and voteStore is not safe for concurrent votes.
 type voteStore struct {
@@ -30,7 +31,8 @@ type voteStore struct {
 	term uint64 // of the vote whose candidate raft writes next
 }
 
-// SetUint64 keeps the term of a vote in memory until raft writes the candidate.
+// SetUint64 stores a number. The term of a vote is the exception: it stays in
+// memory until raft writes the candidate.
 func (s *voteStore) SetUint64(key []byte, n uint64) error {
 	if string(key) != voteTermKey {
 		return s.Store.SetUint64(key, n)
@@ -39,7 +41,8 @@ func (s *voteStore) SetUint64(key []byte, n uint64) error {
 	return nil
 }
 
-// Set writes the whole vote if the value is its candidate.
+// Set stores a value. For the candidate of a vote, it writes the record with
+// the whole vote.
 func (s *voteStore) Set(key, value []byte) error {
 	if string(key) != voteCandidateKey {
 		return s.Store.Set(key, value)
