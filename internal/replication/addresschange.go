@@ -6,34 +6,42 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// When the address of a follower changes, raft's main goroutine writes the new
-// address under a lock. The goroutine that replicates to this follower reads
-// the address without the lock when it processes a response
-// (hashicorp/raft#681; see updateLastAppended and handleStaleTerm in raft's
-// replication.go). It could read a mixture of both addresses, or memory behind
-// the end of a string. Transport therefore gives raft no response of the
-// follower while the address changes, except to heartbeats, for which raft uses
-// a copy of the address.
+// Raft has a data race when the address of a follower changes. Its main
+// goroutine writes the new address under a lock, but the goroutine that
+// replicates to this follower reads the address without the lock when it
+// processes a response (hashicorp/raft#681; see updateLastAppended and
+// handleStaleTerm in raft's replication.go). That goroutine could read a
+// mixture of both addresses, or memory behind the end of a string.
+//
+// Transport therefore holds back the responses of the follower while the
+// address changes. Responses to heartbeats pass, because raft uses a copy of
+// the address for them.
 
-// maxProcessingTime is how long raft may take to process a response. It then
-// calls the transport again, after at most two CommitTimeouts; this is twice as
-// much.
+// maxProcessingTime is how long ChangeAddress waits for raft to process a
+// response. After a response, raft calls the transport again within two
+// CommitTimeouts. The limit allows twice that time.
 const maxProcessingTime = 4 * CommitTimeout
 
 // addressChange is a change of a follower's address that is in progress.
 type addressChange struct {
-	follower  raft.ServerID
-	term      uint64        // term of the leader
-	processed chan struct{} // closed when raft has processed the last response of the follower
-	done      chan struct{} // closed when raft may receive responses again
+	follower raft.ServerID
+	term     uint64 // of the leader
+
+	// processed is closed when raft has processed the last response of the
+	// follower, and done is closed when raft may receive responses again.
+	processed, done chan struct{}
 }
 
-// ChangeAddress calls change, which must return after raft's main goroutine has
-// changed the address of a follower. Meanwhile raft receives no response of
-// this follower to AppendEntries. Responses to InstallSnapshot are not delayed:
-// raft reads the address after them only if they contain a newer term, and then
-// this node is no longer the leader. term is the current term. There must be
-// only one call at a time.
+// ChangeAddress lets raft change the address of the follower id without a data
+// race. It waits until raft has processed the last response of the follower,
+// and then calls change, which must return only after raft's main goroutine has
+// changed the address. term is the current term. Only one call may run at a
+// time.
+//
+// Until change returns, raft receives no response of this follower to
+// AppendEntries, except to heartbeats. Responses to InstallSnapshot are not
+// delayed. Raft reads the address after such a response only if the response
+// has a newer term, and then this node is no longer the leader.
 func (t *Transport) ChangeAddress(id raft.ServerID, term uint64, change func()) {
 	c := &addressChange{follower: id, term: term, processed: make(chan struct{}), done: make(chan struct{})}
 	t.mu.Lock()
@@ -75,8 +83,8 @@ func (t *Transport) beginResponse(id raft.ServerID, term uint64) {
 	}
 }
 
-// finishResponse is called when raft sends the next message to a follower, and
-// therefore has processed the last response.
+// finishResponse is called when raft sends the next message to a follower,
+// which shows that raft has processed the previous response.
 func (t *Transport) finishResponse(id raft.ServerID, term uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,24 +10,33 @@ import (
 )
 
 // catchUpTimeout is the time without progress after which a follower no longer
-// counts as catching up. The largest message needs 42 s at 200 kbit/s.
+// counts as catching up. It allows for slow links: the largest message takes 42
+// s at 200 kbit/s.
 const catchUpTimeout = 2 * time.Minute
 
-// catchUp describes a follower that is behind and makes progress. It needs the
-// log from its position on, or from its snapshot on. If these entries are
-// deleted meanwhile, the follower needs another snapshot, which takes as long
-// again. A follower with a slow connection would never catch up.
+// catchUp describes a follower that is behind and makes progress. Such a
+// follower needs all entries after its position, or after the snapshot that it
+// receives. If the leader deletes these entries meanwhile, the follower needs
+// another snapshot, which takes as long again. A follower with a slow
+// connection would thus never catch up.
 type catchUp struct {
-	installing int // number of calls of InstallSnapshot in progress
-	// when the follower last confirmed entries, or a transfer of a snapshot
-	// began or ended
+	// installing is the number of calls of InstallSnapshot in progress.
+	installing int
+
+	// lastProgress is the last time at which the follower confirmed entries, or
+	// at which the transfer of a snapshot began or ended.
 	lastProgress time.Time
-	installed    bool // the follower has installed a snapshot
-	repeats      bool // the follower has needed another snapshot after that
+
+	installed bool // the follower has installed a snapshot
+	repeats   bool // the follower has needed another snapshot after that
 }
 
-// InstallSnapshot sends a snapshot to a follower.
-func (t *Transport) InstallSnapshot(id raft.ServerID, address raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+// InstallSnapshot sends a snapshot to a follower, and records that the follower
+// is catching up.
+func (t *Transport) InstallSnapshot(
+	id raft.ServerID, address raft.ServerAddress,
+	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	t.finishResponse(id, req.Term)
 	t.mu.Lock()
 	c := t.catchUpLocked(id)
@@ -55,6 +64,7 @@ func (t *Transport) recordProgress(id raft.ServerID, req *raft.AppendEntriesRequ
 	}
 }
 
+// catchUpLocked returns the catchUp of a follower, and creates it if necessary.
 func (t *Transport) catchUpLocked(id raft.ServerID) *catchUp {
 	t.expireCatchUpsLocked()
 	if t.catchUps[id] == nil {
@@ -63,9 +73,12 @@ func (t *Transport) catchUpLocked(id raft.ServerID) *catchUp {
 	return t.catchUps[id]
 }
 
+// expireCatchUpsLocked forgets the followers that have made no progress for
+// catchUpTimeout.
 func (t *Transport) expireCatchUpsLocked() {
 	maps.DeleteFunc(t.catchUps, func(id raft.ServerID, c *catchUp) bool {
-		// InstallSnapshot waits for a dead follower without end.
+		// A running InstallSnapshot normally counts as progress, but it would
+		// wait for a dead follower without end.
 		since, silent := t.silentSince[id]
 		isDead := silent && time.Since(since) >= catchUpTimeout
 		return (c.installing == 0 || isDead) && time.Since(c.lastProgress) >= catchUpTimeout
@@ -91,8 +104,9 @@ func (t *Transport) IsSilent(id raft.ServerID) bool {
 	return silent
 }
 
-// CatchingUp reports whether a follower receives a snapshot, or is behind and
-// receives entries. Old entries should then stay in the log.
+// CatchingUp reports whether any follower is receiving a snapshot, or is behind
+// and receiving entries. The leader should then keep the old entries of its
+// log, because that follower still needs them.
 func (t *Transport) CatchingUp() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -100,8 +114,8 @@ func (t *Transport) CatchingUp() bool {
 	return len(t.catchUps) > 0
 }
 
-// RepeatedSnapshots returns the followers that have installed a snapshot, and
-// have needed another one before they caught up. They are sorted.
+// RepeatedSnapshots returns the sorted IDs of the followers that have installed
+// a snapshot, and have needed another snapshot before they caught up.
 func (t *Transport) RepeatedSnapshots() (ids []raft.ServerID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -2,16 +2,17 @@ package replication
 
 import "github.com/hashicorp/raft"
 
-// A commit notification is a message without entries that a leader sends to a
-// follower immediately after a commit, unless new entries are about to be sent.
-// raft sends the commit index with the next entries, or after CommitTimeout.
-// Subscribers on followers would wait for it while there are few messages.
+// Raft tells a follower about a commit only with the next entries, or after
+// CommitTimeout. While there are few messages, subscribers on followers would
+// have to wait for that timeout. So the leader sends a commit notification: a
+// message without entries that follows a commit immediately, unless new entries
+// are about to be sent anyway.
 //
-// The notification contains the committed entry as the previous entry, and the
-// follower has confirmed that it has this entry. Logs with an entry of the same
-// index and term are equal up to that entry (Log Matching, figure 3 of the raft
-// paper). The follower may therefore commit it, even if another node is the
-// leader by now.
+// The notification names the committed entry as the previous entry, and the
+// follower has confirmed that it has this entry. Two logs with an entry of the
+// same index and term are equal up to that entry (Log Matching, figure 3 of the
+// raft paper). The follower may therefore commit the entry, even if another
+// node has become the leader meanwhile.
 
 // notifyFollowers sends commit notifications for an entry that this node has
 // applied.
@@ -24,9 +25,9 @@ func (t *Transport) notifyFollowers(committed entryID) {
 	}
 }
 
-// notifyCommitLocked sends a commit notification if the last entry of the
-// follower is the committed one, if the follower does not know that, and if
-// there is no newer entry.
+// notifyCommitLocked sends a commit notification to one follower if three
+// conditions hold: the follower's last entry is the last committed entry, the
+// follower has not been told of this commit, and the leader has no newer entry.
 func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
 	index := p.match.index
 	if p.match != t.lastCommitted || p.confirmedCommit >= index || p.notifiedCommit >= index || t.lastStored > index {
@@ -39,7 +40,10 @@ func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
 	t.spawn(func() {
 		var resp raft.AppendEntriesResponse
 		if err := t.RaftTransport.AppendEntries(id, p.address, req, &resp); err != nil || !resp.Success {
-			return // raft's next message contains the commit index and is not delayed
+			// There is no need to retry. Raft's next message contains the
+			// commit index, and is not delayed while the follower has not
+			// confirmed it.
+			return
 		}
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -47,8 +51,8 @@ func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
 	})
 }
 
-// WrapFSM returns an FSM for raft.NewRaft that applies entries with fsm, and
-// then sends commit notifications to the followers.
+// WrapFSM returns the FSM for [raft.NewRaft]. This FSM applies entries with
+// fsm, and then sends commit notifications to the followers.
 func (t *Transport) WrapFSM(fsm raft.BatchingFSM) raft.BatchingFSM { return notifyingFSM{fsm, t} }
 
 type notifyingFSM struct {

@@ -6,23 +6,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// An idle cluster uses processor time only for its messages. raft sends each
-// follower a heartbeat every tenth to fifth of the heartbeat timeout, and an
-// empty message with the commit index every one to two CommitTimeouts.
-// Transport delays both. It never responds to them in the place of a follower.
+// An idle cluster uses processor time only for the messages of raft. The leader
+// sends each follower a heartbeat every tenth to fifth of the heartbeat
+// timeout, and an empty message with the commit index every one to two
+// CommitTimeouts. Transport delays both kinds of messages, so that raft sends
+// fewer of them. It never answers such a message in the place of a follower.
 
 const (
-	// heartbeatDelayDivisor determines how long heartbeats are delayed: for the
-	// heartbeat timeout divided by it. With raft's longest interval, a follower
-	// still receives two heartbeats within the timeout, and the leader receives
-	// two responses within its lease, which is as long.
+	// heartbeatDelayDivisor determines the longest delay of a heartbeat, which
+	// is the heartbeat timeout divided by this number. Even with raft's longest
+	// interval, a follower then receives two heartbeats within the timeout. The
+	// leader receives two responses within its lease, which is as long as the
+	// timeout.
 	heartbeatDelayDivisor = 6
-	// maxEmptyDelay is how long an empty message is delayed that contains
-	// nothing new for the follower.
+
+	// maxEmptyDelay is the longest delay of an empty message that tells the
+	// follower nothing new.
 	maxEmptyDelay = 2 * time.Second
 )
 
-func (t *Transport) sendHeartbeat(id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+// sendHeartbeat sends a heartbeat after its delay, and records the result.
+func (t *Transport) sendHeartbeat(
+	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	t.delayHeartbeat()
 	err := t.RaftTransport.AppendEntries(id, address, req, resp)
 	t.recordHeartbeat(id, err)
@@ -32,9 +38,9 @@ func (t *Transport) sendHeartbeat(id raft.ServerID, address raft.ServerAddress, 
 	return err
 }
 
-// delayHeartbeat waits until a heartbeat must be sent. The heartbeats to all
-// followers are sent together, when the first one has waited long enough,
-// because most of their cost is that the process wakes up.
+// delayHeartbeat waits until a heartbeat must be sent. Most of the cost of a
+// heartbeat is that the process wakes up. So the heartbeats to all followers
+// are released together, when the first of them has waited for heartbeatDelay.
 func (t *Transport) delayHeartbeat() {
 	t.mu.Lock()
 	release := t.heartbeatRelease
@@ -55,9 +61,9 @@ func (t *Transport) delayHeartbeat() {
 	}
 }
 
-// forgetFollower deletes what is known of a follower after a failed heartbeat.
-// The follower may have restarted, and then it does not know the commit index.
-// Delayed messages are released, because the next response shows what the
+// forgetFollower deletes the progress of a follower after a failed heartbeat,
+// because the follower may have restarted and lost the commit index. It also
+// releases the delayed empty messages, so that the next response shows what the
 // follower has.
 func (t *Transport) forgetFollower(id raft.ServerID) {
 	t.mu.Lock()
@@ -68,9 +74,9 @@ func (t *Transport) forgetFollower(id raft.ServerID) {
 	}
 }
 
-// delayEmptyMessage waits until a message without entries should be sent: at
-// once if it contains something new, otherwise when there is a new entry or
-// after maxEmptyDelay.
+// delayEmptyMessage waits until a message without entries should be sent. It
+// returns at once if the message tells the follower something new. Otherwise it
+// waits until the leader has a new entry, but at most for maxEmptyDelay.
 func (t *Transport) delayEmptyMessage(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	t.mu.Lock()
 	hasNews := t.hasNewsLocked(id, req)
@@ -88,10 +94,11 @@ func (t *Transport) delayEmptyMessage(id raft.ServerID, req *raft.AppendEntriesR
 	}
 }
 
-// hasNewsLocked reports whether a message without entries must not be delayed:
-// the follower has not confirmed the same entry and commit index yet, or there
-// are newer entries. A message within CommitTimeout of the last response is not
-// delayed either, because a leadership transfer waits for it.
+// hasNewsLocked reports whether a message without entries must be sent at once.
+// That is so if the follower has not yet confirmed the previous entry and the
+// commit index of the message, or if the leader has newer entries. It is also
+// so within CommitTimeout of the last response, because a leadership transfer
+// may be waiting for such a message.
 func (t *Transport) hasNewsLocked(id raft.ServerID, req *raft.AppendEntriesRequest) bool {
 	p := t.followers[id]
 	return p == nil || p.term != req.Term || p.match != lastEntry(req) || p.confirmedCommit < req.LeaderCommitIndex ||

@@ -9,36 +9,41 @@ import (
 )
 
 const (
-	// entryOverhead is the size of an entry in the log on disk, without its
-	// data.
+	// entryOverhead is the size in bytes of the header that package raftlog
+	// stores with each entry.
 	entryOverhead = 22
-	// markPrecision determines how many marks a LogSize keeps. The entries
-	// between two marks are a single one, or have at most the size of all later
-	// entries, divided by markPrecision. A log of a terabyte needs fewer than
-	// 12,000 marks.
+
+	// markPrecision determines how many marks a LogSize keeps. Between two
+	// marks there is either a single entry, or a run of entries whose size is
+	// at most that of all later entries, divided by markPrecision. A log of a
+	// terabyte thus needs fewer than 12,000 marks.
 	markPrecision = 256
 )
 
 func entrySize(l *raft.Log) uint64 { return uint64(entryOverhead + len(l.Data) + len(l.Extensions)) }
 
-// LogSize knows the size of each suffix of the log, with an error of less than
-// one percent. raft limits the log by the number of entries, but one entry has
-// between a hundred bytes and 256 KiB. The zero value is an empty log. A
-// LogSize is safe for concurrent use.
+// LogSize lets a node limit its log in bytes. Raft limits only the number of
+// entries, but one entry has between a hundred bytes and 256 KiB. A LogSize
+// knows the size of each suffix of the log, with an error of less than one
+// percent.
+//
+// The zero value describes an empty log. A LogSize is safe for concurrent use.
 type LogSize struct {
 	mu sync.Mutex // guards the fields below
-	// sorted; the first one is before the first entry, and the last one at the
-	// last entry
+
+	// marks is sorted by index. The first mark is just before the first entry,
+	// and the last mark is at the last entry.
 	marks   []sizeMark
 	thinned int // length of marks after the last call of thinLocked
 }
 
-// sizeMark has the total size of all entries up to an index. The entries
-// between two marks count as equally large.
+// sizeMark records the total size in bytes of all entries up to an index. The
+// entries between two marks are assumed to be equally large.
 type sizeMark struct{ index, total uint64 }
 
-// Reset records the entries that the log has at the start of the node: those
-// from first to last, with a total size in bytes. first is 0 if there are none.
+// Reset records the entries that the log has when the node starts. first and
+// last are their indexes, and bytes is their total size. first is 0 if the log
+// is empty.
 func (s *LogSize) Reset(first, last, bytes uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -47,8 +52,8 @@ func (s *LogSize) Reset(first, last, bytes uint64) {
 	}
 }
 
-// add records the sizes of new entries. They may replace entries with the same
-// indexes.
+// add records the sizes of new entries. If an index is already known, the new
+// entry replaces the old entry with this index and all later entries.
 func (s *LogSize) add(logs []*raft.Log) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +85,7 @@ func (s *LogSize) thinLocked() {
 	s.thinned = len(s.marks)
 }
 
-// BytesAfter returns the total size of the entries after index.
+// BytesAfter returns the total size in bytes of the entries after index.
 func (s *LogSize) BytesAfter(index uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,8 +95,8 @@ func (s *LogSize) BytesAfter(index uint64) uint64 {
 	return s.lastLocked().total - s.totalLocked(index)
 }
 
-// TrailingLogs returns how many of the newest entries have at most maxBytes
-// together. It returns math.MaxUint64 if all entries do.
+// TrailingLogs returns how many of the newest entries fit into maxBytes. It
+// returns [math.MaxUint64] if all entries fit.
 func (s *LogSize) TrailingLogs(maxBytes uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,7 +123,7 @@ func (s *LogSize) totalLocked(index uint64) uint64 {
 	return after.total - uint64(share*float64(after.total-before.total))
 }
 
-// searchLocked returns the position of the first mark at or behind an index.
+// searchLocked returns the position of the first mark at or after an index.
 func (s *LogSize) searchLocked(index uint64) int {
 	return sort.Search(len(s.marks), func(i int) bool { return s.marks[i].index >= index })
 }

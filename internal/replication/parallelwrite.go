@@ -6,15 +6,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raft writes entries to the leader's disk before it sends them to followers,
-// so that a commit takes two writes, one after the other. Transport sends new
-// entries while the leader writes them (raft thesis, section 10.2.1). When raft
-// asks to send the same entries, the response of the follower is there already,
-// or on its way.
+// Raft writes entries to the leader's disk before it sends them to followers,
+// so a commit takes two writes, one after the other. Transport sends new
+// entries while the leader is still writing them (raft thesis, section 10.2.1).
+// When raft then asks to send the same entries, the response of the follower
+// has already arrived or is on its way.
 
-// maxUnrequestedEntries is how many entries Transport sends to a follower
-// before raft asks to send the first of them. raft stops asking when a server
-// was removed, and so this limit ends the messages to that server.
+// maxUnrequestedEntries is how many entries Transport sends to a follower ahead
+// of the last entry that raft has asked to send. Transport does not learn when
+// a server is removed. But raft then stops asking, so this limit ends the
+// messages to the removed server.
 const maxUnrequestedEntries = 2 * MaxAppendEntries
 
 // entryID identifies a log entry. Two logs that contain an entry with the same
@@ -25,16 +26,17 @@ type entryID struct{ index, term uint64 }
 type followerProgress struct {
 	address raft.ServerAddress
 	header  raft.RPCHeader // of raft's messages
-	leader  []byte         // field Leader of raft's messages, for old versions of raft
-	term    uint64         // term of the leader
+	leader  []byte         // their field Leader, for old versions of raft
+	term    uint64         // of the leader
 
-	match           entryID     // last entry that the follower has confirmed
-	confirmedCommit uint64      // highest commit index that the follower has confirmed
-	notifiedCommit  uint64      // highest commit index that a commit notification has contained
-	requested       uint64      // last entry that raft has asked to send
-	lastResponse    time.Time   // when raft last received a response
-	call            *appendCall // nil if no entries are on their way
-	queue           []*raft.Log // entries to send after call
+	match           entryID   // last entry that the follower has confirmed
+	confirmedCommit uint64    // highest commit index that it has confirmed
+	notifiedCommit  uint64    // highest index in a commit notification
+	requested       uint64    // last index that raft has asked to send
+	lastResponse    time.Time // when raft last received a response
+
+	call  *appendCall // nil if no entries are on their way
+	queue []*raft.Log // entries to send after call
 }
 
 // appendCall is a message with entries that a follower has not confirmed yet.
@@ -43,8 +45,12 @@ type appendCall struct {
 	done chan struct{} // closed when the call has returned
 }
 
-// replicate sends a message that is not a heartbeat.
-func (t *Transport) replicate(id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+// replicate sends a message that is not a heartbeat, unless the follower has
+// already confirmed all its entries. The first success in a term creates the
+// followerProgress, with which Transport can send later entries ahead of raft.
+func (t *Transport) replicate(
+	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	var call *appendCall
 	if len(req.Entries) == 0 {
 		t.delayEmptyMessage(id, req)
@@ -60,7 +66,13 @@ func (t *Transport) replicate(id raft.ServerID, address raft.ServerAddress, req 
 	defer t.mu.Unlock()
 	p := t.followers[id]
 	if success && (p == nil || p.term < req.Term) {
-		p = &followerProgress{address: address, header: req.RPCHeader, leader: req.Leader, term: req.Term, requested: lastEntry(req).index}
+		p = &followerProgress{
+			address:   address,
+			header:    req.RPCHeader,
+			leader:    req.Leader,
+			term:      req.Term,
+			requested: lastEntry(req).index,
+		}
 		t.followers[id] = p
 	}
 	t.finishCallLocked(id, p, call, req, success)
@@ -70,11 +82,16 @@ func (t *Transport) replicate(id raft.ServerID, address raft.ServerAddress, req 
 	return err
 }
 
-// awaitConfirmation waits while entries are on their way to a follower. It sets
-// resp and returns true when the follower has confirmed all entries of req.
-// Otherwise the caller must send req. If call is not nil, other messages with
-// entries wait until the caller has passed it to finishCallLocked.
-func (t *Transport) awaitConfirmation(id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (call *appendCall, confirmed bool) {
+// awaitConfirmation waits while entries are on their way to a follower. If the
+// follower has then confirmed all entries of req, awaitConfirmation fills in
+// resp and returns true.
+//
+// Otherwise the caller must send req itself. If the returned call is not nil,
+// the caller must pass it to finishCallLocked afterwards, because other
+// messages with entries wait for it.
+func (t *Transport) awaitConfirmation(
+	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) (call *appendCall, confirmed bool) {
 	last := lastEntry(req)
 	for {
 		t.mu.Lock()
@@ -86,7 +103,12 @@ func (t *Transport) awaitConfirmation(id raft.ServerID, address raft.ServerAddre
 		p.requested = max(p.requested, last.index)
 		if p.match.index >= last.index {
 			p.lastResponse = time.Now()
-			*resp = raft.AppendEntriesResponse{RPCHeader: req.RPCHeader, Term: req.Term, LastLog: p.match.index, Success: true}
+			*resp = raft.AppendEntriesResponse{
+				RPCHeader: req.RPCHeader,
+				Term:      req.Term,
+				LastLog:   p.match.index,
+				Success:   true,
+			}
 			t.mu.Unlock()
 			return nil, true
 		}
@@ -102,8 +124,10 @@ func (t *Transport) awaitConfirmation(id raft.ServerID, address raft.ServerAddre
 	}
 }
 
-// sendNewEntries sends entries to the followers before they are stored, if this
-// node is the leader that has created them.
+// sendNewEntries sends entries to the followers before the leader has stored
+// them. It skips a follower if this node is not its leader in the term of the
+// entries, if the follower lacks earlier entries, or if maxUnrequestedEntries
+// is reached.
 func (t *Transport) sendNewEntries(logs []*raft.Log) {
 	if len(logs) == 0 {
 		return
@@ -113,7 +137,8 @@ func (t *Transport) sendNewEntries(logs []*raft.Log) {
 	t.lastStored = logs[len(logs)-1].Index
 	t.releaseEmptyMessagesLocked()
 	for id, p := range t.followers {
-		if p.term != logs[0].Term || p.lastSent()+1 != logs[0].Index || t.lastStored > p.requested+maxUnrequestedEntries {
+		if p.term != logs[0].Term || p.lastSent()+1 != logs[0].Index ||
+			t.lastStored > p.requested+maxUnrequestedEntries {
 			continue
 		}
 		p.queue = append(p.queue, logs...)
@@ -134,15 +159,20 @@ func (p *followerProgress) lastSent() uint64 {
 	}
 }
 
-// sendQueueLocked sends the entries in the queue, unless others are on their
-// way.
+// sendQueueLocked sends one message with the first entries of the queue, unless
+// other entries are on their way to the follower.
 func (t *Transport) sendQueueLocked(id raft.ServerID, p *followerProgress) {
 	if p.call != nil || len(p.queue) == 0 {
 		return
 	}
 	entries := entriesForMessage(p.queue)
 	req := &raft.AppendEntriesRequest{
-		RPCHeader: p.header, Leader: p.leader, Term: p.term, PrevLogEntry: p.match.index, PrevLogTerm: p.match.term, Entries: entries,
+		RPCHeader:    p.header,
+		Leader:       p.leader,
+		Term:         p.term,
+		PrevLogEntry: p.match.index,
+		PrevLogTerm:  p.match.term,
+		Entries:      entries,
 		// The message proves that the logs are equal up to PrevLogEntry, so it
 		// commits no later entry.
 		LeaderCommitIndex: min(t.lastCommitted.index, p.match.index),
@@ -163,7 +193,9 @@ func (t *Transport) sendQueueLocked(id raft.ServerID, p *followerProgress) {
 
 // finishCallLocked records the result of a message, and sends what had to wait
 // for it. call is nil if no other message waits for this one.
-func (t *Transport) finishCallLocked(id raft.ServerID, p *followerProgress, call *appendCall, req *raft.AppendEntriesRequest, success bool) {
+func (t *Transport) finishCallLocked(
+	id raft.ServerID, p *followerProgress, call *appendCall, req *raft.AppendEntriesRequest, success bool,
+) {
 	if call != nil {
 		close(call.done)
 	}
@@ -173,7 +205,8 @@ func (t *Transport) finishCallLocked(id raft.ServerID, p *followerProgress, call
 	if p.call == call {
 		p.call = nil
 	}
-	if !success { // raft determines where the logs differ
+	// Forget the follower, and let raft find out where the logs differ.
+	if !success {
 		delete(t.followers, id)
 		return
 	}
@@ -194,10 +227,13 @@ func lastEntry(req *raft.AppendEntriesRequest) entryID {
 	return entryID{req.PrevLogEntry, req.PrevLogTerm}
 }
 
-// WrapLogStore returns a log store for raft.NewRaft. It sends new entries to
-// the followers and adds their sizes to size before it stores them in logs. If
-// logs cannot store an entry, the node must stop: followers may have the entry,
-// and the leader must not create another one with the same index and term.
+// WrapLogStore returns the log store for [raft.NewRaft]. Before this store
+// writes new entries to logs, it sends them to the followers and adds their
+// sizes to size.
+//
+// If logs cannot store an entry, the node must stop. Followers may already have
+// the entry, so the leader must not create another entry with the same index
+// and term.
 func (t *Transport) WrapLogStore(logs raft.LogStore, size *LogSize) raft.LogStore {
 	return logStore{logs, t, size}
 }

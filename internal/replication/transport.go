@@ -20,12 +20,15 @@ import (
 )
 
 const (
-	// CommitTimeout is the value for raft.Config. When there are no new
-	// entries, raft sends the commit index to each follower after this time.
+	// CommitTimeout is the value for [raft.Config.CommitTimeout]. When there
+	// are no new entries, raft sends the commit index to each follower after
+	// this time.
 	CommitTimeout = 50 * time.Millisecond
-	// MaxAppendEntries is the value for raft.Config: the largest number of
-	// entries in one message. It is higher than raft's default, because each
-	// message waits for the response to the previous one.
+
+	// MaxAppendEntries is the value for [raft.Config.MaxAppendEntries]: the
+	// largest number of entries in one message. It is higher than raft's
+	// default, because each message waits for the response to the previous
+	// message.
 	MaxAppendEntries = 128
 )
 
@@ -36,8 +39,10 @@ type RaftTransport interface {
 	raft.WithClose
 }
 
-// Transport is the transport for raft.NewRaft. On a leader, it keeps track of
-// the log of each follower. It is safe for concurrent use.
+// Transport is the transport for [raft.NewRaft]. On a leader, it keeps track of
+// the log of each follower, so that it can send entries and commits earlier
+// than raft would, and delay messages without news. It is safe for concurrent
+// use.
 type Transport struct {
 	RaftTransport
 	spawn          func(func()) bool
@@ -45,16 +50,24 @@ type Transport struct {
 	closed         chan struct{} // closed by Close
 	closeOnce      sync.Once
 
-	mu               sync.Mutex // guards the fields below
-	followers        map[raft.ServerID]*followerProgress
-	lastStored       uint64        // index of the last entry that raft gave to the log store
-	lastCommitted    entryID       // last entry that this node has applied
-	emptyRelease     chan struct{} // closed to send the delayed empty messages
-	heartbeatRelease chan struct{} // closed to send the delayed heartbeats; nil if there are none
-	catchUps         map[raft.ServerID]*catchUp
-	silentSince      map[raft.ServerID]time.Time // followers whose last heartbeat failed
-	openResponses    map[raft.ServerID]uint64    // by follower; see beginResponse
-	addressChange    *addressChange              // nil if no address is being changed
+	mu            sync.Mutex // guards the fields below
+	followers     map[raft.ServerID]*followerProgress
+	catchUps      map[raft.ServerID]*catchUp
+	lastStored    uint64  // last index that raft gave to the log store
+	lastCommitted entryID // last entry that this node has applied
+
+	// Closing these channels sends the delayed empty messages and the delayed
+	// heartbeats. heartbeatRelease is nil while no heartbeat waits.
+	emptyRelease, heartbeatRelease chan struct{}
+
+	// silentSince has the followers whose last heartbeat has failed, each with
+	// the time of the first failure since the last success.
+	silentSince map[raft.ServerID]time.Time
+
+	// openResponses has the followers of which raft may be processing a
+	// response, each with the term of the leader. See beginResponse.
+	openResponses map[raft.ServerID]uint64
+	addressChange *addressChange // nil if no address is being changed
 }
 
 var (
@@ -63,14 +76,21 @@ var (
 	_ raft.WithClose   = (*Transport)(nil)
 )
 
-// NewTransport returns a transport that sends with inner. heartbeatTimeout is
-// raft's. spawn must start a goroutine for the function that it receives, or
+// NewTransport returns a transport that sends its messages with inner.
+// heartbeatTimeout is the value of [raft.Config.HeartbeatTimeout]. spawn must
+// run the function that it receives in a new goroutine and return true, or
 // return false if the node is being closed.
 func NewTransport(inner RaftTransport, heartbeatTimeout time.Duration, spawn func(func()) bool) *Transport {
 	return &Transport{
-		RaftTransport: inner, spawn: spawn, heartbeatDelay: heartbeatTimeout / heartbeatDelayDivisor, closed: make(chan struct{}),
-		followers: map[raft.ServerID]*followerProgress{}, emptyRelease: make(chan struct{}), openResponses: map[raft.ServerID]uint64{},
-		catchUps: map[raft.ServerID]*catchUp{}, silentSince: map[raft.ServerID]time.Time{},
+		RaftTransport:  inner,
+		spawn:          spawn,
+		heartbeatDelay: heartbeatTimeout / heartbeatDelayDivisor,
+		closed:         make(chan struct{}),
+		followers:      map[raft.ServerID]*followerProgress{},
+		emptyRelease:   make(chan struct{}),
+		openResponses:  map[raft.ServerID]uint64{},
+		catchUps:       map[raft.ServerID]*catchUp{},
+		silentSince:    map[raft.ServerID]time.Time{},
 	}
 }
 
@@ -80,10 +100,13 @@ func (t *Transport) Close() error {
 	return t.RaftTransport.Close()
 }
 
-// AppendEntries sends a message of raft to a follower. If the follower has
-// confirmed all entries of the message already, it returns without sending them
-// again. It may shorten req.Entries to those that the follower has confirmed.
-func (t *Transport) AppendEntries(id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+// AppendEntries sends a message of raft to a follower. It delays heartbeats and
+// messages without news. If the follower has already confirmed all entries of
+// the message, AppendEntries returns without sending them again. It may shorten
+// req.Entries to the entries that the follower has confirmed.
+func (t *Transport) AppendEntries(
+	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	if len(req.Entries) == 0 && req.PrevLogEntry == 0 {
 		return t.sendHeartbeat(id, address, req, resp)
 	}
