@@ -9,15 +9,18 @@ import (
 // tokenPrefix makes tokens recognizable for secret scanners.
 const tokenPrefix = "chs_"
 
-// maxTokenLength is more than the length of any token.
+// maxTokenLength is the length in bytes above which HashToken refuses a token
+// without hashing it. All real tokens are shorter.
 const maxTokenLength = 64
 
-// NewToken returns a random token with at least 128 bits of entropy. Store only
-// its hash.
+// NewToken returns a random session token with at least 128 bits of entropy.
+// The cluster must store only the result of [HashToken], so that its data does
+// not reveal tokens.
 func NewToken() string { return tokenPrefix + rand.Text() }
 
-// HashToken returns the hash of a token as it is stored in the state. ok is
-// false if the token is malformed.
+// HashToken returns the SHA-256 hash of a token, under which the state stores
+// its session. ok is false if the token is too long or lacks the prefix of all
+// tokens.
 func HashToken(token string) (hash []byte, ok bool) {
 	if len(token) > maxTokenLength || !strings.HasPrefix(token, tokenPrefix) {
 		return nil, false

@@ -1,10 +1,11 @@
-// Package chaterr defines the errors that callers can handle. The packages chat
-// and client export the values that their callers need, under the same names.
-// So errors.Is works for an error of this process and for one that a node has
-// returned over gRPC.
+// Package chaterr defines the errors that callers can handle. The public
+// packages export the values that their callers need, under the same names. So
+// [errors.Is] works both for an error of this process and for an error that a
+// node has returned over gRPC.
 //
-// There are three groups: the operation was not done, its outcome is unknown,
-// or it was refused.
+// The error of a call has one of three meanings: the node could not do the
+// operation, the outcome is unknown, or the cluster has refused the operation.
+// A further group of errors concerns the setup of nodes.
 package chaterr
 
 import (
@@ -14,162 +15,223 @@ import (
 	"time"
 )
 
-// Not done. Repeat the call, preferably on another node.
+// These errors mean that this node has not done the operation. The caller
+// should repeat the call, preferably on another node.
 var (
-	// ErrNoLeader: the node knows no leader, so it cannot commit anything.
-	// Retry, on another node first.
+	// ErrNoLeader means that the node knows no leader, so it cannot commit
+	// anything. Retry, on another node first.
 	ErrNoLeader = errors.New("no leader is known")
-	// ErrDraining: the node is shutting down. Retry on another node.
+
+	// ErrDraining means that the node is shutting down. Retry on another node.
 	ErrDraining = errors.New("the node is draining")
-	// ErrOverloaded: a queue is full, or too many calls are running. Retry
-	// after a pause.
+
+	// ErrOverloaded means that a queue is full, or that too many calls are
+	// running. Retry after a pause.
 	ErrOverloaded = errors.New("overloaded")
-	// ErrFault: the node has failed and serves no calls until it is restarted
-	// or, if the error is also ErrDiverged, until it has replaced its state.
-	// Retry on another node.
+
+	// ErrFault means that the node has failed. It serves no calls until it is
+	// restarted or, if the error is also ErrDiverged, until it has replaced its
+	// state. Retry on another node.
 	ErrFault = errors.New("the node has failed")
-	// ErrDiverged: the node's state differs from that of most nodes. It serves
-	// no calls until it has replaced its state by theirs. Retry on another
-	// node.
+
+	// ErrDiverged means that the node's state differs from the state of most
+	// nodes. The node serves no calls until it has replaced its state by
+	// theirs. Retry on another node.
 	ErrDiverged = errors.New("the node's state differs from that of most nodes")
-	// ErrNodeRemoved: an operator has removed the node from its cluster. Retry
-	// on another node.
+
+	// ErrNodeRemoved means that an operator has removed the node from its
+	// cluster. Retry on another node.
 	ErrNodeRemoved = errors.New("the node was removed from its cluster")
-	// ErrClosed: the node or client was closed by its owner. Give up.
+
+	// ErrClosed means that the owner of the node or client has closed it. A
+	// caller in the same process should give up. A remote client retries on
+	// another node.
 	ErrClosed = errors.New("closed")
 )
 
-// ErrUnknownOutcome: the operation may have been done, or may still be done.
-// Retry with the same operation ID, so that it is done only once. Without an
-// operation ID, find out first whether it was done.
+// ErrUnknownOutcome means that the operation may have been done, or may still
+// be done. Retry with the same operation ID, so that the operation is done only
+// once. Without an operation ID, find out first whether it was done.
 var ErrUnknownOutcome = errors.New("the outcome is unknown")
 
-// Refused. Other nodes refuse the call, too. After ErrRateLimited, ErrSlowDown
-// and ErrNoSpace, it can succeed later.
+// These errors mean that the call was refused, and that repeating it at once
+// does not help. After ErrRateLimited, ErrSlowDown, ErrLimit and ErrNoSpace,
+// the same call can succeed later.
 var (
-	// ErrInvalid: an argument is outside its documented range. Correct it, or
-	// give up.
+	// ErrInvalid means that an argument is outside its documented range.
+	// Correct the argument, or give up.
 	ErrInvalid = errors.New("invalid argument")
-	// ErrUnauthenticated: there is no session, or it has ended. Log in again.
+
+	// ErrUnauthenticated means that the caller has no session, or that the
+	// session has ended. Log in again.
 	ErrUnauthenticated = errors.New("not logged in")
-	// ErrBadCredentials: the account does not exist, or the password is wrong.
-	// Ask the user for both again.
+
+	// ErrBadCredentials means that the account does not exist, or that the
+	// password is wrong. Ask the user for the name and the password again.
 	ErrBadCredentials = errors.New("wrong name or password")
-	// ErrRateLimited: the caller does something too often. Retry after the
-	// delay of RateError.
+
+	// ErrRateLimited means that the caller does something too often. Retry
+	// after the delay in the [RateError].
 	ErrRateLimited = errors.New("rate limit exceeded")
-	// ErrTLSRequired: the call contains a password, and others could read it on
-	// the way. Use TLS.
+
+	// ErrTLSRequired means that the call contains a password, which others
+	// could read on this connection. Connect with TLS.
 	ErrTLSRequired = errors.New("passwords need a connection with TLS")
-	// ErrHostAccounts: the host program authenticates the callers, so users
-	// cannot register or log in with a password.
+
+	// ErrHostAccounts means that the host program authenticates the callers, so
+	// users can neither register nor use a password. Use the credentials of the
+	// host program.
 	ErrHostAccounts = errors.New("accounts are managed by the host program")
-	// ErrAccountDisabled: an operator has disabled the account. Ask an
-	// operator.
+
+	// ErrAccountDisabled means that an operator has disabled the account. Ask
+	// an operator.
 	ErrAccountDisabled = errors.New("the account is disabled; ask an operator")
-	// ErrRegistrationClosed: the settings of the cluster allow no new accounts
-	// of this kind. Ask an operator for an account.
+
+	// ErrRegistrationClosed means that the settings of the cluster allow no new
+	// accounts of this kind. Ask an operator for an account.
 	ErrRegistrationClosed = errors.New("the cluster accepts no new accounts of this kind; ask an operator")
-	// ErrNameTaken: another account or room has the name. Choose another name.
+
+	// ErrNameTaken means that another account or room has the name, or that the
+	// host program has reserved it. Choose another name.
 	ErrNameTaken = errors.New("the name is taken")
-	// ErrPasswordChanged: a concurrent call changed the password. Start again.
+
+	// ErrPasswordChanged means that a concurrent call has changed the password.
+	// Start again with the new password.
 	ErrPasswordChanged = errors.New("the password was changed meanwhile")
-	// ErrNoSuchUser: no user has the name.
+
+	// ErrNoSuchUser means that no user has the name.
 	ErrNoSuchUser = errors.New("no such user")
-	// ErrNoSuchRoom: the room does not exist, or the caller may not see it.
+
+	// ErrNoSuchRoom means that the room does not exist, or that the caller may
+	// not see it.
 	ErrNoSuchRoom = errors.New("no such room")
-	// ErrNotMember: the caller is not a member of the room. Join it first.
+
+	// ErrNotMember means that the caller is not a member of the room. Join the
+	// room first.
 	ErrNotMember = errors.New("not a member of the room")
-	// ErrNotAllowed: the caller's role in the room does not allow this, or the
-	// host program refuses it. A moderator can change the role.
+
+	// ErrNotAllowed means that the caller lacks the right for the call: the
+	// role in the room is too low, the caller is a guest or no operator, or the
+	// host program refuses the call. A moderator can change the role.
 	ErrNotAllowed = errors.New("not allowed")
-	// ErrNotAccepted: the other user blocks the caller, or accepts no new
-	// contacts. Give up.
+
+	// ErrNotAccepted means that the other user blocks the caller, or accepts no
+	// new contacts. Give up.
 	ErrNotAccepted = errors.New("the user does not accept this")
-	// ErrTooLate: the message is older than the settings of the cluster allow
-	// for an edit or a deletion. Send a new message.
-	ErrTooLate = errors.New("the message is too old for this change; send a new one, or ask a moderator or an operator to delete it")
-	// ErrRevisionChanged: the message was edited since the caller has read it.
-	// Read it again.
+
+	// ErrTooLate means that the message is older than the settings of the
+	// cluster allow for an edit or a deletion. Send a new message.
+	ErrTooLate = errors.New("the message is too old for this change; " +
+		"send a new one, or ask a moderator or an operator to delete it")
+
+	// ErrRevisionChanged means that the message was edited after the caller
+	// read it. Read the message again.
 	ErrRevisionChanged = errors.New("the message was edited in the meantime")
-	// ErrSlowDown: the room has a slow mode, and the caller has just sent a
-	// message. Retry after the delay of DelayError.
+
+	// ErrSlowDown means that the room has a slow mode, and that the caller has
+	// just sent a message. Retry after the delay in the [DelayError].
 	ErrSlowDown = errors.New("the room has a slow mode; wait before you send another message")
-	// ErrDirectRoom: direct rooms have no roles, names or rules, and users
-	// cannot leave or delete them.
+
+	// ErrDirectRoom means that the call does not apply to a direct room. Direct
+	// rooms have no roles, names or rules, and users cannot leave or delete
+	// them.
 	ErrDirectRoom = errors.New("not possible in a direct room")
-	// ErrNoSuchMessage: the room has no message with the number.
+
+	// ErrNoSuchMessage means that the room has no message with the number.
 	ErrNoSuchMessage = errors.New("no such message")
-	// ErrNoSuchReport: no report has the ID. Reports are deleted after 30 days.
-	// List them again.
+
+	// ErrNoSuchReport means that no report has the ID. Reports are deleted
+	// after 30 days. List the reports again.
 	ErrNoSuchReport = errors.New("no such report; list the reports again, because they expire after 30 days")
-	// ErrLimit: a documented limit is reached. Leave a room, close a stream, or
-	// wait.
+
+	// ErrLimit means that a documented limit is reached. Depending on the
+	// limit, leave a room, close a stream, or wait.
 	ErrLimit = errors.New("limit reached")
-	// ErrNoSpace: the disks of the cluster are almost full. Add disk space.
-	// Reads and deletions still work, but may free too little.
+
+	// ErrNoSpace means that the disks of the cluster are almost full. Reads and
+	// deletions still work, but deletions may free too little. Add disk space.
 	ErrNoSpace = errors.New("the disks of the cluster are almost full")
-	// ErrOperationMismatch: the operation ID was used for another operation.
-	// Create a new ID.
+
+	// ErrOperationMismatch means that the operation ID was already used for
+	// another operation. Create a new ID.
 	ErrOperationMismatch = errors.New("the operation id was used for another operation")
-	// ErrOperationTooOld: the operation ID is older than the time for which the
-	// cluster stores operation IDs. This call has done nothing, but an earlier
-	// call with the ID may have. Find out before a new attempt.
+
+	// ErrOperationTooOld means that the operation ID is older than the time for
+	// which the cluster remembers operation IDs. This call has done nothing,
+	// but an earlier call with the ID may have succeeded. Find that out before
+	// a new attempt.
 	ErrOperationTooOld = errors.New("the operation id is too old")
-	// ErrOperationFromFuture: the clock that created the operation ID is more
-	// than five minutes ahead. Correct the clock and create a new ID.
+
+	// ErrOperationFromFuture means that the clock that created the operation ID
+	// is more than five minutes ahead. Correct the clock and create a new ID.
 	ErrOperationFromFuture = errors.New("the operation id is from the future")
-	// ErrBadCursor: the cursor is malformed. Start without a cursor.
+
+	// ErrBadCursor means that the cursor is malformed. Start without a cursor.
 	ErrBadCursor = errors.New("malformed cursor")
-	// ErrOtherCluster: a cursor, a data directory or a peer belongs to another
-	// cluster.
+
+	// ErrOtherCluster means that a cursor, a data directory or a peer belongs
+	// to another cluster. A node also refuses clients with this error if it
+	// belongs to a second cluster with the same name.
 	ErrOtherCluster = errors.New("belongs to another cluster")
 )
 
-// ErrQuarantined: applying the command caused a panic, so all nodes have
-// skipped it. This is a bug of this library: report it with the log. Give up,
-// because the same call is likely to fail again.
+// ErrQuarantined means that applying the command has caused a panic, so all
+// nodes have skipped the command. This is a bug of this library: report it with
+// the log. Give up, because the same call is likely to fail again.
 var ErrQuarantined = errors.New("the command caused a panic and was skipped")
 
-// Errors of New, Start and the operator's functions. Change the setup of the
-// process.
+// These errors come from starting a node and from the functions for operators.
+// The operator must change the setup of the process or of the cluster.
 var (
-	// ErrDataDirInUse: the data directory is open in another process or in
-	// another node of this process, or another node runs with a copy of it.
+	// ErrDataDirInUse means that another process or another node of this
+	// process has the data directory open, or that another node runs with a
+	// copy of the directory.
 	ErrDataDirInUse = errors.New("the data directory is in use")
-	// ErrOtherNode: the data directory belongs to a node with another ID.
+
+	// ErrOtherNode means that the data directory belongs to a node with another
+	// ID.
 	ErrOtherNode = errors.New("the data directory belongs to another node")
-	// ErrUpgradeNeeded: a newer version has written the log or the state. Run
-	// that version; nothing was changed. A call fails with this error if some
-	// nodes of the cluster run a version that does not support it. Upgrade
-	// them.
+
+	// ErrUpgradeNeeded means that a newer version has written the log or the
+	// state. Nothing was changed; run that version. A call also fails with this
+	// error if some nodes of the cluster run a version that does not support
+	// the call. Upgrade these nodes.
 	ErrUpgradeNeeded = errors.New("a newer version is needed")
-	// ErrQuorumAlive: another server answers, so this node must not be
-	// recovered alone. Start the voters, or stop all servers if most of the
+
+	// ErrQuorumAlive means that another server answers, so this node must not
+	// be recovered alone. Start the voters, or stop all servers if most of the
 	// voters are lost for good.
 	ErrQuorumAlive = errors.New("another server answers")
-	// ErrServersNotNamed: the caller of Recover has not named all other
-	// servers. Make sure that none of them runs, and name them.
+
+	// ErrServersNotNamed means that the caller of Recover has not named all
+	// other servers. Make sure that none of these servers runs, and name them.
 	ErrServersNotNamed = errors.New("not all other servers are named")
-	// ErrCorrupt: data on disk is damaged. The error names the file.
+
+	// ErrCorrupt means that data on disk is damaged. The error names the file.
 	ErrCorrupt = errors.New("damaged data")
-	// ErrNodeIDTaken: another node has the node ID or the address. It is
-	// running, or has not been silent for long enough to be replaced. Choose
-	// another ID or address, or remove the old server first.
+
+	// ErrNodeIDTaken means that another node has the node ID or the address.
+	// That node is running, or has not been silent for long enough to be
+	// replaced. Choose another ID or address, or remove the old server first.
 	ErrNodeIDTaken = errors.New("the node id or address is taken")
-	// ErrNoSuchServer: no server of the cluster has the node ID.
+
+	// ErrNoSuchServer means that no server of the cluster has the node ID.
 	ErrNoSuchServer = errors.New("no such server")
-	// ErrQuorumAtRisk: without the server, most of the remaining voters would
-	// not answer. Start or remove those first.
+
+	// ErrQuorumAtRisk means that a removal was refused, because most of the
+	// remaining voters would not answer or would lack disk space, or because no
+	// voter would remain. Repair or remove the failed servers first, or start
+	// another node.
 	ErrQuorumAtRisk = errors.New("the cluster would lose its majority")
-	// ErrPeerRefused: the other node does not accept this one. They have
-	// different secrets or belong to different clusters, or the node at the
-	// address is not the expected one.
+
+	// ErrPeerRefused means that the other node does not accept this node. The
+	// two have different secrets or belong to different clusters, or the node
+	// at the address is not the expected node.
 	ErrPeerRefused = errors.New("refused by the peer")
 )
 
-// DelayError wraps an error after which a retry can succeed, but not before the
-// delay.
+// DelayError wraps an error after which a retry can succeed, but only after
+// Delay has passed.
 type DelayError struct {
 	Err   error
 	Delay time.Duration
@@ -178,14 +240,22 @@ type DelayError struct {
 func (e *DelayError) Error() string { return fmt.Sprintf("%v: %v left", e.Err, e.Delay) }
 func (e *DelayError) Unwrap() error { return e.Err }
 
-// RateError is an ErrRateLimited that names the rate. It includes a DelayError.
+// RateError is an [ErrRateLimited] that tells which rate the caller has
+// exceeded. It wraps a [DelayError] with the same delay.
 type RateError struct {
-	Limit string // what the caller does too often, such as failed_logins
-	Scope string // what has the rate, such as address or account
+	// Limit names what the caller does too often, such as "failed_logins".
+	Limit string
+
+	// Scope names what the rate is counted for: "address" or "account".
+	Scope string
+
+	// Delay is the time after which a retry can succeed.
 	Delay time.Duration
 }
 
 func (e *RateError) Error() string {
-	return fmt.Sprintf("%v: too many %s for this %s; retry in %v", ErrRateLimited, strings.ReplaceAll(e.Limit, "_", " "), e.Scope, max(e.Delay.Round(time.Second), time.Second))
+	return fmt.Sprintf("%v: too many %s for this %s; retry in %v",
+		ErrRateLimited, strings.ReplaceAll(e.Limit, "_", " "), e.Scope, max(e.Delay.Round(time.Second), time.Second))
 }
+
 func (e *RateError) Unwrap() error { return &DelayError{ErrRateLimited, e.Delay} }

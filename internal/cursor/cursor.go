@@ -36,8 +36,8 @@ func (p Position) Compare(q Position) int {
 // After reports whether p is after q.
 func (p Position) After(q Position) bool { return p.Compare(q) > 0 }
 
-// Before returns the last position before p. The zero Position has none: the
-// result is false.
+// Before returns the last position before p. If p is the zero Position, there
+// is no such position, and Before returns p and false.
 func (p Position) Before() (Position, bool) {
 	switch {
 	case p.Number > 0:
@@ -49,29 +49,31 @@ func (p Position) Before() (Position, bool) {
 	}
 }
 
-// Append appends p to b in 12 bytes that sort in the order of positions. Decode
-// reads them.
+// Append appends p to b as 12 bytes, which sort in the same order as the
+// positions. [Decode] reads these bytes.
 func (p Position) Append(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(b, p.Index), p.Number)
 }
 
-// Decode returns the position that Append has encoded. It panics if b has less
-// than 12 bytes.
+// Decode returns the position that [Position.Append] has encoded. It panics if
+// b has fewer than 12 bytes.
 func Decode(b []byte) Position {
 	return Position{binary.BigEndian.Uint64(b), binary.BigEndian.Uint32(b[8:])}
 }
 
-// Cursor is a position in the log of one cluster. A client can resume reading
-// events from it on any node.
+// Cursor is a position in the log of one cluster. With a cursor, a client can
+// resume reading events on any node of this cluster.
 type Cursor struct {
-	Cluster string // its ID
+	Cluster string // ID of the cluster
 	Position
 }
 
-// String returns the text form that clients store. Parse reads it.
+// String returns the text form that clients store, which is
+// "cluster.index.number". [Parse] reads it.
 func (c Cursor) String() string { return fmt.Sprintf("%s.%d.%d", c.Cluster, c.Index, c.Number) }
 
-// Parse reads the text form of a cursor. The error is chaterr.ErrBadCursor.
+// Parse reads the text form of a cursor. It returns [chaterr.ErrBadCursor] if
+// the text is malformed.
 func Parse(s string) (Cursor, error) {
 	rest, number, ok1 := cutLast(s)
 	cluster, index, ok2 := cutLast(rest)

@@ -6,20 +6,22 @@ import (
 	"time"
 )
 
-// Calls contains the disk operations that are in progress. The zero value is
-// empty and ready to use. It is safe for concurrent use.
+// Calls records the disk operations that are in progress, so that [Calls.Watch]
+// can find an operation that hangs. The zero value is ready to use. Calls is
+// safe for concurrent use.
 type Calls struct {
 	mu         sync.Mutex // guards the field below
 	inProgress map[*Call]bool
 }
 
-// Call is a disk operation.
+// Call is a disk operation in progress.
 type Call struct {
 	op, file string
 	start    time.Time
 }
 
-// Begin records the start of an operation. file may be empty.
+// Begin records the start of the operation op on a file, whose name may be
+// empty. The caller must pass the result to [Calls.End].
 func (c *Calls) Begin(op, file string) *Call {
 	call := &Call{op, file, time.Now()}
 	c.mu.Lock()
@@ -65,8 +67,10 @@ func (c *Calls) Watch(limit time.Duration, stop <-chan struct{}) error {
 			if o != previous {
 				previous, ticks = o, 0
 			}
-			// After a pause of the process, each operation is old. Three ticks
-			// include a whole interval in which it could end.
+			// After a pause of the whole process, every operation looks old,
+			// although the disk is fine. So the operation must also be the
+			// oldest at three ticks, which include a whole interval in which it
+			// could have ended.
 			if ticks++; o != nil && ticks >= 3 && time.Since(o.start) >= limit {
 				return fmt.Errorf("%s has waited for the disk for %v", o, time.Since(o.start).Round(time.Millisecond))
 			}

@@ -8,16 +8,19 @@ import (
 
 // compactionScheduler allows one compaction at a time, as Pebble's own
 // scheduler does. It differs in three ways:
-//   - No compaction starts while Pebble opens. Open would wait until all of
-//     them have ended, which takes seconds with a large state
+//
+//   - No compaction starts while Pebble opens. Open would wait until all
+//     compactions have ended, which takes seconds with a large state
 //     (obsolete_files.go, scanObsoleteFiles).
-//   - No compaction starts after a fault. Pebble would repeat the failed one
-//     without a pause until it is closed (compaction.go, handleCompactFailure).
-//   - It has no timer, which would wake an idle node ten times a second.
+//   - No compaction starts after a fault. Pebble would repeat the failed
+//     compaction without a pause until it is closed (compaction.go,
+//     handleCompactFailure).
+//   - There is no timer, which would wake an idle node ten times a second.
 type compactionScheduler struct {
 	db pebble.DBForCompaction // set by Register
 
-	// guards the fields below; Pebble may hold its own locks when it is locked
+	// mu guards the fields below. Pebble may hold its own locks when it calls a
+	// method that locks mu.
 	mu      sync.Mutex
 	started bool           // Pebble is open
 	stopped bool           // there was a fault, or Pebble is being closed
@@ -40,21 +43,22 @@ func (s *compactionScheduler) stop() {
 	s.stopped = true
 }
 
-// Register implements pebble.CompactionScheduler.
+// Register implements [pebble.CompactionScheduler].
 func (s *compactionScheduler) Register(_ int, db pebble.DBForCompaction) { s.db = db }
 
-// Unregister implements pebble.CompactionScheduler.
+// Unregister implements [pebble.CompactionScheduler]. It waits until the
+// scheduler's calls to the database have returned.
 func (s *compactionScheduler) Unregister() {
 	s.stop()
 	s.calls.Wait()
 }
 
-// UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler. The
-// number of compactions never changes.
+// UpdateGetAllowedWithoutPermission implements [pebble.CompactionScheduler]. It
+// does nothing, because the number of allowed compactions never changes.
 func (*compactionScheduler) UpdateGetAllowedWithoutPermission() {}
 
-// TrySchedule implements pebble.CompactionScheduler. If the result is false,
-// Pebble keeps the compaction until scheduleNext.
+// TrySchedule implements [pebble.CompactionScheduler]. If the result is false,
+// the compaction waits in Pebble until scheduleNext starts it.
 func (s *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,7 +87,9 @@ func (s *compactionScheduler) scheduleNext() {
 		if !allowed || s.db.Schedule(compaction) {
 			return
 		}
-		s.release() // and look again, because TrySchedule may have refused a compaction meanwhile
+		// Pebble has started nothing. Look again, because TrySchedule may have
+		// refused another compaction meanwhile.
+		s.release()
 	}
 }
 
@@ -94,7 +100,7 @@ func (s *compactionScheduler) release() {
 	s.running = false
 }
 
-// runningCompaction implements pebble.CompactionGrantHandle.
+// runningCompaction implements [pebble.CompactionGrantHandle].
 type runningCompaction struct{ scheduler *compactionScheduler }
 
 func (runningCompaction) Started()                                          {}

@@ -13,28 +13,31 @@ const (
 	// reserveSize is the number of file descriptors that a process reserves for
 	// the files of its nodes.
 	reserveSize = 16
-	// descriptorPause is the time between two attempts of a call that lacks a
-	// descriptor.
+
+	// descriptorPause is the time between two attempts of a call that has found
+	// no free descriptor.
 	descriptorPause = 10 * time.Millisecond
-	// DescriptorTimeout is the longest time that a call waits for a free
-	// descriptor before the node has started.
+
+	// DescriptorTimeout is how long a call waits for a free descriptor before
+	// the node has started. Afterwards the limit of [Watched.Watch] applies.
 	DescriptorTimeout = 10 * time.Second
 )
 
-// reserve contains unused open file descriptors for all nodes in the process.
-// They are closed one by one when the process has no other free ones, for
-// example because it has too many connections.
+// reserve keeps the disk usable when the process runs out of file descriptors,
+// for example because it has too many connections. It holds unused descriptors
+// open for all nodes in the process, and closes one whenever a call needs it.
 var reserve descriptors
 
+// descriptors is a stock of open file descriptors.
 type descriptors struct {
 	full       atomic.Bool // files has reserveSize elements
 	mu         sync.Mutex  // guards the fields below
 	files      []*os.File
-	lastFailed time.Time // last time when fill found no free descriptor
+	lastFailed time.Time // when fill last failed
 }
 
-// fillPause is the time after a failed fill in which fill does nothing, because
-// other code needs the next free descriptors.
+// fillPause is how long fill does nothing after it has found no free
+// descriptor. Other code needs the next free descriptors more urgently.
 const fillPause = time.Second
 
 // fill opens the missing descriptors, as long as there are free ones.
@@ -55,7 +58,8 @@ func (d *descriptors) fill() {
 	d.full.Store(true)
 }
 
-// release closes one descriptor. It returns false if there is none.
+// release closes one descriptor of the stock. It returns false if the stock is
+// empty.
 func (d *descriptors) release() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -69,9 +73,11 @@ func (d *descriptors) release() bool {
 	return true
 }
 
-// AwaitDescriptor repeats a call while it fails because the process (EMFILE) or
-// the machine (ENFILE) has no free file descriptor, but not for longer than
-// limit. This is not a fault of the disk.
+// AwaitDescriptor runs call, and repeats it while it fails because the process
+// (EMFILE) or the machine (ENFILE) has no free file descriptor. Such a failure
+// is temporary and no fault of the disk. Before each repetition,
+// AwaitDescriptor frees a reserved descriptor, or pauses if none is left. It
+// gives up after limit, and returns the result of the last attempt.
 func AwaitDescriptor(limit time.Duration, call func() error) error {
 	err := call()
 	if lacksDescriptor(err) {

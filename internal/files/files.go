@@ -1,7 +1,9 @@
-// Package files provides the file system of a node. It adds durable operations
-// to Pebble's vfs.FS, finds calls that hang or fail, waits for free file
-// descriptors, and opens Pebble databases so that a disk fault does not end the
-// process.
+// Package files provides the file system of a node, on top of Pebble's
+// [vfs.FS].
+//
+// [FS] adds operations whose results survive a power cut. [Watched] reports
+// calls that fail or hang, and waits for free file descriptors. [OpenPebble]
+// opens a Pebble database so that a disk fault does not end the process.
 package files
 
 import (
@@ -16,12 +18,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// bytesPerSync is the number of bytes of a long file after which the system
-// begins to write them to the disk. Otherwise the fsync at the end of the file
-// would write everything, and raft's log would have to wait for it.
+// bytesPerSync is the interval in bytes at which the system is told to begin
+// writing a long file to the disk. Otherwise the fsync at the end of the file
+// would write everything at once, and raft's log would have to wait for it.
 const bytesPerSync = 1 << 20
 
-// FS adds operations to a vfs.FS.
+// FS adds operations on whole files and directories to a [vfs.FS].
 type FS struct{ vfs.FS }
 
 // SortedNames returns the sorted names in a directory.
@@ -31,9 +33,9 @@ func (fs FS) SortedNames(dir string) ([]string, error) {
 	return names, err
 }
 
-// MakeDir creates a directory and makes its name durable. Otherwise it could
-// disappear in a power cut, with all files in it that were synced. The parent
-// directory must exist.
+// MakeDir creates a directory and makes its name durable. Without that, the
+// directory could disappear in a power cut, even with files in it that were
+// synced. The parent directory must exist.
 func (fs FS) MakeDir(dir string) error {
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -41,15 +43,17 @@ func (fs FS) MakeDir(dir string) error {
 	return fs.SyncDir(filepath.Dir(dir))
 }
 
-// CheckFreeSpace returns an error that wraps syscall.ENOSPC if the file system
-// of a directory has fewer free bytes than need.
+// CheckFreeSpace returns an error that wraps [syscall.ENOSPC] if the file
+// system of dir has fewer than need free bytes. It returns nil if the free
+// space is unknown.
 func (fs FS) CheckFreeSpace(dir string, need uint64) error {
 	usage, err := fs.GetDiskUsage(dir)
-	// some file systems do not report it
+	// Some file systems do not report their usage.
 	if err != nil || usage.AvailBytes >= need || usage.TotalBytes == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s has %d bytes of free space and needs %d: delete other files, or move it to a larger file system: %w",
+	return fmt.Errorf("%s has %d bytes of free space and needs %d: "+
+		"delete other files, or move it to a larger file system: %w",
 		dir, usage.AvailBytes, need, syscall.ENOSPC)
 }
 
@@ -62,8 +66,9 @@ func (fs FS) SyncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// CreateFile creates or replaces a file. fill writes its content, which is
-// durable afterwards. The name is durable only after SyncDir.
+// CreateFile creates or replaces a file, and calls fill to write its content.
+// The content is durable when CreateFile returns, but the name of the file is
+// durable only after [FS.SyncDir].
 func (fs FS) CreateFile(name string, fill func(io.Writer) error) error {
 	f, err := fs.Create(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -73,8 +78,8 @@ func (fs FS) CreateFile(name string, fill func(io.Writer) error) error {
 	return errors.Join(fill(f), f.Sync(), f.Close())
 }
 
-// WriteFile creates or replaces a file with the given content, as CreateFile
-// does.
+// WriteFile creates or replaces a file with the given content. It is as durable
+// as [FS.CreateFile].
 func (fs FS) WriteFile(name string, content []byte) error {
 	return fs.CreateFile(name, func(w io.Writer) error {
 		_, err := w.Write(content)
@@ -92,7 +97,7 @@ func (fs FS) ReadFile(name string) ([]byte, error) {
 	return b, errors.Join(err, f.Close())
 }
 
-// CopyFile copies a file, as CreateFile does.
+// CopyFile copies a file. The copy is as durable as with [FS.CreateFile].
 func (fs FS) CopyFile(from, to string) error {
 	src, err := fs.Open(from)
 	if err != nil {
@@ -105,7 +110,7 @@ func (fs FS) CopyFile(from, to string) error {
 	})
 }
 
-// Disk is the file system of the machine.
+// Disk is the file system of the machine. On Windows, it refuses hard links.
 var Disk = func() vfs.FS {
 	if runtime.GOOS == "windows" {
 		return withoutLinks{vfs.Default}
@@ -113,9 +118,9 @@ var Disk = func() vfs.FS {
 	return vfs.Default
 }()
 
-// withoutLinks makes its callers copy files instead of linking them. Snapshots
-// are links to the tables of the state, and Windows can refuse to delete a link
-// to a file that is open.
+// withoutLinks refuses hard links, so that its callers copy files instead.
+// Snapshots are normally links to the tables of the state, and Windows can
+// refuse to delete a link to a file that is open.
 type withoutLinks struct{ vfs.FS }
 
 func (withoutLinks) Link(_, _ string) error { return errors.ErrUnsupported }

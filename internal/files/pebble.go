@@ -17,13 +17,15 @@ import (
 	"example.com/chat/internal/zaplog"
 )
 
-// OpenPebble opens the Pebble database in a directory. It sets the options that
-// are the same for all databases of a node.
+// OpenPebble opens the Pebble database in dir. It sets the options in o that
+// are the same for all databases of a node: the file system, the format, the
+// compaction scheduler, the logger, and all event listeners except WALCreated.
+// If files are damaged or missing, the error wraps [chaterr.ErrCorrupt].
 //
 // onFault is called when the database cannot continue, perhaps more than once,
-// and must not block. Pebble then still reports writes as successful, but they
-// are discarded (see pebbleFS). If files are damaged, the error wraps
-// chaterr.ErrCorrupt.
+// and must not block. Its error wraps [chaterr.ErrCorrupt] if Pebble has found
+// a damaged file. After a fault, Pebble still reports writes as successful, but
+// they are discarded (see pebbleFS).
 func OpenPebble(on FS, dir string, o *pebble.Options, log *zap.Logger, onFault func(error)) (*pebble.DB, error) {
 	scheduler := &compactionScheduler{}
 	faults := &faults{report: func(err error) {
@@ -36,8 +38,8 @@ func OpenPebble(on FS, dir string, o *pebble.Options, log *zap.Logger, onFault f
 	o.Logger = zaplog.Pebble{L: log.Named("pebble"), Fatal: faults.add}
 	o.EventListener = &pebble.EventListener{
 		WALCreated: cmp.Or(o.EventListener, &pebble.EventListener{}).WALCreated,
-		// Pebble must not continue when it cannot flush: without a log of its
-		// own, it would accept writes until the memory is full.
+		// A failed flush must be a fault. A database without a write-ahead log
+		// would otherwise accept writes until the memory is full.
 		BackgroundError: func(err error) { faults.add(fmt.Errorf("pebble in %s: %w", dir, err)) },
 		DataCorruption: func(i pebble.DataCorruptionInfo) {
 			faults.add(fmt.Errorf("file %s: %w: %w", i.Path, chaterr.ErrCorrupt, i.Details))
@@ -60,8 +62,9 @@ func OpenPebble(on FS, dir string, o *pebble.Options, log *zap.Logger, onFault f
 	return db, err
 }
 
-// openPebble opens a database on a goroutine of its own, which a failed log can
-// end (runtime.Goexit). It converts panics to errors.
+// openPebble opens a database, and returns a panic as an error. It uses a
+// goroutine of its own, because the logger ends the calling goroutine when
+// Pebble reports a fatal error (see [zaplog.Pebble]).
 func openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
 	err = errors.New("the disk has failed")
 	done := make(chan struct{})
@@ -78,10 +81,10 @@ func openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
 	return db, err
 }
 
-// tableFile is a table that a flush or a compaction writes. This takes seconds,
-// on a goroutine that Go would let run for 10 ms at a time. Meanwhile messages
-// would wait that need the processor only for microseconds. Therefore each
-// Write first lets other goroutines run.
+// tableFile is a table that a flush or a compaction writes. This work takes
+// seconds, and Go would let its goroutine run for 10 ms at a time. Messages
+// that need the processor only for microseconds would have to wait meanwhile.
+// Therefore each Write first lets other goroutines run.
 type tableFile struct {
 	vfs.File
 	lastPause time.Time
@@ -91,18 +94,19 @@ type tableFile struct {
 var openTables atomic.Int64
 
 const (
-	// pauseInterval is the time after which a goroutine that writes a table
-	// sleeps for pauseLength, if there are at least as many of them as
-	// processors.
+	// While the process writes at least as many tables as it has processors,
+	// each writer sleeps for pauseLength after every pauseInterval.
 	pauseInterval = 250 * time.Microsecond
 	pauseLength   = 50 * time.Microsecond
 )
 
-// Write implements vfs.File. Gosched lets the goroutines run that are ready. It
-// does not look for data from the network: Go does so only when a processor is
+// Write lets other goroutines run, and then writes p.
+//
+// Gosched is not always enough. It runs the goroutines that are ready, but does
+// not look for data from the network: Go does that only when a processor is
 // idle, or every 10 ms (runtime/proc.go, findRunnable and sysmon). If all
-// processors write tables, every message would therefore wait up to 10 ms at
-// each step of its way, and a short sleep prevents that.
+// processors write tables, every message would thus wait up to 10 ms at each
+// step of its way. A short sleep makes a processor idle and prevents that.
 func (f *tableFile) Write(p []byte) (int, error) {
 	switch now := time.Now(); {
 	case now.Sub(f.lastPause) < pauseInterval:
@@ -117,7 +121,7 @@ func (f *tableFile) Write(p []byte) (int, error) {
 	return f.File.Write(p)
 }
 
-// Close implements vfs.File.
+// Close closes the table, which then no longer counts in openTables.
 func (f *tableFile) Close() error {
 	openTables.Add(-1)
 	return f.File.Close()

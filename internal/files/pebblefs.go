@@ -11,27 +11,27 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// pebbleFS is the file system under a Pebble, which never learns that a write
-// has failed. Pebble ends the process when it cannot sync a directory
-// (vfs/atomicfs, Marker.Move) or begin a log file (db.go, rotateWAL: a panic
-// under a mutex that is unlocked twice), and it can neither be opened nor
-// closed after a MANIFEST that could not be written.
+// pebbleFS is the file system under a Pebble database. It hides failed writes
+// from Pebble, because Pebble handles them badly. Pebble ends the process when
+// it cannot sync a directory (vfs/atomicfs, Marker.Move) or begin a log file
+// (db.go, rotateWAL: a panic under a mutex that is unlocked twice). After a
+// failed write to a MANIFEST, it can be neither opened nor closed.
 //
-// Instead, the first write that fails is reported to the node, and all later
-// ones are discarded. The files stay as a crash at that moment would have left
+// Instead, pebbleFS reports the first failed write to the node, and discards
+// all later writes. The files stay as a crash at that moment would have left
 // them, and Pebble can be closed. Code that relies on a write of Pebble must
-// check for a fault after it. The fault is reported before the first discarded
-// write returns.
+// check for a fault afterwards. The fault is reported before the first
+// discarded write returns.
 //
-// Pebble does get the errors of reads, and those of Link, Remove and Lock. It
-// does not get those of List, which it calls near the end of Open: after an
-// error there, another goroutine panics (table_stats.go, with a closed file
-// cache).
+// Pebble does get the errors of reads, and those of OpenDir, Link, Remove,
+// RemoveAll, Lock and Preallocate. It does not get the errors of List, which it
+// calls near the end of Open: after an error there, another goroutine panics
+// (table_stats.go, with a closed file cache).
 //
-// Besides, pebbleFS makes the name of a MANIFEST durable before Pebble makes
-// the marker that points to it. Pebble syncs their directory once for both, so
-// that a power cut may leave a marker of nothing where a file system does not
-// keep the order of changes.
+// pebbleFS also makes the name of a MANIFEST durable before Pebble creates the
+// marker file that points to it. Pebble syncs the directory only once for both
+// files. On a file system that does not keep the order of changes, a power cut
+// could thus leave a marker without its MANIFEST.
 type pebbleFS struct {
 	vfs.FS
 	faults *faults
@@ -44,18 +44,20 @@ type faults struct {
 	first  atomic.Pointer[error]
 
 	mu     sync.Mutex        // guards the field below
-	tables map[string]vfs.FS // tables that no MANIFEST contains yet, by name
+	tables map[string]vfs.FS // tables in no MANIFEST yet, by name
 }
 
+// add reports a fault. After the first fault, all writes are discarded.
 func (f *faults) add(err error) {
-	f.report(err) // before write discards anything
+	// The node must know of the fault before runWrite discards anything.
+	f.report(err)
 	if f.first.CompareAndSwap(nil, &err) {
 		f.removeTables()
 	}
 }
 
-// addTable records a table that is being written. Nothing refers to it before
-// the next write to a MANIFEST.
+// addTable records a table that is being written. Nothing refers to this table
+// before the next write to a MANIFEST, so it can be removed after a fault.
 func (f *faults) addTable(fs vfs.FS, name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -65,17 +67,17 @@ func (f *faults) addTable(fs vfs.FS, name string) {
 	f.tables[name] = fs
 }
 
-// keepTables is called before a write to a MANIFEST, which may refer to the
-// tables.
+// keepTables forgets the recorded tables, so that a fault does not remove them.
+// It is called before each write to a MANIFEST, which may refer to them.
 func (f *faults) keepTables() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	clear(f.tables)
 }
 
-// removeTables removes the tables that nothing refers to. On a full disk they
-// may be most of what a compaction has filled, and a node needs some space to
-// start again.
+// removeTables removes the tables that nothing refers to. If a compaction has
+// filled the disk, these tables may take up much of it, and the node needs some
+// free space to start again.
 func (f *faults) removeTables() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -157,8 +159,8 @@ func (fs pebbleFS) OpenDir(name string) (vfs.File, error) {
 	return &pebbleFile{f, name, fs.faults}, nil
 }
 
-// List returns no names if it fails. Pebble may then consider the directory
-// empty, but writes nothing to it.
+// List reports a failure as a fault, and does not return the error. Pebble may
+// then consider the directory empty, but its writes are discarded.
 func (fs pebbleFS) List(dir string) ([]string, error) {
 	names, err := fs.FS.List(dir)
 	if err != nil {
@@ -177,7 +179,8 @@ func (fs pebbleFS) Rename(from, to string) error {
 	return nil
 }
 
-// Link may fail if the file system has no links. Pebble then copies the file.
+// Link returns its error to Pebble, which then copies the file. The error is no
+// fault, because the file system may have no hard links.
 func (fs pebbleFS) Link(from, to string) error {
 	if fs.faults.err() != nil {
 		return nil
@@ -185,8 +188,8 @@ func (fs pebbleFS) Link(from, to string) error {
 	return fs.FS.Link(from, to)
 }
 
-// Remove keeps the file after a fault, because its replacement may have been
-// discarded.
+// Remove removes a file. After a fault it keeps the file, because the writes of
+// its replacement may have been discarded.
 func (fs pebbleFS) Remove(name string) error {
 	if fs.faults.err() != nil {
 		return nil
@@ -227,7 +230,8 @@ func (f *pebbleFile) WriteAt(p []byte, off int64) (int, error) {
 	return len(p), nil
 }
 
-// Preallocate may fail. Pebble does not need it.
+// Preallocate returns its error to Pebble. The error is no fault, because
+// Pebble works without preallocation.
 func (f *pebbleFile) Preallocate(off, length int64) error {
 	if f.faults.err() != nil {
 		return nil
@@ -253,7 +257,7 @@ func (f *pebbleFile) SyncTo(length int64) (full bool, _ error) {
 	return full, nil
 }
 
-// Close also closes the file after a fault.
+// Close closes the file, even after a fault. It reports a failure as a fault.
 func (f *pebbleFile) Close() error {
 	if err := f.File.Close(); err != nil {
 		f.faults.add(addFileName(err, "close", f.name))

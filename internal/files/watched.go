@@ -12,11 +12,15 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Watched is a file system that reports failed writes and calls that hang.
-// After a failed write, the content of the disk is unknown. RemoveAll may take
-// longer than other calls, because it consists of many; if the disk hangs,
-// other calls show it. Watched repeats calls that lack a file descriptor: see
-// AwaitDescriptor.
+// Watched is a file system that reports failed writes to [Watched.OnFailure],
+// and calls that hang to [Watched.Watch]. The node must stop after a failed
+// write, because the content of the disk is then unknown. Failures to read,
+// open, link or remove a file are only returned to the caller.
+//
+// RemoveAll has no time limit, because it consists of many operations. If the
+// disk hangs, other calls show it.
+//
+// A call that finds no free file descriptor is repeated: see [AwaitDescriptor].
 type Watched struct {
 	vfs.FS
 	Calls
@@ -27,12 +31,12 @@ type Watched struct {
 
 var _ vfs.FS = (*Watched)(nil)
 
-// NewWatched returns a Watched for the files of another file system.
+// NewWatched returns a Watched that passes its calls on to fs.
 func NewWatched(fs vfs.FS) *Watched { return &Watched{FS: fs} }
 
-// OnFailure sets the function that is called for each failed write. It calls f
-// at once if a write has failed before. f must not block. The caller of the
-// write gets the error, too.
+// OnFailure sets the function f that is called for each failed write. If a
+// write has failed before, OnFailure calls f at once. f must not block. The
+// caller of the failed write gets the error, too.
 func (w *Watched) OnFailure(f func(error)) {
 	w.onFailure.Store(&f)
 	if err := w.firstFault.Load(); err != nil {
@@ -48,11 +52,12 @@ func (w *Watched) Fail(err error) {
 	}
 }
 
-// Unwrap returns the underlying file system, for vfs.Root.
+// Unwrap returns the underlying file system, for [vfs.Root].
 func (w *Watched) Unwrap() vfs.FS { return w.FS }
 
-// Watch waits for an operation that hangs, as Calls.Watch does. From now on,
-// calls wait up to limit for a free file descriptor.
+// Watch waits for an operation that hangs, as [Calls.Watch] does. It also sets
+// limit as the time for which calls wait for a free file descriptor, in place
+// of [DescriptorTimeout].
 func (w *Watched) Watch(limit time.Duration, stop <-chan struct{}) error {
 	w.limit.Store(int64(limit))
 	return w.Calls.Watch(limit, stop)
@@ -62,8 +67,8 @@ func (w *Watched) descriptorTimeout() time.Duration {
 	return cmp.Or(time.Duration(w.limit.Load()), DescriptorTimeout)
 }
 
-// runRead runs an operation that does not change the disk. Its errors are not
-// reported to onFailure.
+// runRead runs an operation whose failure is no fault of the node, such as a
+// read. Its error is returned, but not reported to onFailure.
 func (w *Watched) runRead(op, name string, f func() error) error {
 	return addFileName(AwaitDescriptor(w.descriptorTimeout(), func() error {
 		defer w.End(w.Begin(op, name))
@@ -127,7 +132,9 @@ func (w *Watched) OpenDir(name string) (vfs.File, error) {
 }
 
 func (w *Watched) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	renamed := false // an earlier attempt has renamed the file, and then lacked a file descriptor
+	// If renamed is true, an earlier attempt has renamed the file and then
+	// found no free descriptor to open it.
+	renamed := false
 	return w.openFile(to, func() (vfs.File, error) {
 		if renamed {
 			return w.FS.OpenReadWrite(to, c)
@@ -150,8 +157,8 @@ func (w *Watched) RemoveAll(dir string) error {
 	return AwaitDescriptor(w.descriptorTimeout(), func() error { return w.FS.RemoveAll(dir) })
 }
 
-// Link may fail if the file system has no links. The caller then copies the
-// file.
+// Link creates a hard link. A failure is no fault, because the file system may
+// have no hard links. The caller then copies the file.
 func (w *Watched) Link(from, to string) error {
 	return w.runRead("link", to, func() error { return w.FS.Link(from, to) })
 }

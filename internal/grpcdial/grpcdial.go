@@ -1,4 +1,5 @@
-// Package grpcdial creates gRPC connections from clients and nodes to nodes.
+// Package grpcdial creates the gRPC connections with which clients and nodes
+// reach a node, so that all of them use the same timeouts and flow control.
 package grpcdial
 
 import (
@@ -21,27 +22,41 @@ import (
 const ConnectTimeout = 20 * time.Second
 
 // reconnectParams limit the backoff between attempts to connect to one second.
-// gRPC's default of up to two minutes is too long after a partition. The
-// callers have a backoff of their own for retries.
+// With gRPC's default of up to two minutes, a node would stay unreachable long
+// after a partition has healed. The callers have a backoff of their own for
+// repeating calls.
 var reconnectParams = grpc.ConnectParams{
-	Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
+	Backoff: backoff.Config{
+		BaseDelay:  50 * time.Millisecond,
+		Multiplier: 1.6,
+		Jitter:     0.2,
+		MaxDelay:   time.Second,
+	},
 	MinConnectTimeout: ConnectTimeout,
 }
 
-// Sizes of the flow control windows in bytes. They are static because gRPC
-// otherwise estimates them with a ping after received data. The node has to
-// answer each ping, which is half of its work when data arrives in small
-// amounts.
+// The sizes of the flow control windows, in bytes. They are static, because
+// gRPC would otherwise estimate them by sending a ping after received data. The
+// node has to answer each ping, which is half of its work when data arrives in
+// small amounts.
 const (
 	streamWindow = 1 << 20
 	connWindow   = 4 << 20
 )
 
-// New returns a client connection that connects at the first call. dial gets
-// addr without prior name resolution; see [TCPDialer]. A nil tlsConfig disables
-// TLS. After idleTimeout without a call the connection is closed until the next
-// call; 0 keeps it open.
-func New(addr string, tlsConfig *tls.Config, dial func(ctx context.Context, addr string) (net.Conn, error), idleTimeout time.Duration, options ...grpc.DialOption) (*grpc.ClientConn, error) {
+// New returns a client connection to addr, which connects at the first call.
+//
+// A nil tlsConfig disables TLS. dial receives addr as it is, and must resolve
+// the name itself, as [TCPDialer] does. After idleTimeout without a call, the
+// connection is closed until the next call; 0 keeps it open. The options are
+// applied last.
+func New(
+	addr string,
+	tlsConfig *tls.Config,
+	dial func(ctx context.Context, addr string) (net.Conn, error),
+	idleTimeout time.Duration,
+	options ...grpc.DialOption,
+) (*grpc.ClientConn, error) {
 	creds := insecure.NewCredentials()
 	if tlsConfig != nil {
 		creds = credentials.NewTLS(tlsConfig)

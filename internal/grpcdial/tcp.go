@@ -16,14 +16,18 @@ const (
 	// lookupPatience is how long a dial waits for the name server if an
 	// earlier answer is known.
 	lookupPatience = 100 * time.Millisecond
-	// attemptDelay is the head start of one address before the next address is
-	// dialled, too (RFC 8305, section 5).
+
+	// attemptDelay is how long a dial waits for one address before it tries the
+	// next address, too (RFC 8305, section 5).
 	attemptDelay = 250 * time.Millisecond
-	// tcpTimeout limits the handshake of TCP with one address. The kernel
-	// doubles its pause after each lost SYN, so a longer attempt would notice
-	// late that a partition has healed.
+
+	// tcpTimeout limits the TCP handshake with one address. The kernel doubles
+	// its pause after each lost SYN, so a longer attempt would notice late that
+	// a partition has healed.
 	tcpTimeout = 5 * time.Second
-	// maxHosts limits the names whose addresses a TCPDialer remembers.
+
+	// maxHosts limits the number of names whose addresses a TCPDialer
+	// remembers. At the limit, the dialer forgets all names.
 	maxHosts = 1024
 )
 
@@ -50,12 +54,15 @@ type TCPDialer struct {
 // NewTCPDialer returns a dialer that uses the resolver of the system.
 func NewTCPDialer() *TCPDialer {
 	return &TCPDialer{
-		lookup: net.DefaultResolver.LookupIPAddr, dial: (&net.Dialer{Timeout: tcpTimeout}).DialContext,
-		hosts: map[string][]net.IPAddr{}, first: map[string]net.IP{},
+		lookup: net.DefaultResolver.LookupIPAddr,
+		dial:   (&net.Dialer{Timeout: tcpTimeout}).DialContext,
+		hosts:  map[string][]net.IPAddr{},
+		first:  map[string]net.IP{},
 	}
 }
 
-// Dial connects to an address of the form host:port.
+// Dial connects to an address of the form host:port. The host may be a name or
+// an IP address.
 func (d *TCPDialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	host, port, splitErr := net.SplitHostPort(addr)
 	if _, parseErr := netip.ParseAddr(host); splitErr != nil || host == "" || parseErr == nil {
@@ -69,6 +76,8 @@ func (d *TCPDialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // resolve returns the addresses of a host, in the order in which to dial them.
+// It always asks the name server, but uses the previous answer if the new
+// answer takes longer than lookupPatience or fails.
 func (d *TCPDialer) resolve(ctx context.Context, host string) ([]net.IPAddr, error) {
 	answered := make(chan error, 1)
 	go func() { answered <- d.refresh(context.WithoutCancel(ctx), host) }()
@@ -86,13 +95,19 @@ func (d *TCPDialer) resolve(ctx context.Context, host string) ([]net.IPAddr, err
 			}
 			return nil, cmp.Or[error](err, &net.DNSError{Err: "no address", Name: host})
 		case <-ctx.Done():
-			return nil, &net.DNSError{Err: "the name server has not answered", Name: host, IsTimeout: true, UnwrapErr: ctx.Err()}
+			return nil, &net.DNSError{
+				Err:       "the name server has not answered",
+				Name:      host,
+				IsTimeout: true,
+				UnwrapErr: ctx.Err(),
+			}
 		}
 	}
 }
 
-// refresh asks the name server, and stores its answer. Earlier addresses
-// remain if there is no answer, but not if the name no longer exists.
+// refresh asks the name server for the addresses of a host, and stores them. If
+// the name server fails, the earlier addresses remain. If it answers that the
+// name does not exist, they are deleted.
 func (d *TCPDialer) refresh(ctx context.Context, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, ConnectTimeout)
 	defer cancel()
@@ -110,9 +125,11 @@ func (d *TCPDialer) refresh(ctx context.Context, host string) error {
 	return err
 }
 
-// nextAddresses returns the known addresses of a host. Those of the preferred
-// family, IPv4 or IPv6, take turns to be first. They do so in the order of
-// their numbers, because many name servers rotate their answers, too.
+// nextAddresses returns the known addresses of a host, in the order for the
+// next dial. The family of the resolver's first address, IPv4 or IPv6, is
+// preferred, and the leading addresses of this family take turns to be first.
+// The turns follow the numeric order of the addresses and not the order of the
+// answer, because many name servers rotate their answers, too.
 func (d *TCPDialer) nextAddresses(host string) []net.IPAddr {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -127,15 +144,17 @@ func (d *TCPDialer) nextAddresses(host string) []net.IPAddr {
 		}
 		preferred := ips[:count]
 		slices.SortFunc(preferred, func(a, b net.IPAddr) int { return bytes.Compare(a.IP.To16(), b.IP.To16()) })
-		next := max(slices.IndexFunc(preferred, func(a net.IPAddr) bool { return bytes.Compare(a.IP.To16(), last) > 0 }), 0)
+		afterLast := func(a net.IPAddr) bool { return bytes.Compare(a.IP.To16(), last) > 0 }
+		next := max(slices.IndexFunc(preferred, afterLast), 0)
 		ips = slices.Concat(preferred[next:], preferred[:next], ips[count:])
 	}
 	d.first[host] = ips[0].IP.To16()
 	return ips
 }
 
-// dialFirst returns the first connection to one of the addresses, or the
-// first error if all of them fail.
+// dialFirst dials the addresses in order, and returns the first connection that
+// succeeds. Each attempt begins when an earlier attempt has failed, or after
+// attemptDelay. If all attempts fail, dialFirst returns the first error.
 func (d *TCPDialer) dialFirst(ctx context.Context, ips []net.IPAddr, port string) (net.Conn, error) {
 	type attempt struct {
 		conn net.Conn

@@ -1,5 +1,9 @@
-// Package grpcerr converts the errors of package chaterr to gRPC statuses and
+// Package grpcerr converts the errors of package [chaterr] to gRPC statuses and
 // back.
+//
+// A status code alone does not identify an error. So each status also has a
+// reason, such as NO_LEADER, in a google.rpc.ErrorInfo, and the status of a
+// temporary error has a delay in a google.rpc.RetryInfo.
 package grpcerr
 
 import (
@@ -17,7 +21,8 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// Internal is the reason of an error without a mapping.
+// Internal is the reason in the status for an unexpected error, which is one
+// that matches no error of package chaterr.
 const Internal = "INTERNAL"
 
 // HostRefused is the reason of a status with which the host program has refused
@@ -28,16 +33,16 @@ const HostRefused = "HOST_REFUSED"
 // package creates.
 const Domain = "chat"
 
-// mapping is the status of one error of package chaterr.
+// mapping describes the status for one error of package chaterr.
 type mapping struct {
 	sentinel   error
 	code       codes.Code
 	reason     string
-	retryDelay time.Duration // before the client should retry; 0 if it should not
+	retryDelay time.Duration // 0 for none, unless the error has its own
 }
 
-// mappings has specific errors before general ones, because ToStatus uses the
-// first one that matches.
+// mappings lists specific errors before general errors, because an error can
+// wrap several sentinels, and ToStatus uses the first that matches.
 var mappings = []mapping{
 	{chaterr.ErrUnknownOutcome, codes.DeadlineExceeded, "UNKNOWN_OUTCOME", 100 * time.Millisecond},
 	{chaterr.ErrNoLeader, codes.Unavailable, "NO_LEADER", 100 * time.Millisecond},
@@ -82,15 +87,18 @@ var mappings = []mapping{
 	{chaterr.ErrQuarantined, codes.Internal, "QUARANTINED", 0},
 	{chaterr.ErrInvalid, codes.InvalidArgument, "INVALID", 0},
 	{chaterr.ErrFault, codes.Internal, "FAULT", 100 * time.Millisecond},
-	// a failed node's error wraps ErrFault too, which matches first
+	// The error of a node that has failed because of its divergence also wraps
+	// ErrFault, which matches first.
 	{chaterr.ErrDiverged, codes.Internal, "DIVERGED", 100 * time.Millisecond},
 }
 
-// ToStatus returns the status error that a node sends for err. An error that is
-// a status already, and has no mapping, is returned unchanged. An error of a
-// context becomes the status for it. Every other error without a mapping is
-// caused by a bug or a disk: it becomes codes.Internal with the reason
-// INTERNAL, and its text is not sent.
+// ToStatus returns the status error that a node sends for err, or nil for nil:
+//
+//   - An error of package chaterr gets its code and its reason.
+//   - Another error that is a status already is returned unchanged.
+//   - The error of a context becomes Canceled or DeadlineExceeded.
+//   - Every other error is caused by a bug or by the disk. It becomes
+//     [codes.Internal] with the reason [Internal], and its text is not sent.
 func ToStatus(err error) error {
 	if err == nil {
 		return nil
@@ -109,8 +117,8 @@ func ToStatus(err error) error {
 	return mapping{code: codes.Internal, reason: Internal}.newStatus(errors.New("internal error"))
 }
 
-// newStatus returns a status error with the text of err. If another node has
-// sent err, its details remain.
+// newStatus returns a status error with the text of err. If err is a status
+// from another node, the new status keeps its metadata and its retry delay.
 func (m mapping) newStatus(err error) error {
 	s := status.New(m.code, err.Error())
 	info := &errdetails.ErrorInfo{Reason: m.reason, Domain: Domain, Metadata: errorInfo(err).GetMetadata()}
@@ -134,21 +142,24 @@ func (m mapping) newStatus(err error) error {
 	return detailed.Err()
 }
 
-// IsTemporary reports whether a call that has failed with a status code can
-// succeed if the caller only repeats it.
+// IsTemporary reports whether a call that has failed with a status code may
+// succeed when the caller repeats it unchanged.
 func IsTemporary(code codes.Code) bool {
 	switch code {
-	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Aborted, codes.ResourceExhausted, codes.Internal, codes.Unknown:
+	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Aborted,
+		codes.ResourceExhausted, codes.Internal, codes.Unknown:
 		return true
 	default:
 		return false
 	}
 }
 
-// NameHostRefusal adds the reason HOST_REFUSED to an error of the host program.
-// Without a reason, clients would take the refusal for the error of a proxy,
-// and repeat the call. Errors with a reason, temporary statuses, errors of a
-// context and nil are returned unchanged.
+// NameHostRefusal adds the reason [HostRefused] to an error with which the host
+// program has refused a call. Without a reason, clients would take the refusal
+// for the error of a proxy, and would repeat the call.
+//
+// It returns these errors unchanged: nil, an error that has a reason, a status
+// with a temporary code, and the error of a context.
 func NameHostRefusal(err error) error {
 	s, hasStatus := status.FromError(err)
 	if !hasStatus {
@@ -165,9 +176,9 @@ func NameHostRefusal(err error) error {
 	return named.Err()
 }
 
-// FromStatus converts a received status error to an error that wraps the
-// matching one of package chaterr and has the text of the status. An error
-// without a known reason is returned unchanged.
+// FromStatus reverses [ToStatus]. If a received status error has the reason of
+// an error of package chaterr, the result wraps that error, and keeps the text
+// and the details of the status. Any other error is returned unchanged.
 func FromStatus(err error) error {
 	if err == nil {
 		return nil
@@ -185,8 +196,8 @@ func FromStatus(err error) error {
 	return err
 }
 
-// FromReason is like FromStatus for a status that was received as fields of a
-// message. retryDelay may be 0.
+// FromReason is like [FromStatus] for a status that was received as fields of a
+// message. retryDelay is 0 if the message has none. The result is never nil.
 func FromReason(code codes.Code, reason, message string, retryDelay time.Duration) error {
 	if code == codes.OK {
 		code = codes.Unknown // a status with codes.OK would not be an error
@@ -197,11 +208,11 @@ func FromReason(code codes.Code, reason, message string, retryDelay time.Duratio
 	return FromStatus(mapping{code: code, reason: reason, retryDelay: retryDelay}.newStatus(errors.New(message)))
 }
 
-// Reason returns the reason in a status error. It is empty if err has no
-// google.rpc.ErrorInfo with our Domain.
+// Reason returns the reason in a status error. It returns "" if err has no
+// google.rpc.ErrorInfo with the domain [Domain].
 func Reason(err error) string { return errorInfo(err).GetReason() }
 
-// errorInfo returns the details of package chat in a status error, or nil.
+// errorInfo returns the ErrorInfo with our Domain in a status error, or nil.
 func errorInfo(err error) *errdetails.ErrorInfo {
 	s, ok := status.FromError(err)
 	if !ok {
@@ -215,8 +226,8 @@ func errorInfo(err error) *errdetails.ErrorInfo {
 	return nil
 }
 
-// RetryDelay returns the time after which the caller should repeat a call that
-// failed with a status error, or 0.
+// RetryDelay returns how long the caller should wait before it repeats a call
+// that has failed with a status error. It returns 0 if the status has no delay.
 func RetryDelay(err error) time.Duration {
 	for _, d := range status.Convert(err).Details() {
 		if info, ok := d.(*errdetails.RetryInfo); ok {
@@ -242,8 +253,8 @@ func (e *remoteError) Error() string {
 func (e *remoteError) Unwrap() error              { return e.sentinel }
 func (e *remoteError) GRPCStatus() *status.Status { return e.status }
 
-// Invalid returns an error that wraps chaterr.ErrInvalid and says what is wrong
-// with a field.
+// Invalid returns an error that wraps [chaterr.ErrInvalid]. Its text has the
+// name of the field, followed by the formatted description of what is wrong.
 func Invalid(field, format string, args ...any) error {
 	return fmt.Errorf("%w: %s %s", chaterr.ErrInvalid, field, fmt.Sprintf(format, args...))
 }

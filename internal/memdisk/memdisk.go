@@ -13,10 +13,12 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// Disk holds the files of one node, and the values that raft stores in
-// raft-boltdb otherwise. It is safe for concurrent use.
+// Disk holds the files of one node, and raft's term and vote, which a real node
+// stores in raft-boltdb. It is safe for concurrent use.
 type Disk struct {
-	log *raft.InmemStore // replaces raft-boltdb; as there, each change is durable at once
+	// log replaces raft-boltdb. As in raft-boltdb, each change is durable at
+	// once.
+	log *raft.InmemStore
 
 	mu     sync.Mutex // guards the fields below
 	files  *vfs.MemFS
@@ -26,23 +28,25 @@ type Disk struct {
 // New returns an empty disk.
 func New() *Disk { return &Disk{log: raft.NewInmemStore(), files: vfs.NewCrashableMem()} }
 
-// Crash discards all file data that was not synced. The node must be closed
-// before.
+// Crash discards all file data that was not synced, as a power cut would. The
+// node must be closed first.
 func (d *Disk) Crash() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.files = d.files.CrashClone(vfs.CrashCloneCfg{})
 }
 
-// Files returns the file system. It must be called again after Crash.
+// Files returns the file system of the disk. [Disk.Crash] replaces the file
+// system, so Files must be called again afterwards.
 func (d *Disk) Files() vfs.FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slashFS{d.files}
 }
 
-// Lock returns the values of raft and locks the disk until the log is closed.
-// It fails with chaterr.ErrDataDirInUse if the disk is locked.
+// Lock locks the disk and returns the store of raft's term and vote.
+// [Log.Close] unlocks the disk. Lock fails with [chaterr.ErrDataDirInUse] if
+// the disk is already locked.
 func (d *Disk) Lock() (*Log, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// slashFS converts the paths of package filepath for a vfs.MemFS, which knows
-// only slashes. It has an effect only on Windows.
+// slashFS converts the paths of package filepath for a [vfs.MemFS], which
+// accepts only slashes as separators. It has an effect only on Windows.
 type slashFS struct{ vfs.FS }
 
 func (fs slashFS) Unwrap() vfs.FS { return fs.FS }

@@ -1,4 +1,5 @@
-// Package metrics contains the Prometheus metrics of a node.
+// Package metrics declares the Prometheus metrics of a node. It registers
+// nothing: the host program adds a [Metrics] to a registry of its choice.
 package metrics
 
 import (
@@ -9,7 +10,8 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// State contains the values that are read when the metrics are collected.
+// State contains the values that are read from the node each time Prometheus
+// collects the metrics. The help texts in [New] explain them.
 type State struct {
 	Ready, Leading                   bool
 	Voters, FailuresTolerated        int
@@ -27,13 +29,15 @@ type State struct {
 	Findings                         []cluster.Finding
 }
 
-// Metrics are the metrics of one node. Histograms and counters are updated
-// while the node works, and gauges are read from a State. No label contains
-// users, rooms or addresses, so the number of time series is limited.
+// Metrics is the [prometheus.Collector] of one node. The node updates the
+// histograms and the error counter while it works. All other values are read
+// from a [State] at each collection. No label contains users, rooms or
+// addresses, so the number of time series is limited.
 type Metrics struct {
-	// OnApply receives the arguments of ObserveApply, on the goroutine that
-	// applies entries. It may be nil. The benchmark sets it before the
-	// node starts, because a histogram has no maximum.
+	// OnApply, if it is not nil, receives the arguments of
+	// [Metrics.ObserveApply] on the goroutine that applies entries. The
+	// benchmark needs the longest times, which a histogram does not keep.
+	// OnApply must be set before the node starts.
 	OnApply func(batch, slowestEntry time.Duration)
 
 	state     func() State
@@ -49,55 +53,89 @@ type Metrics struct {
 
 var _ prometheus.Collector = (*Metrics)(nil)
 
-// gauge is a metric with a value from State.
+// gauge is a metric whose value comes from a State. For Prometheus, it is a
+// gauge or a counter, depending on kind.
 type gauge struct {
 	desc  *prometheus.Desc
 	kind  prometheus.ValueType
 	value func(State) float64
 }
 
-// New returns the metrics of a node. All have the label node_id, so that
-// several nodes can be in one registry.
+// New returns the metrics of a node, which call state at each collection. All
+// metrics have the label node_id, so that several nodes can share one registry.
 func New(nodeID string, state func() State) *Metrics {
 	labels := prometheus.Labels{"node_id": nodeID}
 	describe := func(name, help string, variable ...string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, variable, labels)
 	}
 	histogram := func(name, help string) prometheus.HistogramOpts {
-		// to 8 s
-		return prometheus.HistogramOpts{Name: name, Help: help, ConstLabels: labels, Buckets: prometheus.ExponentialBuckets(0.0005, 2, 15)}
+		// The bounds of the buckets double from 0.5 ms to about 8 s.
+		return prometheus.HistogramOpts{
+			Name:        name,
+			Help:        help,
+			ConstLabels: labels,
+			Buckets:     prometheus.ExponentialBuckets(0.0005, 2, 15),
+		}
 	}
 	m := &Metrics{
-		state:     state,
-		lag:       describe("chat_server_lag_entries", "Number of log entries that a server has not applied yet. Only the leader has this metric.", "server"),
-		findings:  describe("chat_findings", "1 for each problem that needs an operator.", "code", "severity"),
-		proposals: prometheus.NewHistogram(histogram("chat_propose_seconds", "Time from the proposal of a change on this node to its result.")),
-		logWrites: prometheus.NewHistogram(histogram("chat_log_write_seconds", "Time of a write to the log, with the fsync.")),
-		applies:   prometheus.NewHistogram(histogram("chat_apply_seconds", "Time to apply a batch of log entries to the state.")),
-		requests:  prometheus.NewHistogramVec(histogram("chat_request_seconds", "Time of a call of a client, without streams."), []string{"method"}),
+		state: state,
+		lag: describe("chat_server_lag_entries",
+			"Number of log entries that a server has not applied yet. Only the leader has this metric.", "server"),
+		findings: describe("chat_findings", "1 for each problem that needs an operator.", "code", "severity"),
+		proposals: prometheus.NewHistogram(histogram("chat_propose_seconds",
+			"Time from the proposal of a change on this node to its result.")),
+		logWrites: prometheus.NewHistogram(histogram("chat_log_write_seconds",
+			"Time of a write to the log, with the fsync.")),
+		applies: prometheus.NewHistogram(histogram("chat_apply_seconds",
+			"Time to apply a batch of log entries to the state.")),
+		requests: prometheus.NewHistogramVec(histogram("chat_request_seconds",
+			"Time of a call of a client, without streams."), []string{"method"}),
 		errors: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "chat_errors_total", Help: "Number of calls and of messages on streams that have failed, by the reason in their error.", ConstLabels: labels,
+			Name:        "chat_errors_total",
+			Help:        "Number of calls and of messages on streams that have failed, by the reason in their error.",
+			ConstLabels: labels,
 		}, []string{"reason"}),
 	}
 	add := func(kind prometheus.ValueType, name, help string, value func(State) float64) {
 		m.gauges = append(m.gauges, gauge{describe(name, help), kind, value})
 	}
-	add(prometheus.GaugeValue, "chat_ready", "1 if the node can serve clients.", func(s State) float64 { return toFloat(s.Ready) })
-	add(prometheus.GaugeValue, "chat_leader", "1 if the node is the leader.", func(s State) float64 { return toFloat(s.Leading) })
-	add(prometheus.GaugeValue, "chat_voters", "Number of voters in the cluster.", func(s State) float64 { return float64(s.Voters) })
-	add(prometheus.GaugeValue, "chat_failures_tolerated", "Number of voters that may fail before the cluster accepts no changes; -1 if it accepts none now.", func(s State) float64 { return float64(s.FailuresTolerated) })
-	add(prometheus.GaugeValue, "chat_level", "Feature level of the cluster.", func(s State) float64 { return float64(s.Level) })
-	add(prometheus.GaugeValue, "chat_committed_index", "Index of the last log entry that the node knows to be committed.", func(s State) float64 { return float64(s.Committed) })
-	add(prometheus.GaugeValue, "chat_applied_index", "Index of the last log entry that the node has applied.", func(s State) float64 { return float64(s.Applied) })
-	add(prometheus.GaugeValue, "chat_pending_proposals", "Number of changes on this node that have no result yet.", func(s State) float64 { return float64(s.PendingProposals) })
-	add(prometheus.GaugeValue, "chat_subscribe_streams", "Number of open event streams.", func(s State) float64 { return float64(s.SubscribeStreams) })
-	add(prometheus.GaugeValue, "chat_connect_streams", "Number of open streams on which clients send messages.", func(s State) float64 { return float64(s.ConnectStreams) })
-	add(prometheus.GaugeValue, "chat_disk_free_bytes", "Free space of the file system with the data directory; NaN if it is unknown.", func(s State) float64 { return s.FreeDisk })
-	add(prometheus.GaugeValue, "chat_certificate_expiry_timestamp_seconds", "Earliest end of the node's certificate and of its authorities; NaN without a certificate.", func(s State) float64 { return s.CertificateExpiry })
-	add(prometheus.GaugeValue, "chat_snapshot_index", "Index of the last log entry in the newest snapshot.", func(s State) float64 { return float64(s.SnapshotIndex) })
-	add(prometheus.GaugeValue, "chat_snapshot_bytes", "Size of the newest snapshot, which is that of the state at its time.", func(s State) float64 { return float64(s.SnapshotBytes) })
-	add(prometheus.CounterValue, "chat_backups_total", "Number of complete backups that the node has written.", func(s State) float64 { return float64(s.Backups) })
-	add(prometheus.CounterValue, "chat_leader_changes_total", "Number of new leaders that the node has seen.", func(s State) float64 { return float64(s.LeaderChanges) })
+	add(prometheus.GaugeValue, "chat_ready", "1 if the node can serve clients.",
+		func(s State) float64 { return toFloat(s.Ready) })
+	add(prometheus.GaugeValue, "chat_leader", "1 if the node is the leader.",
+		func(s State) float64 { return toFloat(s.Leading) })
+	add(prometheus.GaugeValue, "chat_voters", "Number of voters in the cluster.",
+		func(s State) float64 { return float64(s.Voters) })
+	add(prometheus.GaugeValue, "chat_failures_tolerated",
+		"Number of voters that may fail before the cluster accepts no changes; -1 if it accepts none now.",
+		func(s State) float64 { return float64(s.FailuresTolerated) })
+	add(prometheus.GaugeValue, "chat_level", "Feature level of the cluster.",
+		func(s State) float64 { return float64(s.Level) })
+	add(prometheus.GaugeValue, "chat_committed_index",
+		"Index of the last log entry that the node knows to be committed.",
+		func(s State) float64 { return float64(s.Committed) })
+	add(prometheus.GaugeValue, "chat_applied_index", "Index of the last log entry that the node has applied.",
+		func(s State) float64 { return float64(s.Applied) })
+	add(prometheus.GaugeValue, "chat_pending_proposals", "Number of changes on this node that have no result yet.",
+		func(s State) float64 { return float64(s.PendingProposals) })
+	add(prometheus.GaugeValue, "chat_subscribe_streams", "Number of open event streams.",
+		func(s State) float64 { return float64(s.SubscribeStreams) })
+	add(prometheus.GaugeValue, "chat_connect_streams", "Number of open streams on which clients send messages.",
+		func(s State) float64 { return float64(s.ConnectStreams) })
+	add(prometheus.GaugeValue, "chat_disk_free_bytes",
+		"Free space of the file system with the data directory; NaN if it is unknown.",
+		func(s State) float64 { return s.FreeDisk })
+	add(prometheus.GaugeValue, "chat_certificate_expiry_timestamp_seconds",
+		"Earliest end of the node's certificate and of its authorities; NaN without a certificate.",
+		func(s State) float64 { return s.CertificateExpiry })
+	add(prometheus.GaugeValue, "chat_snapshot_index", "Index of the last log entry in the newest snapshot.",
+		func(s State) float64 { return float64(s.SnapshotIndex) })
+	add(prometheus.GaugeValue, "chat_snapshot_bytes",
+		"Size of the newest snapshot, which is that of the state at its time.",
+		func(s State) float64 { return float64(s.SnapshotBytes) })
+	add(prometheus.CounterValue, "chat_backups_total", "Number of complete backups that the node has written.",
+		func(s State) float64 { return float64(s.Backups) })
+	add(prometheus.CounterValue, "chat_leader_changes_total", "Number of new leaders that the node has seen.",
+		func(s State) float64 { return float64(s.LeaderChanges) })
 	return m
 }
 
@@ -114,7 +152,9 @@ func (m *Metrics) ObserveProposal(d time.Duration) { m.proposals.Observe(d.Secon
 // ObserveLogWrite records the time of a write to raft's log.
 func (m *Metrics) ObserveLogWrite(d time.Duration) { m.logWrites.Observe(d.Seconds()) }
 
-// ObserveApply records the time to apply a batch of log entries.
+// ObserveApply records the time that a batch of log entries took to apply.
+// slowestEntry is the time of the slowest entry in the batch, which only
+// OnApply receives.
 func (m *Metrics) ObserveApply(batch, slowestEntry time.Duration) {
 	m.applies.Observe(batch.Seconds())
 	if m.OnApply != nil {
@@ -128,14 +168,15 @@ func (m *Metrics) ObserveRequest(method string, d time.Duration) {
 }
 
 // CountError counts a failed call or message. The reason must come from a fixed
-// list.
+// list, because each reason creates a time series.
 func (m *Metrics) CountError(reason string) { m.errors.WithLabelValues(reason).Inc() }
 
+// updated returns the metrics that the node updates while it works.
 func (m *Metrics) updated() []prometheus.Collector {
 	return []prometheus.Collector{m.proposals, m.logWrites, m.applies, m.requests, m.errors}
 }
 
-// Describe implements prometheus.Collector.
+// Describe implements [prometheus.Collector].
 func (m *Metrics) Describe(descs chan<- *prometheus.Desc) {
 	descs <- m.lag
 	descs <- m.findings
@@ -147,7 +188,7 @@ func (m *Metrics) Describe(descs chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector.
+// Collect implements [prometheus.Collector].
 func (m *Metrics) Collect(metrics chan<- prometheus.Metric) {
 	s := m.state()
 	for _, g := range m.gauges {
@@ -158,7 +199,9 @@ func (m *Metrics) Collect(metrics chan<- prometheus.Metric) {
 	}
 	reported := map[string]bool{}
 	for _, f := range s.Findings {
-		if reported[string(f.Code)] { // of several servers
+		// Several servers can have a finding with the same code, and Prometheus
+		// refuses a time series that appears twice.
+		if reported[string(f.Code)] {
 			continue
 		}
 		reported[string(f.Code)] = true

@@ -12,19 +12,21 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// NewHC returns a logger for raft. Lines about elections and other servers are
-// at most info, because raft handles such events itself. Faults of this node,
-// such as a log entry that cannot be written, remain errors.
+// NewHC returns a logger for raft that writes to l. Raft reports normal events,
+// such as elections, as warnings or errors, although it handles them itself. So
+// its warnings get the level info, and its errors about other servers get the
+// level debug. Faults of this node, such as a log entry that cannot be written,
+// remain errors.
 func NewHC(l *zap.Logger) hclog.Logger { return hclogLogger{logger: l, toLevel: raftLevel} }
 
-// NewHCDebug returns a logger that gives all lines the level debug. It is for
-// raft's transport, which reports each connection that another server closes as
-// an error.
+// NewHCDebug returns a logger that writes all lines to l at the level debug. It
+// is for raft's transport, which reports an error whenever another server
+// closes a connection.
 func NewHCDebug(l *zap.Logger) hclog.Logger {
 	return hclogLogger{logger: l, toLevel: func(hclog.Level, []any) zapcore.Level { return zap.DebugLevel }}
 }
 
-// hclogLogger implements hclog.Logger.
+// hclogLogger implements [hclog.Logger] with a zap logger.
 type hclogLogger struct {
 	logger      *zap.Logger
 	toLevel     func(level hclog.Level, args []any) zapcore.Level
@@ -34,9 +36,9 @@ type hclogLogger struct {
 
 var _ hclog.Logger = hclogLogger{}
 
-// raftLevel returns the level for a line of raft. raft reports elections and
-// differences between logs as warnings, and each failed call to another server
-// as an error.
+// raftLevel returns the zap level for a line of raft. Raft reports elections
+// and differences between logs as warnings, and each failed call to another
+// server as an error. None of these needs an operator.
 func raftLevel(level hclog.Level, args []any) zapcore.Level {
 	switch {
 	case level == hclog.Error && !isExpectedError(args):
@@ -48,15 +50,17 @@ func raftLevel(level hclog.Level, args []any) zapcore.Level {
 	}
 }
 
-// isExpectedError reports whether an error of raft is about another server, or
-// occurs in a healthy cluster: the leader has removed a log entry, so it sends
-// a snapshot instead, or raft is shutting down.
+// isExpectedError reports whether the arguments of a line of raft describe an
+// error that is no fault of this node. Such an error is about another server,
+// about a log entry that the leader has removed and replaces by a snapshot, or
+// about the shutdown of raft.
 func isExpectedError(args []any) bool {
 	for i := 0; i+1 < len(args); i += 2 {
 		if args[i] == "peer" || args[i] == "target" {
 			return true
 		}
-		if err, ok := args[i+1].(error); ok && (errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, raft.ErrRaftShutdown)) {
+		err, ok := args[i+1].(error)
+		if ok && (errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, raft.ErrRaftShutdown)) {
 			return true
 		}
 	}
@@ -69,8 +73,9 @@ func (h hclogLogger) Log(level hclog.Level, msg string, args ...any) {
 	}
 }
 
-// toFields converts alternating names and values. An hclog.Format is a value
-// with a format string.
+// toFields converts hclog's alternating names and values to zap fields. A value
+// of type [hclog.Format] consists of a format string and its arguments, and
+// becomes the formatted text.
 func toFields(args []any) (f []zap.Field) {
 	for i := 0; i+1 < len(args); i += 2 {
 		v := args[i+1]

@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// NewSlog returns a zap.Logger that writes to a handler of log/slog. The name
-// of the logger is the attribute "logger".
+// NewSlog returns a zap logger that writes to a handler of [log/slog]. The name
+// of the zap logger becomes the attribute "logger".
 func NewSlog(h slog.Handler) *zap.Logger { return zap.New(slogCore{h}) }
 
 // slogCore writes to a slog.Handler. Package zapslog of zap does the opposite.
@@ -19,8 +19,8 @@ type slogCore struct{ handler slog.Handler }
 
 var _ zapcore.Core = slogCore{}
 
-// toSlogLevel converts a level. Neighboring levels differ by 1 in zap, and by 4
-// in slog.
+// toSlogLevel converts a level of zap. Info is 0 in both packages, and
+// neighboring levels differ by 1 in zap and by 4 in slog.
 func toSlogLevel(l zapcore.Level) slog.Level { return slog.Level(4 * l) }
 
 func (c slogCore) Enabled(l zapcore.Level) bool {
@@ -49,8 +49,8 @@ func (c slogCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 
 func (c slogCore) Sync() error { return nil }
 
-// toAttrs converts fields. Errors stay errors, because zap would add their
-// stack traces as text.
+// toAttrs converts zap fields to slog attributes. It passes errors on as they
+// are, because zap's encoder would add their stack traces as text.
 func toAttrs(fields []zapcore.Field) (attrs []slog.Attr) {
 	for _, f := range fields {
 		if f.Type == zapcore.ErrorType {

@@ -1,5 +1,5 @@
-// Package zaplog adapts a *zap.Logger to the logger types of raft, memberlist
-// and Pebble.
+// Package zaplog adapts a [zap.Logger] to the logger types of raft, memberlist
+// and Pebble, and lets a zap logger write to [log/slog].
 package zaplog
 
 import (
@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 )
 
-// NewStd returns a logger for memberlist. All lines have the level debug:
-// memberlist reports nodes that restart, which package membership does as well
-// if they do not return.
+// NewStd returns a logger for memberlist, which writes all lines to l at the
+// level debug. memberlist complains even about nodes that only restart. If a
+// node does not return, package membership reports it.
 func NewStd(l *zap.Logger) *log.Logger {
 	std, err := zap.NewStdLogAt(l, zap.DebugLevel)
 	if err != nil {
@@ -21,12 +21,13 @@ func NewStd(l *zap.Logger) *log.Logger {
 	return std
 }
 
-// Pebble is a pebble.Logger. Pebble calls Fatalf when it cannot continue, and
-// relies on Fatalf not returning. Pebble's default logger exits the process;
-// this one calls Fatal and ends the goroutine.
+// Pebble is the logger for a Pebble database. Pebble calls Fatalf when it
+// cannot continue, and relies on Fatalf not returning. Pebble's default logger
+// exits the process, which a library must not do. This logger calls Fatal and
+// ends only the goroutine.
 type Pebble struct {
-	L     *zap.Logger
-	Fatal func(error)
+	L     *zap.Logger // receives the lines of Infof and Errorf
+	Fatal func(error) // receives the error of Fatalf
 }
 
 func (p Pebble) Infof(format string, args ...any)  { p.L.Debug(fmt.Sprintf(format, args...)) }
