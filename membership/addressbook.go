@@ -9,12 +9,13 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// maxAliveNodes is the maximum number of nodes that are kept from gossip. It
-// limits the memory that a peer can fill.
+// maxAliveNodes is the largest number of nodes that an AddressBook keeps from
+// gossip. It limits the memory that a peer can fill with invented nodes.
 const maxAliveNodes = 1024
 
-// AddressBook has the addresses of nodes. It is safe for concurrent use and
-// does not block.
+// AddressBook maps node IDs to addresses. It combines two sources, gossip and
+// raft's configuration, and a [Membership] keeps both up to date. An
+// AddressBook is safe for concurrent use, and its methods do not block.
 type AddressBook struct {
 	mu      sync.Mutex           // guards the fields below
 	alive   map[string]node.Info // by node ID, from gossip
@@ -24,15 +25,17 @@ type AddressBook struct {
 // NewAddressBook returns an empty AddressBook.
 func NewAddressBook() *AddressBook { return &AddressBook{alive: map[string]node.Info{}} }
 
-// Addr returns the address of the node that uses a node ID now: from gossip if
-// the node is alive there, and otherwise from raft's configuration. Gossip
-// takes precedence because each node announces its new address there itself.
-// Only a leader can change the configuration, and there is none after most
-// servers have moved.
+// Addr returns the current address of the node with this node ID. ok is false
+// if the address is unknown.
 //
-// The node may be another server than the one in the configuration, for example
-// because it has lost its data directory. It has to be called nevertheless: it
-// learns only from the call that it belongs to the cluster.
+// Only a leader can change an address in raft's configuration, and there is no
+// leader after most servers have moved. But each node announces its new address
+// in gossip by itself. Therefore Addr prefers the address in gossip, and uses
+// the configuration only if gossip does not see the node.
+//
+// The node at the address may not be the server that the configuration means,
+// for example because it has lost its data directory. That node must be called
+// nevertheless, because only the call tells it that it belongs to the cluster.
 func (b *AddressBook) Addr(id string) (addr string, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -43,9 +46,9 @@ func (b *AddressBook) Addr(id string) (addr string, ok bool) {
 	return s.Address, ok && s.Address != ""
 }
 
-// serverAddr returns the address of a server in raft's configuration, as Addr
-// does. A node that has only the node ID of the server, such as a replaced one
-// that has returned, does not count.
+// serverAddr is like Addr, but returns the address of the server in raft's
+// configuration. It ignores a node in gossip that has the node ID of the server
+// but another data directory, such as a replaced server that has returned.
 func (b *AddressBook) serverAddr(id string) (addr string, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

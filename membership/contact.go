@@ -13,21 +13,40 @@ import (
 // counts as failed.
 const silentAfter = 3
 
-// contact is what the leader knows about a server. The leader calls every
-// server once a second.
+// contact is what the leader knows about a server from its calls. The leader
+// calls every server once a second.
 type contact struct {
-	info          node.Info     // the last answer; empty before the first one
-	lastAnswer    time.Time     // or the time at which this node became the leader
-	unanswered    int           // number of calls since the last answer
-	caughtUpSince time.Time     // zero while the server does not keep up with the leader
-	behindSince   time.Time     // since when it answers and does not keep up; zero if it does
-	behindBy      uint64        // number of entries that it had not applied at behindSince
-	lags          bool          // at the last answer; see leaderProgress
-	clockError    time.Duration // how far the wall clock of the server was ahead at the last answer
+	// info is the last answer of the server. It is empty before the first
+	// answer.
+	info node.Info
+
+	// lastAnswer is the time of the last answer. Before the first answer, it is
+	// the time of this leader's first call to the server.
+	lastAnswer time.Time
+
+	// unanswered is the number of failed calls since the last answer.
+	unanswered int
+
+	// caughtUpSince is the time since which the server has kept up with the
+	// leader; see updateTarget. It is zero while the server does not keep up.
+	caughtUpSince time.Time
+
+	// behindSince is the time since which the server has answered without
+	// keeping up, or zero. behindBy is the number of entries that the server
+	// lacked at that time.
+	behindSince time.Time
+	behindBy    uint64
+
+	// lags is true if the server lagged at its last answer; see leaderProgress.
+	lags bool
+
+	// clockError is how far the wall clock of the server was ahead of the time
+	// of the cluster, at the last answer.
+	clockError time.Duration
 }
 
-// silence returns the time since the last answer, or 0 until silentAfter calls
-// have failed.
+// silence returns the time since the last answer of a server that has failed.
+// It returns 0 until silentAfter calls in a row have failed.
 func (c contact) silence(now time.Time) time.Duration {
 	if c.unanswered < silentAfter {
 		return 0
@@ -35,7 +54,8 @@ func (c contact) silence(now time.Time) time.Duration {
 	return now.Sub(c.lastAnswer)
 }
 
-// contactServers calls all servers at the same time.
+// contactServers calls all servers concurrently, waits for the calls, and
+// replaces m.contacts with the results.
 func (m *Membership) contactServers(servers []node.Server) {
 	m.progress.record(m.options.Raft.Applied())
 	previous := m.currentContacts()
@@ -79,14 +99,16 @@ func (m *Membership) contactServer(s node.Server, c contact) contact {
 			c.caughtUpSince = c.lastAnswer
 		}
 	case c.behindSince.IsZero():
-		c.caughtUpSince, c.behindSince, c.behindBy = time.Time{}, c.lastAnswer, max(m.options.Raft.Applied(), info.Applied)-info.Applied
+		c.caughtUpSince, c.behindSince = time.Time{}, c.lastAnswer
+		c.behindBy = max(m.options.Raft.Applied(), info.Applied) - info.Applied
 	}
 	return c
 }
 
-// lacksSpace reports whether so many voters have little free disk space that
-// the others are no majority. The disks of a majority must never be full,
-// because then the cluster could not even delete data.
+// lacksSpace reports whether the cluster must refuse new data. That is the case
+// if some voters have little free disk space, and the other voters that answer
+// are no majority. The disks of a majority must never become full, because the
+// cluster could then not even commit the deletion of data.
 func lacksSpace(servers []node.Server, contacts map[string]contact) bool {
 	voters, low, enough := 0, 0, 0
 	for _, s := range servers {
@@ -104,23 +126,25 @@ func lacksSpace(servers []node.Server, contacts map[string]contact) bool {
 	return low > 0 && enough <= voters/2
 }
 
-// updateTarget updates the index that a server must have applied to keep up
-// with this node. This node had applied it at least one updateInterval ago.
+// updateTarget updates m.target, the log index that a server must have applied
+// to count as keeping up. Under load, no server has the newest entry. So the
+// target is an index that this node had applied at least one updateInterval
+// ago.
 func (m *Membership) updateTarget(now time.Time) {
 	if now.Sub(m.nextTargetTime) >= updateInterval {
 		m.target, m.nextTarget, m.nextTargetTime = m.nextTarget, m.options.Raft.Applied(), now
 	}
 }
 
-// currentContacts returns the contacts by server ID. It is empty if this node
-// is not the leader.
+// currentContacts returns a copy of the contacts, by server ID. The result is
+// empty if this node is not the leader.
 func (m *Membership) currentContacts() map[string]contact {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.contacts)
 }
 
-// forgetContacts is called when this node is not the leader.
+// forgetContacts discards what this node has learned as the leader.
 func (m *Membership) forgetContacts() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

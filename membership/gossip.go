@@ -17,12 +17,15 @@ import (
 
 const (
 	// reconnectInterval is the longest pause between two attempts to connect to
-	// seeds and servers that gossip does not see. Memberlist removes dead nodes
-	// after 30 seconds and does not look for them again.
+	// the seeds and servers that gossip does not see. The attempts are
+	// necessary because memberlist forgets a dead node after 30 seconds, and
+	// does not look for it again.
 	reconnectInterval = 5 * time.Second
-	// nodeReclaimTime is how long a node must have been dead before its name
-	// can be used at another address.
+
+	// nodeReclaimTime is how long a node must have been dead before gossip
+	// accepts its name at another address.
 	nodeReclaimTime = 10 * time.Second
+
 	// metadataTimeout limits how long updateMetadata waits until gossip has
 	// sent the metadata.
 	metadataTimeout = time.Second
@@ -41,8 +44,8 @@ func (m *Membership) gossipConfig() *memberlist.Config {
 	return c
 }
 
-// delegate has the callbacks of memberlist, which holds locks during a call.
-// They must not block or call memberlist.
+// delegate implements the callbacks of memberlist. Memberlist holds locks while
+// it runs a callback, so the callbacks must neither block nor call memberlist.
 type delegate struct{ m *Membership }
 
 var (
@@ -62,8 +65,8 @@ func (delegate) GetBroadcasts(int, int) [][]byte { return nil }
 func (delegate) LocalState(bool) []byte          { return nil }
 func (delegate) MergeRemoteState([]byte, bool)   {}
 
-// NotifyAlive returns an error to make gossip ignore a node: its metadata is
-// invalid, or it belongs to another cluster.
+// NotifyAlive makes gossip ignore a node, by returning an error, if the node
+// has invalid metadata or belongs to another cluster.
 func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	info, err := node.Decode(n.Meta)
 	switch {
@@ -78,8 +81,8 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	return nil
 }
 
-// updateMetadata encodes Self for gossip, and sends it to the other nodes if it
-// has changed.
+// updateMetadata encodes the result of Self as gossip metadata. If the metadata
+// has changed, it sends the metadata to the other nodes.
 func (m *Membership) updateMetadata() error {
 	metadata, err := m.Self().Encode()
 	if err != nil {
@@ -99,9 +102,10 @@ func (m *Membership) updateMetadata() error {
 	return nil
 }
 
-// NotifyJoin, NotifyUpdate and NotifyLeave keep a separate list of nodes,
-// because memberlist changes the nodes that its Members method returns while
-// they are read.
+// NotifyJoin, NotifyUpdate and NotifyLeave keep the list of nodes in the
+// AddressBook. Memberlist's own list cannot be used, because memberlist
+// modifies the nodes that its Members method has returned while the caller
+// reads them.
 func (d delegate) NotifyJoin(n *memberlist.Node)   { d.recordNode(n) }
 func (d delegate) NotifyUpdate(n *memberlist.Node) { d.recordNode(n) }
 
@@ -119,8 +123,8 @@ func (d delegate) NotifyLeave(n *memberlist.Node) { d.m.options.AddressBook.remo
 // sorted by node ID.
 func (m *Membership) Alive() []node.Info { return m.options.AddressBook.Alive() }
 
-// gossipLoop connects gossip to the seeds and servers that it does not see. It
-// repeats that until Close.
+// gossipLoop repeatedly connects gossip to the seeds and servers that gossip
+// does not see, until Close.
 func (m *Membership) gossipLoop() {
 	for pause := joinInterval; ; {
 		connected := true
@@ -148,8 +152,8 @@ func (m *Membership) gossipLoop() {
 	}
 }
 
-// reportOtherCluster calls Options.OtherCluster if another cluster is the
-// reason of a failed connection.
+// reportOtherCluster calls Options.OtherCluster if a connection has failed
+// because the node at addr belongs to another cluster.
 func (m *Membership) reportOtherCluster(addr string, err error) {
 	if m.options.OtherCluster != nil && strings.Contains(err.Error(), node.BelongsToCluster) {
 		ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
@@ -158,8 +162,8 @@ func (m *Membership) reportOtherCluster(addr string, err error) {
 	}
 }
 
-// maxGossipError is the maximum length of an error in gossipErrors, in bytes.
-// Part of the text may come from an unknown program at that address.
+// maxGossipError limits the length of an error in gossipErrors, in bytes,
+// because part of the text may come from an unknown program at the address.
 const maxGossipError = 300
 
 // recordGossipResult records the result of an attempt to connect to an address.
@@ -170,7 +174,8 @@ func (m *Membership) recordGossipResult(addr string, err error) {
 		delete(m.gossipErrors, addr)
 		return
 	}
-	// memberlist returns several lines, with a made-up IP address
+	// The error of memberlist has several lines, and names a made-up IP
+	// address. Keep only the cause.
 	text := strings.Join(strings.Fields(err.Error()), " ")
 	if _, cause, ok := strings.Cut(text, "failed to join "); ok {
 		_, text, _ = strings.Cut(cause, ": ")
@@ -189,16 +194,17 @@ func (m *Membership) gossipError(addr string) string {
 	return m.gossipErrors[addr]
 }
 
-// pruneGossipErrors removes the errors of all addresses that are not missing
-// any more.
+// pruneGossipErrors forgets the errors of all addresses that are not in
+// missing.
 func (m *Membership) pruneGossipErrors(missing []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.gossipErrors, func(addr, _ string) bool { return !slices.Contains(missing, addr) })
 }
 
-// describeSeeds returns the list of seeds for an error text, each with the
-// error of the last attempt to connect to it.
+// describeSeeds lists the seeds for the text of an error. Each seed is followed
+// by the error of the last attempt to connect to it, if that attempt has
+// failed.
 func (m *Membership) describeSeeds() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -214,13 +220,13 @@ func (m *Membership) describeSeeds() string {
 // missingAddresses returns the addresses of seeds and servers that gossip does
 // not see.
 func (m *Membership) missingAddresses() (addrs []string) {
-	// a server's address may be unknown
+	// The empty address belongs to servers whose address is unknown.
 	seen := map[string]bool{m.options.Self.Address: true, "": true}
 	for _, n := range m.Alive() {
 		seen[n.Address] = true
 	}
 	candidates := slices.Clone(m.options.Seeds)
-	servers, _, _ := m.options.Raft.Servers() // without them, the seeds are enough
+	servers, _, _ := m.options.Raft.Servers() // after an error, use only the seeds
 	for _, s := range servers {
 		candidates = append(candidates, s.Address)
 	}

@@ -9,16 +9,18 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// leaderLink is what a follower knows about its link to the leader. Heartbeats
-// are small, and use a connection that the leader opens. So they do not prove
-// that the follower can forward commands. The follower finds that out by
-// calling the leader. A leaderLink is safe for concurrent use.
+// leaderLink is what a follower knows about its link to the leader.
+//
+// Raft's heartbeats are small, and use a connection that the leader opens. So
+// they do not prove that the follower can forward commands to the leader. The
+// follower finds that out by calling the leader itself. A leaderLink is safe
+// for concurrent use.
 type leaderLink struct {
 	timeout time.Duration // see Options.StallTimeout
 
 	mu           sync.Mutex // guards the fields below
 	leader       string     // node ID of the leader that was called last
-	failingSince time.Time  // start of the first of the last consecutive calls that failed
+	failingSince time.Time  // start of the first failed call in a row, or zero
 }
 
 // recordCall records the result of a call to the leader that began at start.
@@ -33,8 +35,8 @@ func (l *leaderLink) recordCall(leader string, start time.Time, err error) {
 	}
 }
 
-// forgetLeader discards the failures of calls to a former leader, which may be
-// elected again.
+// forgetLeader discards the failed calls to a former leader, so that these
+// calls do not count if that node is elected again.
 func (l *leaderLink) forgetLeader() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -49,8 +51,11 @@ func (l *leaderLink) isUnreachable(leader string) bool {
 	return leader == l.leader && !l.failingSince.IsZero() && time.Since(l.failingSince) >= l.timeout
 }
 
-// Stall returns a finding if this node is a follower that cannot pass changes
-// on to the leader, or does not keep up with the log. It does not block.
+// Stall reports whether this node is a stalled follower, and returns a finding
+// that explains the stall. A follower is stalled if, for
+// [Options.StallTimeout], all its calls to the leader have failed, or it has
+// lacked an entry that the leader has applied. The leader and a node without a
+// leader are never stalled in this sense. Stall does not block.
 func (m *Membership) Stall() (finding cluster.Finding, stalled bool) {
 	self, leader := m.options.Self.ID, m.options.Raft.Leader()
 	if leader == "" || leader == self {
@@ -68,11 +73,13 @@ func (m *Membership) Stall() (finding cluster.Finding, stalled bool) {
 func newUnreachableFinding(id, leader string) cluster.Finding {
 	return node.Warning(cluster.LeaderUnreachable, id,
 		fmt.Sprintf("%s hears the leader %s, but cannot call it, and sends its clients away", id, leader),
-		fmt.Sprintf("check that connections from %s reach %s: its firewall, address and certificate, and the MTU of the path", id, leader))
+		fmt.Sprintf("check that connections from %s reach %s: "+
+			"its firewall, address and certificate, and the MTU of the path", id, leader))
 }
 
 func newLagFinding(id string, lag uint64) cluster.Finding {
 	return node.Warning(cluster.ServerLags, id,
 		fmt.Sprintf("%s is %d log entries behind the leader, and sends its clients away", id, lag),
-		fmt.Sprintf("if the number does not fall, check the processor, the disk and the network of %s; a wrong MTU lets only small packets pass", id))
+		fmt.Sprintf("if the number does not fall, check the processor, the disk and the network of %s; "+
+			"a wrong MTU lets only small packets pass", id))
 }

@@ -11,14 +11,17 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// minTransferInterval limits the interruptions by transferIfUnreachable if the
-// followers cannot reach each other either.
+// minTransferInterval is the shortest time between two transfers that
+// transferIfUnreachable starts on this node. If the followers cannot reach each
+// other either, a transfer does not help, and only interrupts the cluster.
 const minTransferInterval = time.Minute
 
-// probeLeaderLoop calls the leader for leaderLink and leaderProgress. Without a
-// leader, it calls all voters.
+// probeLeaderLoop calls the leader once in updateInterval, and records the
+// results in leaderLink and leaderProgress. While there is no leader, it calls
+// all voters instead.
 func (m *Membership) probeLeaderLoop() {
-	tick := time.NewTicker(updateInterval) // a call that has timed out is repeated at once
+	// With a ticker, the next call follows at once after a call has timed out.
+	tick := time.NewTicker(updateInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -46,9 +49,10 @@ func (m *Membership) probeLeaderLoop() {
 	}
 }
 
-// findMissingVoters returns the server IDs of the voters that do not answer, or
-// nothing if a leader is known. Gossip notices the failure of several nodes
-// late, and its pings do not show that a node has another data directory.
+// findMissingVoters calls all voters while no leader is known, and returns the
+// server IDs of the voters that do not answer. Gossip cannot replace these
+// calls: it is slow to notice the failure of several nodes, and its pings do
+// not show that a node has another data directory.
 func (m *Membership) findMissingVoters() (missing []string) {
 	if m.options.Raft.Leader() != "" {
 		return nil
@@ -73,8 +77,9 @@ func (m *Membership) findMissingVoters() (missing []string) {
 	return missing
 }
 
-// transferIfUnreachable passes the leadership on if a majority of the voters
-// cannot call this node, and reports whether it did.
+// transferIfUnreachable transfers the leadership to another voter if a majority
+// of the voters report that they cannot call this node. It returns true if it
+// has transferred the leadership.
 func (m *Membership) transferIfUnreachable(servers []node.Server) bool {
 	var candidates []node.Server
 	contacts, voters := m.currentContacts(), 0
@@ -94,7 +99,8 @@ func (m *Membership) transferIfUnreachable(servers []node.Server) bool {
 	next := candidates[rand.IntN(len(candidates))]
 	m.options.Raft.RecordFailedLeadership()
 	err := m.options.Raft.TransferLeadership(m.ctx, next.ServerID)
-	m.audit.Warn("transferring the leadership, because most voters cannot call this node; check its firewall, address and certificate",
+	m.audit.Warn("transferring the leadership, because most voters cannot call this node; "+
+		"check its firewall, address and certificate",
 		zap.String("to", next.ID), zap.Error(err))
 	return err == nil
 }

@@ -8,22 +8,24 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// raiseLevel raises the cluster's feature level to the highest one that all
-// servers support, according to their answers to the last calls of the leader.
-// Gossip may still have the level of the binary that a server ran before its
-// last restart. A voter that does not answer prevents the change. A non-voter
-// that does not answer prevents it only while gossip sees it: if it returns
-// later with an older binary, it stops until it is upgraded, and the cluster
-// has as many voters as before.
+// raiseLevel raises the feature level of the cluster to the highest level that
+// all servers support. version is the version of the configuration that has
+// these servers.
 //
-// version is that of raft's configuration with these servers.
+// The levels come from the answers to the leader's last calls, because gossip
+// may still have the level of the binary that a server ran before its restart.
+//
+// A voter that does not answer prevents the change. A non-voter that does not
+// answer prevents the change only while gossip sees it. If that non-voter
+// returns with an older binary, it stops until it is upgraded, but the cluster
+// has as many voters as before.
 func (m *Membership) raiseLevel(servers []node.Server, version uint64) {
 	current, level := m.options.Raft.Level(), m.options.Self.Level
 	if current >= level || !m.options.Raft.Formed() {
 		return
 	}
 	select {
-	case m.configLock <- struct{}{}: // no server with a lower level can join now
+	case m.configLock <- struct{}{}: // keeps servers with a lower level out
 		defer m.unlockConfig()
 	default:
 		return

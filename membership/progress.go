@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// leaderProgress remembers how far the leader had applied the log in the last
-// seconds. A server lags if it lacks an entry that the leader has had for the
-// timeout. The leader judges the other servers by this rule, and each follower
-// judges itself. A leaderProgress is safe for concurrent use.
+// leaderProgress remembers how far the leader had applied the log during the
+// last seconds. A server lags if it still lacks an entry that the leader
+// applied at least the timeout ago. The leader judges the other servers by this
+// rule, and each follower judges itself. A leaderProgress is safe for
+// concurrent use.
 type leaderProgress struct {
 	timeout time.Duration // see Options.StallTimeout
 
@@ -22,7 +23,8 @@ type progressSample struct {
 	applied uint64
 }
 
-// record adds the index that the leader has applied now.
+// record notes that the leader has applied the log up to this index at the
+// current time. It drops the samples that lag does not need any more.
 func (p *leaderProgress) record(applied uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -30,8 +32,8 @@ func (p *leaderProgress) record(applied uint64) {
 	p.samples = slices.Delete(p.samples, 0, max(p.lastDueLocked(), 0))
 }
 
-// lag returns the number of entries that a server lacks if it lags, and
-// otherwise 0.
+// lag returns the number of entries that a server lacks, given the index that
+// it has applied. It returns 0 if the server does not lag.
 func (p *leaderProgress) lag(applied uint64) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -42,8 +44,8 @@ func (p *leaderProgress) lag(applied uint64) uint64 {
 	return max(p.samples[due].applied, p.samples[len(p.samples)-1].applied) - applied
 }
 
-// lastDueLocked returns the position of the newest sample that is as old as the
-// timeout, or -1.
+// lastDueLocked returns the position of the newest sample that is at least as
+// old as the timeout, or -1 if there is none.
 func (p *leaderProgress) lastDueLocked() int {
 	for i, s := range slices.Backward(p.samples) {
 		if time.Since(s.time) >= p.timeout {

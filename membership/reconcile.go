@@ -11,9 +11,9 @@ import (
 	"example.com/chat/internal/node"
 )
 
-// reconcileServers is called on the leader, once a second and after each
-// change. It calls all servers, raises the feature level if possible, and makes
-// at most one change to the servers.
+// reconcileServers runs on the leader, once a second and after each change. It
+// calls all servers, raises the feature level if possible, and makes at most
+// one change to the servers.
 func (m *Membership) reconcileServers(servers []node.Server, version uint64) {
 	m.contactServers(servers)
 	m.options.Raft.SetNoSpace(lacksSpace(servers, m.currentContacts()))
@@ -22,7 +22,9 @@ func (m *Membership) reconcileServers(servers []node.Server, version uint64) {
 	}
 	m.raiseLevel(servers, version)
 	leaving, err := m.findLeaving(servers)
-	if len(leaving) > 0 { // a new leader may not have applied yet that an operator keeps them
+	// A new leader may not have applied yet the command with which an operator
+	// has kept these servers.
+	if len(leaving) > 0 {
 		leaving, err = m.confirmLeaving(m.ctx, servers)
 	}
 	if err != nil {
@@ -37,15 +39,16 @@ func (m *Membership) reconcileServers(servers []node.Server, version uint64) {
 		return
 	}
 	if err := m.makeChange(next, version); err != nil {
-		m.log.Info("cannot change the servers of the cluster", zap.Stringer("change", next), zap.String("id", next.server.ID), zap.Error(err))
+		m.log.Info("cannot change the servers of the cluster",
+			zap.Stringer("change", next), zap.String("id", next.server.ID), zap.Error(err))
 		return
 	}
 	m.audit.Info("changed the servers of the cluster", zap.Stringer("change", next), zap.String("id", next.server.ID))
 	m.triggerUpdate()
 }
 
-// findLeaving returns the server IDs of those servers that an operator removes,
-// as far as this node has applied the log.
+// findLeaving returns the server IDs of the servers that are marked for
+// removal, as far as this node has applied the log.
 func (m *Membership) findLeaving(servers []node.Server) (leaving []string, err error) {
 	removals, err := m.options.Raft.RemovedServers()
 	for _, r := range removals {
@@ -56,8 +59,8 @@ func (m *Membership) findLeaving(servers []node.Server) (leaving []string, err e
 	return leaving, err
 }
 
-// confirmLeaving is findLeaving after this node has applied all acknowledged
-// commands.
+// confirmLeaving is like findLeaving, but first waits until this node has
+// applied all acknowledged commands.
 func (m *Membership) confirmLeaving(ctx context.Context, servers []node.Server) (leaving []string, err error) {
 	if err := m.options.Raft.Linearizable(ctx); err != nil {
 		return nil, err
@@ -71,17 +74,22 @@ func (m *Membership) serverStates(servers []node.Server, leaving []string) (stat
 	for _, s := range servers {
 		c := contacts[s.ServerID]
 		states = append(states, serverState{
-			Server: s, Answers: c.unanswered == 0, Silence: c.silence(now), Leaving: slices.Contains(leaving, s.ServerID), ReadReplica: c.info.ReadReplica,
-			Ready:   !c.caughtUpSince.IsZero() && (s.Voter || !c.info.LowDisk && now.Sub(c.caughtUpSince) >= stableFor),
+			Server:      s,
+			Answers:     c.unanswered == 0,
+			Silence:     c.silence(now),
+			Leaving:     slices.Contains(leaving, s.ServerID),
+			ReadReplica: c.info.ReadReplica,
+			Ready: !c.caughtUpSince.IsZero() &&
+				(s.Voter || !c.info.LowDisk && now.Sub(c.caughtUpSince) >= stableFor),
 			LowDisk: c.info.LowDisk,
 		})
 	}
 	return states
 }
 
-// maxVoters returns the highest MaxVoters of all servers, so that the number of
-// voters does not alternate while an operator changes the option on one node
-// after the other.
+// maxVoters returns the highest MaxVoters of all servers. If each leader used
+// its own value, the number of voters would go up and down while an operator
+// changes the option on one node after the other.
 func (m *Membership) maxVoters() int {
 	highest := m.options.Self.MaxVoters
 	for _, c := range m.currentContacts() {
@@ -90,8 +98,8 @@ func (m *Membership) maxVoters() int {
 	return highest
 }
 
-// makeChange changes raft's configuration, which has the given version, or the
-// leader.
+// makeChange carries out a change that was planned from this version of raft's
+// configuration.
 func (m *Membership) makeChange(c serverChange, version uint64) error {
 	switch id := c.server.ServerID; c.kind {
 	case addVoter:
