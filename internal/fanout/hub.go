@@ -1,7 +1,11 @@
-// Package fanout distributes committed events to subscriptions. It never waits
-// for a subscriber: the subscription of a slow one ends with ErrLagged, and the
-// subscriber reads the missed events from the state. The hub also distributes
-// signals, which a slow subscriber loses, and changes of presence.
+// Package fanout distributes committed events to the subscriptions of one node.
+//
+// A slow subscriber must not delay the state machine, so the [Hub] never waits.
+// If the queue of a subscription is full, the subscription ends with
+// [ErrLagged], and its subscriber reads the missed events from the state.
+//
+// The hub also distributes signals and changes of presence. These are not
+// stored, so a slow subscriber loses its oldest signals.
 package fanout
 
 import (
@@ -12,34 +16,35 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// Limits for the queue of a subscription.
+// These are the limits for the queue of a subscription.
 const (
 	maxQueuedEvents = 1024
-	maxQueuedBytes  = 1 << 20 // total length of the texts
+	maxQueuedBytes  = 1 << 20 // as state.Event.Bytes counts them
 )
 
-// ErrLagged: the subscription missed events, because its queue was full or a
-// snapshot was installed. Subscribe again and read the missed events from the
-// state.
+// ErrLagged means that a subscription has missed events, because its queue was
+// full or a snapshot was installed. Subscribe again, and read the missed events
+// from the state.
 var ErrLagged = errors.New("the subscription missed events")
 
-// ErrEnded: the session of the subscription has ended.
+// ErrEnded means that the session of a subscription has ended. The user must
+// log in again.
 var ErrEnded = errors.New("the session has ended")
 
-// ErrClosed: the hub was closed.
+// ErrClosed means that the hub was closed. Continue on another node.
 var ErrClosed = errors.New("closed")
 
 // Hub holds the subscriptions and watches of a node. It is safe for concurrent
 // use.
 type Hub struct {
-	// guards the fields below, and those from rooms to watched of every
-	// Subscription
+	// mu guards the fields below. It also guards the fields from rooms to
+	// watched of every Subscription.
 	mu       sync.Mutex
 	accounts map[uint64]map[*Subscription]struct{}
 	rooms    map[uint64]map[*Subscription]struct{}
 	watches  map[state.Actor]map[*Watch]struct{}
 	closed   bool
-	toWake   []*Subscription // those that get events from the current Publish call
+	toWake   []*Subscription // to be woken at the end of the current call
 
 	presenceWatchers map[uint64]map[*Subscription]struct{} // by watched account
 }
@@ -58,10 +63,16 @@ type Subscription struct {
 	actor state.Actor
 	wake  chan struct{} // one slot; wakes Next
 
-	rooms       map[uint64]struct{} // whose events it receives, including threads
-	wakePending bool                // it is in hub.toWake
-	// joined or left between Subscribe and Follow; nil after Follow
+	// rooms are the rooms and threads whose events the subscription receives.
+	rooms map[uint64]struct{}
+
+	// wakePending is true while the subscription is in hub.toWake.
+	wakePending bool
+
+	// changedRooms are the rooms that the account has joined or left between
+	// Subscribe and Follow. The map is nil after Follow.
 	changedRooms map[uint64]struct{}
+
 	wantsSignals bool
 	watched      []uint64 // accounts of WatchPresence
 
@@ -70,19 +81,29 @@ type Subscription struct {
 	mu              sync.Mutex // guards the fields below
 	queue           []*Batch
 	queuedEvents    int
-	queuedBytes     int   // total length of their texts
+	queuedBytes     int   // approximate size of the queued events
 	endErr          error // why the subscription has ended; nil before
 	signals         []*Signal
 	presenceChanges map[uint64]struct{} // accounts; nil if there are none
 }
 
-// Subscribe returns a subscription to the account's private events and to
-// changes of its memberships. The caller then reads the account's rooms from
-// the state and passes them to Follow. Events that were committed before Follow
-// returned have to be read from the state. Next may return some of them again,
-// but no event is missing in between.
+// Subscribe returns a subscription that receives the private events of an
+// account and the changes of its memberships. The caller must close the
+// subscription. To receive all events without a gap, take these steps in order:
+//   - Read the rooms of the account from the state, and pass them to
+//     [Subscription.Follow].
+//   - Read from the state the events that were committed before Follow
+//     returned.
+//   - Call [Subscription.Next] for later events. Next may return some of the
+//     earlier events again.
 func (h *Hub) Subscribe(a state.Actor) *Subscription {
-	s := &Subscription{hub: h, actor: a, wake: make(chan struct{}, 1), rooms: map[uint64]struct{}{}, changedRooms: map[uint64]struct{}{}}
+	s := &Subscription{
+		hub:          h,
+		actor:        a,
+		wake:         make(chan struct{}, 1),
+		rooms:        map[uint64]struct{}{},
+		changedRooms: map[uint64]struct{}{},
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed {
@@ -93,9 +114,10 @@ func (h *Hub) Subscribe(a state.Actor) *Subscription {
 	return s
 }
 
-// Follow subscribes to the events of rooms. These are the account's rooms as
-// read from the state after Subscribe. If the account has joined or left a room
-// since Subscribe, that change takes precedence.
+// Follow adds the events of rooms to the subscription. rooms are the rooms of
+// the account, as read from the state after [Hub.Subscribe]. That list may be
+// old already: if the account has joined or left a room since Subscribe, this
+// change takes precedence.
 func (s *Subscription) Follow(rooms []uint64) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
@@ -132,9 +154,10 @@ func removeFromSet[K, L comparable](m map[K]map[L]struct{}, key K, member L) {
 	}
 }
 
-// Publish queues events, given in the order of the log, for the subscriptions
-// that receive them. It does not wait for subscribers. It wakes them after the
-// last event is queued, so that Next returns all events of a call together.
+// Publish queues events for the subscriptions that receive them. The events
+// must be in the order of the log. Publish does not wait for subscribers. It
+// wakes the subscribers only after the last event is queued, so that
+// [Subscription.Next] returns the events of one call together.
 func (h *Hub) Publish(events []state.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -166,7 +189,8 @@ func (h *Hub) wakeLocked() {
 // consecutive messages in one room, or a single event.
 func firstBatchLen(events []state.Event) int {
 	n := 1
-	for events[0].Kind == state.MessageSent && n < len(events) && events[n].Kind == state.MessageSent && events[n].Room == events[0].Room {
+	for events[0].Kind == state.MessageSent && n < len(events) &&
+		events[n].Kind == state.MessageSent && events[n].Room == events[0].Room {
 		n++
 	}
 	return n
@@ -197,7 +221,8 @@ func (h *Hub) publishBatchLocked(events []state.Event) {
 		return
 	}
 	h.deliverLocked(h.rooms[first.Room], events)
-	// now each member only receives that its own role ends
+	// After the deletion of a room, each member receives only the event that
+	// ends its own role.
 	if r, ok := first.Object.(state.Room); ok && r.DeleteTimeMS != 0 {
 		for s := range h.rooms[first.Room] {
 			s.removeRoomLocked(first.Room)
@@ -205,8 +230,10 @@ func (h *Hub) publishBatchLocked(events []state.Event) {
 	}
 }
 
-// deliverMemberChangeLocked delivers an event to the members of the room and to
-// the account, which may join, leave or be invited by it.
+// deliverMemberChangeLocked delivers the change of a membership to the members
+// of the room, and to the account that the change concerns. Afterwards the
+// subscriptions of that account receive the events of the room only if the
+// account may read them.
 func (h *Hub) deliverMemberChangeLocked(events []state.Event) {
 	first := &events[0]
 	for s := range h.accounts[first.Account] {
@@ -237,8 +264,9 @@ func (h *Hub) deliverFollowLocked(events []state.Event) {
 	h.deliverLocked(h.accounts[first.Account], events)
 }
 
-// deliverLocked queues a copy of the events. A subscriber may thus keep a batch
-// without keeping all events of the Publish call in memory.
+// deliverLocked queues events as one batch. The batch has a copy of the events,
+// so that a subscriber that keeps the batch does not keep all events of the
+// Publish call in memory.
 func (h *Hub) deliverLocked(subscriptions map[*Subscription]struct{}, events []state.Event) {
 	if len(subscriptions) == 0 {
 		return
@@ -249,7 +277,9 @@ func (h *Hub) deliverLocked(subscriptions map[*Subscription]struct{}, events []s
 	}
 	for s := range subscriptions {
 		if e := &events[0]; e.Parent != 0 && !e.Kind.Private() {
-			// the account follows the thread again if it returns
+			// Only members of the parent room receive the events of a thread.
+			// The subscription keeps the thread, because the account follows it
+			// again if the account returns to the room.
 			if _, isMember := s.rooms[e.Parent]; !isMember {
 				continue
 			}
@@ -265,8 +295,9 @@ func (s *Subscription) recordChangeLocked(room uint64) {
 	}
 }
 
-// Skipped must be called when events were not published because a snapshot was
-// installed. It ends all subscriptions with ErrLagged and notifies all watches.
+// Skipped tells the hub that events were not published, because a snapshot was
+// installed. It ends all subscriptions with [ErrLagged], and notifies all
+// watches.
 func (h *Hub) Skipped() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -282,8 +313,8 @@ func (h *Hub) Skipped() {
 	}
 }
 
-// Close ends all subscriptions with ErrClosed, including those that are made
-// later.
+// Close ends all subscriptions with [ErrClosed], including the subscriptions
+// that are created later.
 func (h *Hub) Close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -319,7 +350,8 @@ func (s *Subscription) end(err error) {
 	s.Wake()
 }
 
-// Wake makes Next return even if there are no events.
+// Wake makes the current or the next call of [Subscription.Next] return, even
+// if there are no events. It does not block.
 func (s *Subscription) Wake() {
 	select {
 	case s.wake <- struct{}{}:
@@ -327,7 +359,7 @@ func (s *Subscription) Wake() {
 	}
 }
 
-// WakeAll calls Wake for all subscriptions.
+// WakeAll calls [Subscription.Wake] for all subscriptions.
 func (h *Hub) WakeAll() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -338,10 +370,12 @@ func (h *Hub) WakeAll() {
 	}
 }
 
-// Next waits for events, signals or Wake, and returns the queued batches in
-// order. The slice is valid until the next call. The error is ErrLagged,
-// ErrEnded or ErrClosed if the subscription has ended. Next must not be called
-// concurrently.
+// Next waits for events, for signals or for [Subscription.Wake]. It returns the
+// queued batches in order, which may be none. The slice is valid until the next
+// call.
+//
+// If the subscription has ended, Next returns [ErrLagged], [ErrEnded] or
+// [ErrClosed]. Next must not be called concurrently.
 func (s *Subscription) Next() ([]*Batch, error) {
 	clear(s.returned) // release the batches
 	<-s.wake

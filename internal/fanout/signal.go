@@ -7,29 +7,32 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// maxQueuedSignals is the number of signals in the queue of a subscription.
-// Another signal replaces the oldest one.
+// maxQueuedSignals is the number of signals that the queue of a subscription
+// holds. In a full queue, a new signal replaces the oldest signal.
 const maxQueuedSignals = 128
 
-// Signal is a notice of an account to the other members of a room.
-// Subscriptions share it, so it must not be changed.
+// Signal is a notice of an account to the other members of a room. It is either
+// a new read marker, or a signal with a name and data, such as "typing".
+// Subscriptions share a Signal, so nobody may modify it.
 type Signal struct {
 	Room, Account uint64
-	ReadSeq       uint64 // the new read marker of the account; 0 for a signal with a name
+	ReadSeq       uint64 // the new read marker; 0 for a signal with a name
 	Name          string
 	Data          []byte
 }
 
 // EnableSignals makes the subscription receive the signals of its rooms. The
-// subscriber must check in the state whether its account may see each of them.
+// hub checks no permissions, so the subscriber must check in the state whether
+// its account may see each signal.
 func (s *Subscription) EnableSignals() {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	s.wantsSignals = true
 }
 
-// PublishSignal queues a signal for the subscriptions of a room, except those
-// of its sender. It does not wait for subscribers.
+// PublishSignal queues a signal for the subscriptions of a room that have
+// enabled signals, except for the subscriptions of the sender. It does not wait
+// for subscribers.
 func (h *Hub) PublishSignal(room uint64, signal *Signal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -37,13 +40,14 @@ func (h *Hub) PublishSignal(room uint64, signal *Signal) {
 	h.wakeLocked()
 }
 
-// deriveSignalsLocked informs other accounts of the effects of a private event.
+// deriveSignalsLocked tells other accounts what a private event means for them:
+// a new read marker, or a possible change of the visible presence.
 func (h *Hub) deriveSignalsLocked(e *state.Event) {
 	switch {
 	case e.IsReadReceipt:
 		h.queueSignalLocked(e.Room, &Signal{Room: e.Room, Account: e.Account, ReadSeq: e.Seq})
 	case e.Kind == state.AccountChanged, e.Kind == state.BlocksChanged:
-		// the presence may be hidden now, or no longer
+		// The change may hide or reveal the presence of the account.
 		h.queuePresenceLocked(e.Account)
 	}
 }
@@ -64,7 +68,7 @@ func (h *Hub) queueSignalLocked(room uint64, signal *Signal) {
 }
 
 // TakeSignals removes the queued signals and returns them, oldest first. Call
-// it after each Next.
+// it after each [Subscription.Next].
 func (s *Subscription) TakeSignals() []*Signal {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,8 +77,8 @@ func (s *Subscription) TakeSignals() []*Signal {
 	return signals
 }
 
-// WatchPresence adds accounts to those that TakePresenceChanges reports. Read
-// their presence afterwards.
+// WatchPresence makes [Subscription.TakePresenceChanges] report these accounts
+// too. Read their current presence after the call, so that no change is missed.
 func (s *Subscription) WatchPresence(accounts ...uint64) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
@@ -107,7 +111,7 @@ func (h *Hub) queuePresenceLocked(account uint64) {
 
 // TakePresenceChanges returns the watched accounts whose presence or privacy
 // settings may have changed since the last call. No change is lost, but only
-// the first one after a call wakes Next.
+// the first change after each call wakes [Subscription.Next].
 func (s *Subscription) TakePresenceChanges() []uint64 {
 	s.mu.Lock()
 	changes := s.presenceChanges

@@ -2,10 +2,11 @@ package fanout
 
 import "example.com/chat/fsm/state"
 
-// Watch notifies its owner when one session may have ended.
+// Watch notifies its owner when a session may have ended. It is for streams
+// that need no events, and thus have no [Subscription].
 type Watch struct {
-	// C receives a value when the session may have ended. Read from the state
-	// whether it has.
+	// C receives a value when the session may have ended. The receiver must
+	// read from the state whether the session has really ended.
 	C <-chan struct{}
 
 	hub   *Hub
@@ -13,9 +14,9 @@ type Watch struct {
 	wake  chan struct{} // one slot; the same as C
 }
 
-// Watch returns a Watch of a session. Afterwards the caller must read from the
-// state whether the session still exists, because Watch does not report an
-// earlier end.
+// Watch starts to watch a session. It does not report an earlier end of the
+// session, so the caller must afterwards check in the state that the session
+// still exists. The caller must close the Watch.
 func (h *Hub) Watch(a state.Actor) *Watch {
 	wake := make(chan struct{}, 1)
 	w := &Watch{C: wake, hub: h, actor: a, wake: wake}
