@@ -12,16 +12,20 @@ import (
 )
 
 const (
-	// The pause after a stream doubles from minPause to maxPause, which is well
-	// below FailoverTime.
+	// The pause between two streams to a server doubles from minPause to
+	// maxPause. maxPause is well below FailoverTime, so that a new stream
+	// arrives before the accounts of this node appear offline.
 	minPause, maxPause = 100 * time.Millisecond, 4 * time.Second
-	// idleTimeout is the time without a frame after which a node without
-	// connected accounts ends a stream.
+
+	// idleTimeout is how long a node without connected accounts keeps a stream
+	// open after its last frame.
 	idleTimeout = 10 * time.Second
-	// maxQueuedSignals is the number of signals that wait for one node. Another
-	// signal replaces the oldest one.
+
+	// maxQueuedSignals is the number of signals that may wait for one node. In
+	// a full queue, a new signal replaces the oldest signal.
 	maxQueuedSignals = 1024
-	// A frame has less than 128 KiB with these numbers.
+
+	// maxFramePresences and maxFrameSignals keep a frame below 128 KiB.
 	maxFramePresences, maxFrameSignals = 4096, 32
 )
 
@@ -33,8 +37,8 @@ type link struct {
 	queued   chan struct{} // one slot; there may be something to send
 	retryNow chan struct{} // one slot; ends the pause after a stream
 
-	// exchange.mu guards the fields below.
-	// accounts whose presence the stream must send; nil without a stream
+	// exchange.mu guards the fields below. changed has the accounts whose
+	// presence the stream still has to send, and is nil without a stream.
 	changed map[uint64]struct{}
 	signals []queuedSignal
 }
@@ -44,8 +48,9 @@ type queuedSignal struct {
 	deadline time.Time
 }
 
-// UpdateServers connects to new servers of the cluster, and disconnects from
-// removed ones. Call it regularly. It does not wait.
+// UpdateServers connects to the new servers of the cluster, and disconnects
+// from removed servers. Call it regularly. It does not wait for the
+// connections.
 func (e *Exchange) UpdateServers() {
 	servers, _, err := e.options.Replica.Servers()
 	e.mu.Lock()
@@ -62,7 +67,13 @@ func (e *Exchange) UpdateServers() {
 	for _, s := range servers {
 		if s.ID != e.options.NodeID && e.links[s.ID] == nil {
 			ctx, cancel := context.WithCancel(e.ctx)
-			l := &link{exchange: e, server: s, cancel: cancel, queued: make(chan struct{}, 1), retryNow: make(chan struct{}, 1)}
+			l := &link{
+				exchange: e,
+				server:   s,
+				cancel:   cancel,
+				queued:   make(chan struct{}, 1),
+				retryNow: make(chan struct{}, 1),
+			}
 			e.links[s.ID] = l
 			e.goroutines.Go(func() { l.run(ctx) })
 		}
@@ -70,8 +81,9 @@ func (e *Exchange) UpdateServers() {
 }
 
 // run keeps a stream open while there is something to send, until ctx ends. It
-// opens the first stream in any case, from which the other server learns that
-// this node has started and needs its accounts.
+// opens the first stream even if there is nothing to send. That stream tells
+// the other server that this node has started, and needs the presence of the
+// other server's accounts.
 func (l *link) run(ctx context.Context) {
 	o := &l.exchange.options
 	for pause := minPause; ctx.Err() == nil; pause = min(2*pause, maxPause) {
@@ -94,8 +106,9 @@ func (l *link) run(ctx context.Context) {
 	}
 }
 
-// frames returns the frames of one stream. The first ones have all accounts of
-// this node.
+// frames returns the frames of one stream. The first frames have the presence
+// of all accounts that are connected to this node, and later frames have the
+// changes.
 func (l *link) frames(ctx context.Context) iter.Seq[node.SignalFrame] {
 	return func(yield func(node.SignalFrame) bool) {
 		l.beginStream()
@@ -132,8 +145,8 @@ func (l *link) endStream() {
 	l.changed = nil
 }
 
-// takeFrame removes the next frame from the queues. ok is false if they are
-// empty.
+// takeFrame builds the next frame from the queued presences and signals. ok is
+// false if nothing is queued.
 func (l *link) takeFrame() (frame node.SignalFrame, ok bool) {
 	e := l.exchange
 	e.mu.Lock()
@@ -152,7 +165,8 @@ func (l *link) takeFrame() (frame node.SignalFrame, ok bool) {
 	return frame, len(frame.Presences)+len(frame.Signals) > 0
 }
 
-// isIdle reports whether the link needs no stream.
+// isIdle reports whether the link needs no stream, because this node has
+// neither connected accounts nor queued signals.
 func (l *link) isIdle() bool {
 	l.exchange.mu.Lock()
 	defer l.exchange.mu.Unlock()
@@ -187,8 +201,9 @@ func notify(ch chan<- struct{}) {
 	}
 }
 
-// waitFor returns true when ch has a value, and false after the timeout, which
-// may be nil, or the end of ctx.
+// waitFor waits for a value from ch, and returns true if it has received one.
+// It returns false after the timeout or when ctx ends. A nil timeout never
+// fires.
 func waitFor(ctx context.Context, ch <-chan struct{}, timeout <-chan time.Time) bool {
 	select {
 	case <-ch:

@@ -27,10 +27,13 @@ type connection struct {
 // newPresenceTable returns a table that calls onChange, with mu held, after the
 // presence of an account has changed.
 func newPresenceTable(mu *sync.Mutex, onChange func(account uint64, from, to node.Presence)) *presenceTable {
-	return &presenceTable{mu: mu, onChange: onChange, counts: map[connection]int{}, removals: map[connection]*time.Timer{}}
+	return &presenceTable{
+		mu: mu, onChange: onChange, counts: map[connection]int{}, removals: map[connection]*time.Timer{},
+	}
 }
 
-// close stops the timers. Later removals have no effect on the presence.
+// close stops the timers of the delayed removals. Later calls of remove do not
+// change any presence.
 func (t *presenceTable) close() {
 	t.closed = true
 	for _, timer := range t.removals {
@@ -48,7 +51,8 @@ func (t *presenceTable) get(account uint64) node.Presence {
 	return node.Offline
 }
 
-// add counts a connection. It takes the place of one whose removal is delayed.
+// add counts a connection. If the removal of an equal connection is still
+// delayed, add cancels that removal, so that the presence does not change.
 func (t *presenceTable) add(account uint64, p node.Presence) {
 	c, before := connection{account, p}, t.get(account)
 	if timer := t.removals[c]; timer != nil {

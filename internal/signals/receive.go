@@ -10,13 +10,16 @@ import (
 )
 
 const (
-	// maxInboundStreams is the number of streams from one node. It needs one,
-	// but broken ones count until they time out.
+	// maxInboundStreams is the number of streams that one node may have open to
+	// this node. A node needs only one stream, but its broken streams count
+	// until they time out.
 	maxInboundStreams = 4
-	// maxStreamAccounts is the number of connected accounts in one stream.
-	// Further ones appear offline.
+
+	// maxStreamAccounts is the number of connected accounts that one stream may
+	// report. Further accounts appear offline.
 	maxStreamAccounts = 1 << 20
-	// maxReceivedFrames is the number of frames whose signals wait for
+
+	// maxReceivedFrames is the number of frames whose signals may wait for
 	// publishLoop. The signals of further frames are lost.
 	maxReceivedFrames = 1024
 )
@@ -28,9 +31,13 @@ type receivedSignals struct {
 	deadline time.Time
 }
 
-// Receive reads the stream of another server until next fails, and returns that
-// error. The accounts of the stream count as connected until FailoverTime after
-// that.
+// Receive handles a stream from the server with the node ID from. It reads
+// frames with next until next fails, and returns that error. It returns
+// [chaterr.ErrLimit] if the server has too many streams, or if a frame has too
+// many signals.
+//
+// The accounts that the stream has reported count as connected until
+// [FailoverTime] after its end.
 func (e *Exchange) Receive(from string, next func() (node.SignalFrame, error)) error {
 	e.UpdateServers() // the server may be new
 	if err := e.beginInbound(from); err != nil {
@@ -44,7 +51,8 @@ func (e *Exchange) Receive(from string, next func() (node.SignalFrame, error)) e
 			return err
 		}
 		if len(frame.Signals) > maxFrameSignals {
-			return fmt.Errorf("%w: a frame has %d signals, at most %d are allowed", chaterr.ErrLimit, len(frame.Signals), maxFrameSignals)
+			return fmt.Errorf("%w: a frame has %d signals, at most %d are allowed",
+				chaterr.ErrLimit, len(frame.Signals), maxFrameSignals)
 		}
 		for account, p := range frame.Presences {
 			e.applyPresence(accounts, account, p)
@@ -82,7 +90,8 @@ func (e *Exchange) endInbound(from string, accounts map[uint64]node.Presence) {
 	}
 }
 
-// applyPresence changes one of the accounts of a stream.
+// applyPresence records the new presence of an account, both in accounts, which
+// has the accounts of one stream, and in the table of the cluster.
 func (e *Exchange) applyPresence(accounts map[uint64]node.Presence, account uint64, p node.Presence) {
 	old, known := accounts[account]
 	if !known && len(accounts) == maxStreamAccounts {
@@ -96,9 +105,10 @@ func (e *Exchange) applyPresence(accounts map[uint64]node.Presence, account uint
 	e.cluster.replace(account, old, p)
 }
 
-// publishLoop publishes the signals of other nodes when the state of this node
-// is as new as theirs. With an older state, a member who was banned before a
-// signal was sent could receive it.
+// publishLoop publishes the signals of other nodes. On a node whose state is
+// older than that of the sender, a member who was banned before a signal was
+// sent could still receive it. So each signal waits until this node has applied
+// as much as the sending node, and is dropped if that takes too long.
 func (e *Exchange) publishLoop() {
 	for {
 		select {
