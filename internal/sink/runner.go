@@ -1,6 +1,7 @@
-// Package sink delivers events to the sinks of the host program while its node
-// leads. DESIGN.md of package fsm/state describes how the events and the
-// positions of the sinks are stored.
+// Package sink delivers committed events to the sinks of the host program. Only
+// the leader delivers, and the position of each sink is part of the replicated
+// state, so that the next leader continues there. DESIGN.md of package
+// fsm/state describes how the events and the positions are stored.
 package sink
 
 import (
@@ -22,22 +23,25 @@ import (
 )
 
 const (
-	// cleanupInterval is the time between two searches for events that are
-	// processed or too old.
+	// cleanupInterval is the time between two searches for events that all
+	// sinks have processed, or that are too old.
 	cleanupInterval = time.Minute
-	// stopTimeout is the time for which Drain waits for Deliver before it ends
-	// the context, and Close after that.
+
+	// stopTimeout is how long Drain waits for Deliver before it cancels the
+	// context of Deliver. It is also how long Close waits for Deliver to return
+	// after the cancellation.
 	stopTimeout = 2 * time.Second
 )
 
-// Sink is a sink of the host program. Package chat describes the fields.
+// Sink is a sink of the host program. The type Sink of package chat describes
+// MaxLag and Deliver.
 type Sink struct {
 	Name    string
 	MaxLag  time.Duration
 	Deliver func(context.Context, []state.SinkEvent) error
 }
 
-// Replica has the methods of replica.Replica that a Runner uses.
+// Replica has the methods of replica.Replica that a [Runner] uses.
 type Replica interface {
 	Leading() bool
 	Term() uint64
@@ -46,14 +50,14 @@ type Replica interface {
 	Propose(context.Context, *state.Command) (*state.Result, error)
 }
 
-// State has the methods of fsm.FSM that a Runner uses.
+// State has the methods of fsm.FSM that a [Runner] uses.
 type State interface {
 	View() (*state.View, error)
 	Applied() uint64
 	WaitApplied(ctx context.Context, index uint64) error
 }
 
-// Options configure a Runner. Only Sinks may be empty.
+// Options configure a [Runner]. All fields are required, except Sinks.
 type Options struct {
 	NodeID  string
 	Sinks   []Sink
@@ -62,23 +66,28 @@ type Options struct {
 	Logger  *zap.Logger
 }
 
-// Runner runs the sinks of a node. A node without sinks needs one, too, because
-// the leader removes the old events of all sinks in the state. Its goroutines
-// are cleanupLoop, and for each sink worker.run and a call of Deliver.
+// Runner runs the sinks of a node. A node without sinks needs a Runner too,
+// because any node can become the leader, and the leader removes the old events
+// of all sinks in the state.
+//
+// The goroutines of a Runner are cleanupLoop and, for each sink, worker.run and
+// the current call of Deliver.
 type Runner struct {
 	options Options
 	workers []*worker
-	// found by the last cleanup; nil if this node did not lead
+
+	// backlogs are the backlogs that the last cleanup has found. The pointer is
+	// nil if this node was not the leader then.
 	backlogs atomic.Pointer[[]state.SinkBacklog]
 
 	ctx        context.Context // of calls in progress
 	cancel     context.CancelFunc
-	running    context.Context // ends before ctx; no call of Deliver begins afterwards
+	running    context.Context // ends first; then no Deliver begins
 	stop       context.CancelFunc
 	goroutines sync.WaitGroup // without the calls of Deliver
 }
 
-// NewRunner returns a Runner that is not started.
+// NewRunner returns a Runner that delivers nothing before [Runner.Start].
 func NewRunner(o Options) *Runner {
 	r := &Runner{options: o}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
@@ -89,7 +98,7 @@ func NewRunner(o Options) *Runner {
 	return r
 }
 
-// Start starts the goroutines.
+// Start starts the goroutines. They deliver events whenever this node leads.
 func (r *Runner) Start() {
 	r.goroutines.Go(r.cleanupLoop)
 	for _, w := range r.workers {
@@ -97,10 +106,12 @@ func (r *Runner) Start() {
 	}
 }
 
-// Register makes the cluster keep all later events for the sinks of this node.
-// The state of the node must be up to date. If the cluster has too many sinks,
-// Register returns nil, so that the node can serve clients, and the
-// Runner tries again.
+// Register adds the sinks of this node to the replicated state, so that the
+// cluster keeps all later events for these sinks. The state of the node must be
+// up to date.
+//
+// If the cluster has too many sinks, Register still returns nil, so that the
+// node can serve clients. The Runner then tries again in the background.
 func (r *Runner) Register(ctx context.Context) error {
 	for _, w := range r.workers {
 		if err := w.register(ctx); err != nil && !errors.Is(err, chaterr.ErrLimit) {
@@ -110,8 +121,10 @@ func (r *Runner) Register(ctx context.Context) error {
 	return nil
 }
 
-// Drain lets the calls of Deliver finish and commits the positions, so that the
-// next leader repeats no event.
+// Drain stops the delivery. It lets the current calls of Deliver finish and
+// commits the positions of the sinks, so that the next leader repeats no event.
+// After two seconds, or when ctx ends, Drain cancels the calls instead, and the
+// next leader may repeat events.
 func (r *Runner) Drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
@@ -120,8 +133,9 @@ func (r *Runner) Drain(ctx context.Context) {
 	r.goroutines.Wait()
 }
 
-// Close stops the goroutines, except for calls of Deliver that ignore their
-// context.
+// Close cancels the calls of Deliver and waits for the goroutines. It waits at
+// most two seconds for a call of Deliver that ignores its context, and then
+// leaves that call running.
 func (r *Runner) Close() {
 	r.cancel()
 	r.goroutines.Wait()
@@ -142,9 +156,10 @@ func (r *Runner) cleanupLoop() {
 	}
 }
 
-// removeOldEvents skips the events that have waited for longer than MaxLag, and
-// removes those that no sink needs. If this node does not have a sink with such
-// events, it suspends the sink.
+// removeOldEvents makes each sink skip the events that have waited for longer
+// than its MaxLag, and removes the events that no sink needs. If a sink has
+// such overdue events, and this node does not have that sink, removeOldEvents
+// also suspends the sink.
 func (r *Runner) removeOldEvents() error {
 	now, err := r.options.Replica.ExpiryTime(r.running)
 	if err != nil {
@@ -162,20 +177,29 @@ func (r *Runner) removeOldEvents() error {
 		if b.OverdueIndex == 0 {
 			continue
 		}
-		skip := &state.SkipSinkEvents{Name: b.Name, Index: b.OverdueIndex, TimeMs: b.OldestTimeMS, Suspend: r.findWorker(b.Name) == nil}
+		skip := &state.SkipSinkEvents{
+			Name:    b.Name,
+			Index:   b.OverdueIndex,
+			TimeMs:  b.OldestTimeMS,
+			Suspend: r.findWorker(b.Name) == nil,
+		}
 		if err := r.propose(r.running, skip); err != nil {
 			return err
 		}
 		r.options.Logger.Warn("skipped events that a sink has not processed within MaxLag",
-			zap.String("sink", b.Name), zap.Time("since", time.UnixMilli(b.OldestTimeMS)), zap.Bool("suspended", skip.Suspend))
+			zap.String("sink", b.Name), zap.Time("since", time.UnixMilli(b.OldestTimeMS)),
+			zap.Bool("suspended", skip.Suspend))
 	}
-	if needed, err := readState(r, func(v *state.View) (bool, error) { return v.NeedsSinkTrim(now.UnixMilli()) }); err != nil || !needed {
+	needed, err := readState(r, func(v *state.View) (bool, error) { return v.NeedsSinkTrim(now.UnixMilli()) })
+	if err != nil || !needed {
 		return err
 	}
 	return r.propose(r.running, &state.TrimSinkEvents{})
 }
 
-// Findings returns the problems of sinks. Only the leader has any.
+// Findings reports the sinks that fail, and the sinks for which events wait
+// although this node does not have them. On a node that is not the leader, it
+// returns nil.
 func (r *Runner) Findings() (findings []cluster.Finding) {
 	if !r.options.Replica.Leading() {
 		return nil
@@ -183,7 +207,8 @@ func (r *Runner) Findings() (findings []cluster.Finding) {
 	id := r.options.NodeID
 	for _, w := range r.workers {
 		if err := w.failure.Load(); err != nil {
-			findings = append(findings, node.Warning(cluster.SinkFails, id, fmt.Sprintf("sink %q fails on %s: %v", w.Name, id, *err),
+			findings = append(findings, node.Warning(cluster.SinkFails, id,
+				fmt.Sprintf("sink %q fails on %s: %v", w.Name, id, *err),
 				fmt.Sprintf("correct the cause; the sink misses events that have waited for %v", w.MaxLag)))
 		}
 	}
@@ -191,15 +216,18 @@ func (r *Runner) Findings() (findings []cluster.Finding) {
 		for _, b := range *backlogs {
 			if r.findWorker(b.Name) == nil {
 				end := time.UnixMilli(b.OldestTimeMS + b.MaxLagMS).UTC().Format(time.RFC3339)
-				findings = append(findings, node.Warning(cluster.SinkMissing, id, fmt.Sprintf("events wait for sink %q, which the leader %s does not have", b.Name, id),
-					fmt.Sprintf("start all nodes with this sink; if it was removed on purpose, wait until its events are dropped at %s", end)))
+				findings = append(findings, node.Warning(cluster.SinkMissing, id,
+					fmt.Sprintf("events wait for sink %q, which the leader %s does not have", b.Name, id),
+					fmt.Sprintf("start all nodes with this sink; "+
+						"if it was removed on purpose, wait until its events are dropped at %s", end)))
 			}
 		}
 	}
 	return findings
 }
 
-// findWorker returns nil if this node has no sink with the name.
+// findWorker returns the worker of a sink, or nil if this node has no sink with
+// this name.
 func (r *Runner) findWorker(name string) *worker {
 	if i := slices.IndexFunc(r.workers, func(w *worker) bool { return w.Name == name }); i >= 0 {
 		return r.workers[i]
@@ -219,7 +247,7 @@ func (r *Runner) propose(ctx context.Context, payload proto.Message) error {
 	return state.Err(result)
 }
 
-// readState returns a result of a new view.
+// readState calls read with a new view of the state, and returns its result.
 func readState[T any](r *Runner, read func(*state.View) (T, error)) (result T, err error) {
 	v, err := r.options.State.View()
 	if err != nil {
@@ -229,7 +257,7 @@ func readState[T any](r *Runner, read func(*state.View) (T, error)) (result T, e
 	return read(v)
 }
 
-// sleep returns false if ctx has ended.
+// sleep waits for d, or until ctx ends. It returns false if ctx has ended.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
