@@ -8,19 +8,24 @@ import (
 )
 
 const (
-	// maxChanges is the number of changes in a room since the last search from
-	// which all its filters are dropped.
+	// maxChanges limits the work to update the filters of a room. If the room
+	// has had this many changes since the last search, all its filters are
+	// dropped instead.
 	maxChanges = pageBudget * changesPerUnit
+
 	// roomOverhead and filterOverhead are the approximate sizes of the entries
 	// of a Cache in bytes.
 	roomOverhead, filterOverhead = 512, 128
 )
 
-// Cache holds the filters of a node in memory. Its content affects the speed of
-// searches, and never their results. It is safe for concurrent use.
+// Cache holds the Bloom filters of a node in memory. Its content affects only
+// the speed of searches, and never their results. A Cache is safe for
+// concurrent use.
 type Cache struct {
 	maxBytes int
-	seed     maphash.Seed // random, so that users cannot compute words that fill a filter
+
+	// seed is random, so that users cannot compute words that fill a filter.
+	seed maphash.Seed
 
 	mu      sync.Mutex // guards the fields below, and those of all roomFilters
 	storeID any
@@ -28,22 +33,22 @@ type Cache struct {
 	bytes   int
 }
 
-// roomFilters contains filters that are correct for one version of a room. Only
-// views with this version use or add them.
+// roomFilters has the filters that are correct for one version of a room. Only
+// a view that sees this version may use these filters or add filters.
 type roomFilters struct {
 	version uint64
 	blocks  map[uint64]filter // by the number of the first message
 }
 
-// NewCache returns an empty cache that grows to about maxBytes. With 0,
-// searches use no filters.
+// NewCache returns an empty cache that grows to about maxBytes. If maxBytes is
+// 0, searches use no filters.
 func NewCache(maxBytes int) *Cache {
 	return &Cache{maxBytes: maxBytes, seed: maphash.MakeSeed(), rooms: map[uint64]*roomFilters{}}
 }
 
-// updateRoom returns the filters of a room. If they are older than the view, it
-// drops those with changed messages. examined is the number of changes that it
-// has read.
+// updateRoom returns the filters of a room. If the filters are older than the
+// view, it first drops the filters of blocks with changed messages. examined is
+// the number of changes that it has read.
 func (c *Cache) updateRoom(v *state.View, room state.SearchRoom) (r *roomFilters, examined int) {
 	r, version := c.findOrAddRoom(v.StoreID(), room)
 	if version >= room.Version {
@@ -70,7 +75,9 @@ func (c *Cache) updateRoom(v *state.View, room state.SearchRoom) (r *roomFilters
 func (c *Cache) findOrAddRoom(storeID any, room state.SearchRoom) (r *roomFilters, version uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.storeID != storeID { // after a repair, the same version of a room can have other messages
+	// A repair replaces the store. The same version of a room can then have
+	// other messages, so all filters are dropped.
+	if c.storeID != storeID {
 		c.storeID, c.bytes = storeID, 0
 		clear(c.rooms)
 	}
@@ -106,9 +113,9 @@ func (c *Cache) isUsableLocked(room state.SearchRoom, r *roomFilters) bool {
 	return c.rooms[room.ID] == r && r.version == room.Version
 }
 
-// evictLocked drops arbitrary filters until the cache is within its limit. If
-// it dropped the least recently used ones, a search through more blocks than
-// fit would never find a filter.
+// evictLocked drops arbitrary filters until the cache is within its limit.
+// Dropping the least recently used filters would be worse: a search through
+// more blocks than the cache holds would then never find a filter.
 func (c *Cache) evictLocked() {
 	for id, r := range c.rooms {
 		for first := range r.blocks {

@@ -9,18 +9,20 @@ import (
 )
 
 const (
-	// blockSize is the number of messages that one filter covers. Fewer than
-	// minBlockSize are read without a filter.
+	// blockSize is the number of messages that one filter covers. A block with
+	// fewer than minBlockSize messages is read without a filter.
 	blockSize, minBlockSize = 256, 16
+
 	// bitsPerWord and probes give a filter 0.3 % false positives.
 	bitsPerWord, probes = 12, 8
-	// maxFilterCost limits the work for one filter. A block with longer
-	// messages is always read.
+
+	// maxFilterCost limits the work to build one filter. If the messages of a
+	// block are too long for this limit, every search reads the block.
 	maxFilterCost = pageBudget / 2
 )
 
-// filter is a Bloom filter of the words and senders in a block of messages. It
-// never changes.
+// filter is a Bloom filter of the words and senders in a block of messages. A
+// filter is never modified after it is built.
 type filter struct {
 	last uint64 // number of the last message that it covers
 	bits []byte // nil if the block may contain everything
@@ -29,8 +31,9 @@ type filter struct {
 // blockStart returns the number of the first message in the block of a message.
 func blockStart(seq uint64) uint64 { return seq - (seq-1)%blockSize }
 
-// canSkipBlock reports whether no message matches from the start of a block up
-// to seq. It creates a missing filter.
+// canSkipBlock reports whether the filter of a block proves that no message
+// matches, from the start of the block up to seq. If the filter is missing,
+// canSkipBlock builds it.
 func (s *pageSearch) canSkipBlock(room state.SearchRoom, seq uint64) bool {
 	first := blockStart(seq)
 	last := min(first+blockSize-1, room.Last)
@@ -46,7 +49,8 @@ func (s *pageSearch) canSkipBlock(room state.SearchRoom, seq uint64) bool {
 		return false
 	}
 	if f.last < seq {
-		// a canceled call has not read all messages
+		// Do not cache the filter of a canceled call, which has not read all
+		// messages.
 		if f = s.readFilter(room.ID, first, last); s.view.Err() == nil {
 			s.cache.put(room, filters, first, f)
 		}
@@ -59,7 +63,8 @@ func (s *pageSearch) readFilter(room, first, last uint64) filter {
 	minBudget := s.budget - maxFilterCost
 	s.view.MessageRecords(room, first, last, func(_ uint64, m *state.MessageRecord, bytes int) bool {
 		s.budget -= filterCostFactor * messageCost(bytes)
-		hashes = append(appendHashes(hashes, s.cache.seed, s.foldMessage(m)), maphash.Comparable(s.cache.seed, m.Sender))
+		hashes = appendHashes(hashes, s.cache.seed, s.foldMessage(m))
+		hashes = append(hashes, maphash.Comparable(s.cache.seed, m.Sender))
 		return s.budget > minBudget
 	})
 	if s.budget <= minBudget {
@@ -75,8 +80,8 @@ func appendHashes(hashes []uint64, seed maphash.Seed, words []byte) []uint64 {
 	return hashes
 }
 
-// newFilter returns a filter whose size depends on the number of different
-// hashes. It overwrites hashes.
+// newFilter returns a filter that contains these hashes. Its size depends on
+// the number of different hashes. newFilter overwrites the slice.
 func newFilter(last uint64, hashes []uint64) filter {
 	slices.Sort(hashes)
 	hashes = slices.Compact(hashes)
@@ -90,7 +95,8 @@ func newFilter(last uint64, hashes []uint64) filter {
 	return f
 }
 
-// mayContain returns false only if the block lacks one of the hashes.
+// mayContain reports whether the block may contain all these hashes. False is
+// certain, and true may be a false positive.
 func (f filter) mayContain(hashes []uint64) bool {
 	if f.bits == nil {
 		return true

@@ -7,9 +7,10 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// SortKey is the place of a message among the results, which begin with the
-// greatest key. It is the same on all nodes. A reply in a thread has the key of
-// the root message, with its own number as Reply.
+// SortKey is the place of a message among the results of a search. The results
+// begin with the greatest key, and a message has the same key on all nodes. A
+// reply in a thread is sorted with its root message: it has the key of the root
+// message, and its own sequence number as Reply.
 type SortKey struct {
 	Position  state.Position // zero for a root message that has expired
 	Room, Seq uint64
@@ -17,11 +18,17 @@ type SortKey struct {
 }
 
 func (k SortKey) compare(o SortKey) int {
-	return cmp.Or(k.Position.Compare(o.Position), cmp.Compare(k.Room, o.Room), cmp.Compare(k.Seq, o.Seq), cmp.Compare(k.Reply, o.Reply))
+	return cmp.Or(
+		k.Position.Compare(o.Position),
+		cmp.Compare(k.Room, o.Room),
+		cmp.Compare(k.Seq, o.Seq),
+		cmp.Compare(k.Reply, o.Reply),
+	)
 }
 
-// step is a small part of a search. It finds no message with a greater key than
-// its own, and can add further steps.
+// step is a small part of a search. A step finds no message whose key is
+// greater than the key of the step, so running the steps in the order of their
+// keys yields sorted results. A step can add further steps.
 type step struct {
 	key SortKey
 	run func()

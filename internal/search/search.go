@@ -1,6 +1,10 @@
-// Package search finds messages by words, sender and time. It reads the stored
-// messages, and skips blocks of them with filters that a node keeps in memory.
-// DESIGN.md describes the order of the results and the limits.
+// Package search finds messages by their words, their sender and their time.
+//
+// There is no index on disk. A search reads the stored messages, and skips
+// whole blocks of messages with Bloom filters that each node keeps in a
+// [Cache]. The work for one page is limited, so a page may have few results, or
+// none, and still have a next page. DESIGN.md describes the order of the
+// results and the limits.
 package search
 
 import (
@@ -12,50 +16,78 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// The unit of work is the comparison of one short message.
+// A search counts its work in units. One unit is the work to compare one short
+// message with the query.
 const (
 	// pageBudget is the work for one page. Each room adds roomBudget, because
-	// each page repeats the first step in it.
+	// each page has to repeat the first step in each room.
 	pageBudget, roomBudget = 20_000, 32
+
 	// lookupCost is the work to find a record by its key.
 	lookupCost = 8
-	// bytesPerUnit applies to all stored bytes, and foldedBytesPerUnit in
-	// addition to text that is not ASCII.
+
+	// Reading bytesPerUnit stored bytes costs one unit. Text that is not ASCII
+	// must also be folded, which costs one unit for foldedBytesPerUnit.
 	bytesPerUnit, foldedBytesPerUnit = 128, 16
-	// changesPerUnit applies to the index of the changes in a room.
+
+	// changesPerUnit is the number of entries in a room's index of changes that
+	// one unit of work reads.
 	changesPerUnit = 2
+
 	// filterCostFactor is the work to add a message to a filter, relative to
 	// its comparison.
 	filterCostFactor = 3
 )
 
 const (
-	// groupSize is the number of memberships whose messages are sorted
-	// together. An account can have any number of direct rooms.
+	// groupSize is the number of rooms whose messages are sorted together. An
+	// account can have any number of direct rooms, so a search goes through the
+	// rooms in groups.
 	groupSize = 2000
+
 	// firstStepSize is the number of messages that the first step in a room
 	// reads. Each further step reads twice as many, so that a page reads few
 	// messages beyond its end.
 	firstStepSize = 8
 )
 
-// Query selects messages that meet all its conditions.
+// Query selects the messages that meet all its conditions.
 type Query struct {
-	Account uint64 // the account that searches
-	// a room with its threads, or one thread; 0 for all rooms of the account
-	Room           uint64
-	AllowedRooms   map[uint64]bool // nil allows all rooms
-	Terms          []Term
-	Sender         uint64 // 0 for all senders
-	StartMS, EndMS int64  // times since 1970; EndMS is exclusive, and math.MaxInt64 for no limit
+	// Account is the account that searches. It finds only messages that it may
+	// read.
+	Account uint64
+
+	// Room restricts the search to a room with its threads, or to one thread. 0
+	// means all rooms of the account.
+	Room uint64
+
+	// AllowedRooms restricts the search to the rooms whose value is true. nil
+	// allows all rooms.
+	AllowedRooms map[uint64]bool
+
+	// Terms must all occur in the text of a message or in the names of its
+	// attachments.
+	Terms []Term
+
+	// Sender is the account that has sent the messages. 0 means all senders.
+	Sender uint64
+
+	// StartMS and EndMS limit the times of the messages, in Unix milliseconds.
+	// StartMS is inclusive, and EndMS is exclusive. For no upper limit, set
+	// EndMS to [math.MaxInt64].
+	StartMS, EndMS int64
 }
 
-// Cursor is the start of a page. The zero Cursor starts a search. No value
-// gives access to further messages or removes a limit.
+// Cursor is the start of a page. The zero Cursor starts a search. Callers can
+// forge a Cursor, but no value gives access to further messages or removes a
+// limit.
 type Cursor struct {
-	// IDs of the current group of rooms; LastRoom is 0 at the start of a group
+	// FirstRoom and LastRoom are the range of room IDs in the current group of
+	// rooms. LastRoom is 0 at the start of a group.
 	FirstRoom, LastRoom uint64
-	Key                 SortKey // the greatest one of the page
+
+	// Key is the greatest key that the page may contain.
+	Key SortKey
 }
 
 // pageSearch is the state of one call of ReadPage.
@@ -72,11 +104,15 @@ type pageSearch struct {
 	words  []byte // memory for foldMessage
 }
 
-// ReadPage calls yield for each result, until yield returns false or the work
-// for one page is done. next is the start of the following page, and zero at
-// the end. Errors: chaterr.ErrNoSuchRoom, chaterr.ErrNotMember, and those of
-// the view.
-func ReadPage(v *state.View, cache *Cache, q Query, from Cursor, yield func(state.Message) bool) (next Cursor, err error) {
+// ReadPage calls yield for each result, from the cursor from on, until yield
+// returns false or the work for one page is used up. next is the start of the
+// following page, or the zero Cursor at the end of the search.
+//
+// It returns chaterr.ErrNoSuchRoom or chaterr.ErrNotMember if the account
+// cannot search q.Room, and otherwise only errors of the view.
+func ReadPage(
+	v *state.View, cache *Cache, q Query, from Cursor, yield func(state.Message) bool,
+) (next Cursor, err error) {
 	rooms, from, err := ReadRooms(v, q, from)
 	if err != nil {
 		return Cursor{}, err
@@ -107,9 +143,12 @@ func ReadPage(v *state.View, cache *Cache, q Query, from Cursor, yield func(stat
 	return next, v.Err()
 }
 
-// ReadRooms returns the rooms of a page, and its cursor with all fields set.
+// ReadRooms returns the rooms that [ReadPage] would search from the cursor c
+// on. It also returns that cursor with all its fields set.
 func ReadRooms(v *state.View, q Query, c Cursor) (rooms []state.SearchRoom, _ Cursor, err error) {
-	limit := groupSize + groupSize/10 // the account can join rooms of a group between two pages
+	// The limit has a margin, because the account can join further rooms of the
+	// group between two pages.
+	limit := groupSize + groupSize/10
 	if c.LastRoom == 0 {
 		limit, c.LastRoom, c.Key = groupSize, math.MaxUint64, SortKey{Position: state.Position{Index: math.MaxUint64}}
 	}
@@ -129,14 +168,17 @@ func (s *pageSearch) addRoom(room state.SearchRoom) {
 	}
 	last := room.Last
 	if last >= room.FirstRoot && isTooNew(last) {
-		last = room.FirstRoot - 1 + uint64(sort.Search(int(last-room.FirstRoot), func(i int) bool { return isTooNew(room.FirstRoot + uint64(i)) }))
+		last = room.FirstRoot - 1 + uint64(sort.Search(int(last-room.FirstRoot), func(i int) bool {
+			return isTooNew(room.FirstRoot + uint64(i))
+		}))
 	}
 	s.addMessages(source{SearchRoom: room}, last, firstStepSize)
 	s.addThreads(room, last)
 }
 
-// addThreads adds a step for the threads whose root messages have numbers up to
-// lastRoot.
+// addThreads adds a step for the threads whose root messages have sequence
+// numbers up to lastRoot. The step reads the newest of these threads, and adds
+// the step for the remaining threads.
 func (s *pageSearch) addThreads(room state.SearchRoom, lastRoot uint64) {
 	s.budget -= 3 * lookupCost
 	thread, root := s.view.LastThread(room, lastRoot)
@@ -181,8 +223,9 @@ func (s *pageSearch) addMessages(r source, last, count uint64) {
 	}
 }
 
-// readMessages compares up to count messages from number last down, or skips
-// their block. It adds a step for each match, and one for the remaining
+// readMessages compares up to count messages with the query, from the sequence
+// number last downwards. If the filter rules out a match, it skips their whole
+// block instead. It adds a step for each match, and one step for the remaining
 // messages.
 func (s *pageSearch) readMessages(r source, last, count uint64) {
 	first := blockStart(last)
@@ -191,7 +234,8 @@ func (s *pageSearch) readMessages(r source, last, count uint64) {
 		first = max(first, r.First, last+1-min(count, last))
 		s.view.MessageRecords(r.ID, first, last, func(seq uint64, m *state.MessageRecord, bytes int) bool {
 			if s.matches(m) {
-				heap.Push(&s.steps, step{r.sortKey(state.Position{Index: m.Index, Number: m.Number}, seq), func() { s.yieldMessage(r.ID, seq) }})
+				key := r.sortKey(state.Position{Index: m.Index, Number: m.Number}, seq)
+				heap.Push(&s.steps, step{key, func() { s.yieldMessage(r.ID, seq) }})
 			}
 			first = seq
 			s.budget -= messageCost(bytes)
@@ -201,8 +245,9 @@ func (s *pageSearch) readMessages(r source, last, count uint64) {
 	s.addMessages(r, first-1, min(2*count, blockSize))
 }
 
-// yieldMessage reads a match with the function that lists messages, which omits
-// hidden messages and those of blocked accounts.
+// yieldMessage passes a match to s.yield. It reads the match as a list of
+// messages does, and thus omits hidden messages and the messages of blocked
+// accounts.
 func (s *pageSearch) yieldMessage(room, seq uint64) {
 	s.budget -= 4 * lookupCost
 	// A refusal only omits the message, and the view keeps all other errors.

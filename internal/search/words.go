@@ -12,12 +12,14 @@ import (
 	"example.com/chat/fsm/state"
 )
 
-// Term is a sequence of folded words, with one space before, between and after
-// them. A message in the same form has the term if it contains these bytes.
+// Term is a sequence of case-folded words, with one space before, between and
+// after the words. A search converts each message to the same form. The message
+// then has the term exactly if it contains these bytes.
 type Term []byte
 
-// ParseTerms splits the text of a query at white space outside of double
-// quotes. It omits terms without a word.
+// ParseTerms splits the text of a query into terms. White space separates the
+// terms, except between double quotes, which make one term of a phrase. Terms
+// without a word are omitted.
 func ParseTerms(text string) (terms []Term) {
 	for i, part := range strings.Split(quotes.Replace(text), `"`) {
 		fields := strings.Fields(part)
@@ -33,12 +35,16 @@ func ParseTerms(text string) (terms []Term) {
 	return terms
 }
 
-// quotes replaces the quotation marks that the keyboards of phones insert.
+// quotes replaces the typographic quotation marks that the keyboards of phones
+// insert by plain double quotes.
 var quotes = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`)
 
-// singleWords contains the characters that are words by themselves: emoji, and
-// scripts without spaces between words.
-var singleWords = []*unicode.RangeTable{unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.So, unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar}
+// singleWords has the characters that each count as a word: emoji, and the
+// characters of scripts without spaces between words.
+var singleWords = []*unicode.RangeTable{
+	unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.So,
+	unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar,
+}
 
 // appendWords appends a text in the form of a Term.
 func appendWords(b []byte, text string) []byte {
@@ -81,8 +87,9 @@ func isASCII(text string) bool {
 	return true
 }
 
-// foldMessage returns the words in the text and in the file names of a message.
-// The result is valid until the next call.
+// foldMessage returns the words in the text of a message and in the names of
+// its attachments, in the form of a Term. The result is valid until the next
+// call.
 func (s *pageSearch) foldMessage(m *state.MessageRecord) []byte {
 	s.words = s.words[:0]
 	add := func(text string) {
