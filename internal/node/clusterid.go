@@ -8,29 +8,34 @@ import (
 )
 
 // BelongsToCluster is part of the text with which a node refuses a caller of
-// another cluster. See SecretsDiffer.
+// another cluster. [SecretsDiffer] explains why it is a text and not an error.
 const BelongsToCluster = "belongs to cluster"
 
+// restoredPrefix begins the ID of each restored or recovered cluster. Such an
+// ID also contains a hash of the old ID, so that nodes of the old cluster can
+// recognize their successor.
 const restoredPrefix = "refounded-"
 
-// NewRestoredID returns the ID of a cluster that is created from a backup of
-// the cluster oldID.
+// NewRestoredID returns a random ID for a cluster that is created from a backup
+// of the cluster oldID.
 func NewRestoredID(oldID string) string { return backupPrefix(oldID) + rand.Text() }
 
-// NewRecoveredID returns the ID of a cluster that replaces the cluster oldID
-// after the loss of its majority.
+// NewRecoveredID returns a random ID for a cluster that replaces the cluster
+// oldID after the loss of its majority.
 func NewRecoveredID(oldID string) string {
 	return restoredPrefix + rand.Text() + recoveredSuffix(oldID)
 }
 
-// IsRestored reports whether a cluster ID is from NewRestoredID or
-// NewRecoveredID.
+// IsRestored reports whether a cluster ID comes from [NewRestoredID] or
+// [NewRecoveredID].
 func IsRestored(id string) bool { return strings.HasPrefix(id, restoredPrefix) }
 
-// IsRecoveredFrom reports whether a cluster ID is from NewRecoveredID(oldID).
+// IsRecoveredFrom reports whether id comes from [NewRecoveredID] for the
+// cluster oldID.
 func IsRecoveredFrom(id, oldID string) bool { return strings.HasSuffix(id, recoveredSuffix(oldID)) }
 
-// IsRestoredFrom reports whether a cluster ID is from NewRestoredID(oldID).
+// IsRestoredFrom reports whether id comes from [NewRestoredID] for the cluster
+// oldID.
 func IsRestoredFrom(id, oldID string) bool { return strings.HasPrefix(id, backupPrefix(oldID)) }
 
 func backupPrefix(oldID string) string {
