@@ -121,8 +121,8 @@ var (
 
 	// ErrTooLate means that the message is older than the settings of the
 	// cluster allow for an edit or a deletion. Send a new message.
-	ErrTooLate = errors.New("the message is too old for this change; " +
-		"send a new one, or ask a moderator or an operator to delete it")
+	ErrTooLate = errors.New(
+		"the message is too old for this change; send a new one, or ask a moderator or an operator to delete it")
 
 	// ErrRevisionChanged means that the message was edited after the caller
 	// read it. Read the message again.
