@@ -1,0 +1,116 @@
+package readmetest
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// trackedFiles returns the files of the repository that match git's patterns.
+func trackedFiles(t *testing.T, patterns ...string) []string {
+	t.Helper()
+	out, err := exec.Command("git", append([]string{"-C", root, "ls-files"}, patterns...)...).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Fields(string(out))
+}
+
+// readLinks returns the targets of the links in a document that stay inside the
+// repository. Each target is a path from the root, and may have an anchor.
+func readLinks(t *testing.T, document string) (targets []string) {
+	t.Helper()
+	prose := regexp.MustCompile("(?ms)^```.*?^```$").ReplaceAllString(readDocument(t, document), "")
+	for _, m := range regexp.MustCompile(`\]\(([^) ]+)\)`).FindAllStringSubmatch(prose, -1) {
+		switch target := m[1]; {
+		case strings.HasPrefix(target, "#"):
+			targets = append(targets, document+target)
+		case !strings.Contains(target, "://"):
+			targets = append(targets, path.Join(path.Dir(document), target))
+		}
+	}
+	return targets
+}
+
+// readAnchors returns the anchors that GitHub gives the headings of a document.
+func readAnchors(t *testing.T, document string) (anchors []string) {
+	t.Helper()
+	punctuation := regexp.MustCompile(`[^\w -]`)
+	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(readDocument(t, document), -1) {
+		anchors = append(anchors, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))
+	}
+	return anchors
+}
+
+// TestDocuments_Links looks for each file and each heading that a document
+// links.
+func TestDocuments_Links(t *testing.T) {
+	for _, document := range trackedFiles(t, "*.md") {
+		for _, target := range readLinks(t, document) {
+			file, anchor, hasAnchor := strings.Cut(target, "#")
+			if _, err := os.Stat(filepath.Join(root, file)); err != nil {
+				t.Errorf("%s: %v", document, err)
+			} else if hasAnchor && !slices.Contains(readAnchors(t, file), anchor) {
+				t.Errorf("%s: %s has no heading for #%s", document, file, anchor)
+			}
+		}
+	}
+}
+
+// TestDocuments_Reachable expects that two links lead from the README to each
+// document, and to the code and the sections for which visitors look most.
+func TestDocuments_Reachable(t *testing.T) {
+	reached := []string{readme}
+	for range 2 {
+		for _, target := range slices.Clone(reached) {
+			if file, _, _ := strings.Cut(target, "#"); strings.HasSuffix(file, ".md") {
+				reached = append(append(reached, file), readLinks(t, file)...)
+			}
+		}
+	}
+	for _, want := range append(trackedFiles(t, "*.md"),
+		"rpc/message.go", "fsm/state/message.go", "fsm/state/DESIGN.md#records",
+		"examples/standalone/OPERATIONS.md#remove-a-server", "examples/standalone/OPERATIONS.md#server_lags",
+	) {
+		if !slices.Contains(reached, want) {
+			t.Errorf("%s is more than two links away from the README", want)
+		}
+	}
+}
+
+// TestDocuments_MapHasAllPackages expects a row for each package of the library
+// in the map of the packages.
+func TestDocuments_MapHasAllPackages(t *testing.T) {
+	text, missing := readDocument(t, "internal/README.md"), map[string]bool{}
+	for _, file := range trackedFiles(t, ":(glob)internal/*/*.go", ":(glob)rpc/*/*.go", ":(glob)membership/*/*.go") {
+		if pkg := path.Dir(file); !strings.Contains(text, "`"+pkg+"`") {
+			missing[pkg] = true
+		}
+	}
+	for pkg := range missing {
+		t.Errorf("internal/README.md does not name %s", pkg)
+	}
+}
+
+// TestGuide_Compiles compiles each piece of Go in the guide as the body of a
+// function. testdata/guide.go declares the names that the pieces take for
+// granted.
+func TestGuide_Compiles(t *testing.T) {
+	source := readDocument(t, "internal/dev/readmetest/testdata/guide.go")
+	for _, b := range readBlocks(t, guide) {
+		if b.language == "go" {
+			source += fmt.Sprintf("\nfunc _() error {\n%sreturn err\n}\n", b.text)
+		}
+	}
+	file := filepath.Join(t.TempDir(), "guide.go")
+	if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	goRun(t, root, nil, "build", file)
+}

@@ -1,0 +1,44 @@
+// Package guide receives the pieces of Go from examples/README.md.
+package guide
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net"
+	"net/http"
+	"regexp"
+	"testing"
+	"testing/synctest"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+
+	"example.com/chat"
+	"example.com/chat/examples/page"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+	"example.com/chat/rpc/web"
+)
+
+// These names stand for the program of the reader.
+var (
+	ctx             context.Context
+	err             error
+	t               *testing.T
+	options         chat.Options
+	node            *chat.Node
+	server          *grpc.Server
+	listener        net.Listener
+	secretFile      []byte
+	authorities     *x509.CertPool
+	cardNumber      *regexp.Regexp
+	loadCertificate func() (*tls.Certificate, error)
+	userOf          func(context.Context) (string, error)
+	isCustomer      func(user string) bool
+	sendMail        func(user, text, key string) error
+)
