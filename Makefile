@@ -2,6 +2,7 @@
 # which git ignores: as tool lines of go.mod they would burden everybody who imports the library.
 BUF_VERSION                = v1.75.0
 ESBUILD_VERSION            = v0.28.2
+GOLANGCI_LINT_VERSION      = v2.15.0
 PROTOC_GEN_OPENAPI_VERSION = v2.34.0
 PROTOC_GEN_GO_VERSION      = v1.36.12
 PROTOC_GEN_GO_GRPC_VERSION = v1.6.2
@@ -10,19 +11,21 @@ VTPROTOBUF_VERSION         = v0.6.1-0.20250313105119-ba97887b0a25
 GO  ?= go
 BIN := $(CURDIR)/.bin
 BUF := $(BIN)/buf-$(BUF_VERSION)
+GOLANGCI_LINT := $(BIN)/golangci-lint-$(GOLANGCI_LINT_VERSION)
 
-.PHONY: all check format vet test systems bench bench-peers race long long-test long-race fuzz generate lint-proto checkgenerate client checkclient picture smoke clean
+.PHONY: all check format lint test systems bench bench-peers race long long-test long-race fuzz generate lint-proto checkgenerate client checkclient picture smoke clean
 
 all: check test
 
-check: format vet lint-proto checkgenerate
+check: format lint lint-proto checkgenerate
 
 # format fails when a file is not formatted, and names it.
 format:
 	@files=$$(gofmt -l .); if [ -n "$$files" ]; then echo "not formatted: $$files"; exit 1; fi
 
-vet:
-	$(GO) vet ./...
+# lint includes the checks of go vet.
+lint: $(GOLANGCI_LINT)
+	$(GOLANGCI_LINT) run --config .ci/golangci.yaml ./...
 
 test:
 	$(GO) test ./...
@@ -46,7 +49,8 @@ systems:
 # a synctest bubble fire at the same time (golang/go#78156).
 RACE = $(GO) run ./internal/dev/retest $(GO) test -race -cpu 1 -timeout 30m
 race:
-	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/guard ./internal/limit ./internal/grpcdial
+	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/guard ./internal/limit ./internal/grpcdial \
+		./internal/admission ./internal/clock ./internal/guard ./internal/maintenance ./internal/operator
 
 # long has the tests that seldom find a defect, or take too long for the gate. A workflow runs it every night.
 long: long-test long-race bench bench-peers fuzz
@@ -104,6 +108,10 @@ smoke:
 $(BUF):
 	GOBIN=$(BIN) $(GO) install github.com/bufbuild/buf/cmd/buf@$(BUF_VERSION)
 	mv $(BIN)/buf $@
+
+$(GOLANGCI_LINT):
+	GOBIN=$(BIN) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
+	mv $(BIN)/golangci-lint $@
 
 $(BIN)/protoc-gen-go: Makefile
 	GOBIN=$(BIN) $(GO) install google.golang.org/protobuf/cmd/protoc-gen-go@$(PROTOC_GEN_GO_VERSION)

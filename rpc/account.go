@@ -25,7 +25,7 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	if err := s.requireSecureTransport(ctx); err != nil {
 		return nil, err
 	}
-	name, err := canonicalNewName("name", r.Name)
+	name, err := canonicalNewName(r.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -41,6 +41,7 @@ func (s adminService) proposeChange(ctx context.Context, r changeRequest, payloa
 // explainInvalid adds an explanation to err if err is the bare ErrInvalid that
 // the state returns. It returns other errors unchanged.
 func explainInvalid(err error, text string) error {
+	//nolint:errorlint // A wrapped error has an explanation already.
 	if err == chaterr.ErrInvalid {
 		return fmt.Errorf("%w: %s", err, text)
 	}

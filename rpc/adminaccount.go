@@ -45,7 +45,7 @@ func toManagedAccount(a state.Account) *adminpb.ManagedAccount {
 func (s adminService) CreateAccount(
 	ctx context.Context, r *adminpb.CreateAccountRequest,
 ) (*adminpb.CreateAccountResponse, error) {
-	name, err := canonicalNewName("name", r.Name)
+	name, err := canonicalNewName(r.Name)
 	if err != nil {
 		return nil, err
 	}

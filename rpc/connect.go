@@ -102,6 +102,7 @@ func (s eventService) Connect(stream grpc.BidiStreamingServer[chatpb.ConnectRequ
 	defer c.cancel(nil)
 	go c.runAndCancel(c.readFrames)
 	go c.runAndCancel(c.writeFrames)
+	//nolint:errorlint // Only a bare EOF is the regular end of a stream.
 	if err := c.waitForEnd(); err != io.EOF {
 		return err
 	}
@@ -191,6 +192,7 @@ func (c *connectStream) readFrames() error {
 			return err
 		}
 		frame, err := c.stream.Recv()
+		//nolint:errorlint // Only a bare EOF is the regular end of a stream.
 		if err == io.EOF {
 			c.startClosing(err)
 			close(c.sendClosed)

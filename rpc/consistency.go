@@ -110,7 +110,7 @@ func (s *Service) waitInShare(
 	}
 	defer remove()
 	err := wait(waitCtx)
-	if err != nil && context.Cause(waitCtx) == errTooManyWaits {
+	if err != nil && errors.Is(context.Cause(waitCtx), errTooManyWaits) {
 		err = errTooManyWaits
 	}
 	return err

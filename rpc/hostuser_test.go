@@ -22,7 +22,8 @@ func TestHostUserCache_Limit(t *testing.T) {
 	if len(v.users) != maxHostUsers {
 		t.Errorf("the cache has %d users, want maxHostUsers", len(v.users))
 	}
-	if newest := fmt.Sprint(maxHostUsers + 99); v.getOrAdd(newest) != v.getOrAdd(newest) {
+	newest := fmt.Sprint(maxHostUsers + 99)
+	if cached := v.users[newest]; cached == nil || v.getOrAdd(newest) != cached {
 		t.Error("the newest user is not in the cache")
 	}
 }

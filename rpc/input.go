@@ -74,10 +74,10 @@ func (s *Service) isReservedName(name string) bool {
 
 // canonicalNewName is canonicalName for the name of a new account or room. It
 // also refuses the names in reservedNames.
-func canonicalNewName(field, name string) (string, error) {
-	folded, err := canonicalName(field, name)
+func canonicalNewName(name string) (string, error) {
+	folded, err := canonicalName("name", name)
 	if err == nil && slices.Contains(reservedNames, folded) {
-		return "", grpcerr.Invalid(field, "%q is reserved", folded)
+		return "", grpcerr.Invalid("name", "%q is reserved", folded)
 	}
 	return folded, err
 }

@@ -51,7 +51,7 @@ func TestCanonicalNewName(t *testing.T) {
 		"reserved, wide":     {"ｒｏｏｔ", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, err := canonicalNewName("name", tt.in)
+			got, err := canonicalNewName(tt.in)
 			if got != tt.want && err == nil || (err == nil) == (tt.want == "") || err != nil && !errors.Is(err, chaterr.ErrInvalid) {
 				t.Errorf("got %q, %v, want %q", got, err, tt.want)
 			}

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"runtime"
 	"time"
@@ -92,7 +93,7 @@ func (p *passwords) checkLimited(a state.Account, password string, client netip.
 		return &chaterr.RateError{Limit: "failed_logins", Scope: "address", Delay: wait}
 	}
 	err := p.check(a, password)
-	if err == chaterr.ErrBadCredentials {
+	if errors.Is(err, chaterr.ErrBadCredentials) {
 		p.nameFailures.Fail(target)
 		return err
 	}

@@ -38,7 +38,7 @@ func (s roomService) OpenDirectRoom(
 }
 
 func (s roomService) CreateRoom(ctx context.Context, r *chatpb.CreateRoomRequest) (*chatpb.CreateRoomResponse, error) {
-	name, err := canonicalNewName("name", r.Name)
+	name, err := canonicalNewName(r.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func (s roomService) UpdateRoom(ctx context.Context, r *chatpb.UpdateRoomRequest
 		Data:        r.Data,
 	}
 	if r.Name != nil {
-		name, err := canonicalNewName("name", *r.Name)
+		name, err := canonicalNewName(*r.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -161,6 +161,7 @@ func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*
 		return nil, err
 	}
 	_, err = s.proposeCommand(ctx, r.OperationId, &state.JoinRoom{Room: id})
+	//nolint:errorlint // A wrapped error has an explanation already.
 	if err == chaterr.ErrNotAllowed {
 		err = fmt.Errorf("%w: you are banned, or need an invitation from a current member; ask a moderator", err)
 	}

@@ -185,7 +185,7 @@ func (l *Limiter) countDirectRoom(account uint64, name []byte) error {
 	if err != nil {
 		return nil // the node has failed
 	}
-	defer v.Close()
+	defer func() { _ = v.Close() }() // the view is only read
 	id, err := v.DirectRoom(account, string(name))
 	if err != nil {
 		return nil // there is no such account, so the state refuses the command

@@ -42,6 +42,7 @@ func ensurePrivateDir(path string) error {
 		// Chmod fails if another user owns the directory, for example if it is
 		// the root of a volume.
 		if err := os.Chmod(path, 0o700); err != nil {
+			//nolint:errorlint // Advice about permissions would mislead.
 			return fmt.Errorf("%v; use a new directory inside it, which the node creates", err)
 		}
 		return nil

@@ -194,6 +194,7 @@ type watchedFile struct {
 
 func (f *watchedFile) Read(p []byte) (n int, err error) {
 	defer f.w.End(f.w.Begin("read", f.name))
+	//nolint:errorlint // Callers compare with a bare EOF.
 	if n, err = f.File.Read(p); err != io.EOF {
 		err = addFileName(err, "read", f.name)
 	}
@@ -202,6 +203,7 @@ func (f *watchedFile) Read(p []byte) (n int, err error) {
 
 func (f *watchedFile) ReadAt(p []byte, off int64) (n int, err error) {
 	defer f.w.End(f.w.Begin("read", f.name))
+	//nolint:errorlint // Callers compare with a bare EOF.
 	if n, err = f.File.ReadAt(p, off); err != io.EOF {
 		err = addFileName(err, "read", f.name)
 	}

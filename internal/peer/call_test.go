@@ -180,7 +180,7 @@ func TestCalls_Backup(t *testing.T) {
 		if err := a.Backup(withTimeout(t, time.Minute), "b", "b", io.Discard); !errors.Is(err, chaterr.ErrFault) {
 			t.Errorf("got %v", err)
 		}
-		<-ended
+		_ = <-ended
 		full := errors.New("disk full")
 		more = 1_000_000
 		if err := a.Backup(withTimeout(t, time.Minute), "b", "b", writerFunc(func([]byte) (int, error) { return 0, full })); !errors.Is(err, full) {

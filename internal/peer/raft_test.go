@@ -314,7 +314,7 @@ func TestRaft_SeparateConnections(t *testing.T) {
 		default:
 		}
 		close(open)
-		<-installed
+		_ = <-installed
 	})
 }
 

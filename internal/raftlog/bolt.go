@@ -10,6 +10,7 @@ import (
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 
 	"example.com/chat/internal/chaterr"
 )
@@ -47,7 +48,7 @@ func (l Location) IsLocked() bool {
 	if err == nil {
 		_ = s.Close() // the file is only read
 	}
-	return errors.Is(err, bbolt.ErrTimeout)
+	return errors.Is(err, bolterrors.ErrTimeout)
 }
 
 // openBolt opens raft-boltdb, which locks the file. Damage can make bbolt panic

@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
-	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/files"
@@ -90,7 +90,7 @@ func (l Location) Open(create bool) (*Log, error) {
 		return nil, err
 	}
 	log, err := l.openFiles(create)
-	if errors.Is(err, bbolt.ErrTimeout) {
+	if errors.Is(err, bolterrors.ErrTimeout) {
 		return nil, fmt.Errorf("%s: %w", path, chaterr.ErrDataDirInUse)
 	}
 	if err != nil {

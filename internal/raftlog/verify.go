@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/raft"
-	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 
 	"example.com/chat/internal/chaterr"
 )
@@ -23,7 +23,7 @@ func (l Location) Verify(report func(error)) (first, last uint64, err error) {
 		first, last, err = l.verifyContents(report)
 		return err
 	})
-	if errors.Is(err, bbolt.ErrTimeout) {
+	if errors.Is(err, bolterrors.ErrTimeout) {
 		return 0, 0, fmt.Errorf("%s: %w", l.boltPath(), chaterr.ErrDataDirInUse)
 	}
 	if err != nil {

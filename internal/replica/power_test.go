@@ -184,12 +184,12 @@ func (s *powerStore) StoreLogs(l []*raft.Log) error {
 		s.power.entries[e.Index] = e // the caller has copied it
 	}
 	s.power.mu.Unlock()
-	return s.writeEntries("a transaction of entries", next, func() error { return s.Store.StoreLogs(l) })
+	return s.writeEntries(next, func() error { return s.Store.StoreLogs(l) })
 }
 
 func (s *powerStore) DeleteRange(from, to uint64) error {
 	next := s.power.currentContents().withoutEntries(from, to)
-	return s.writeEntries("a transaction of deletions", next, func() error { return s.Store.DeleteRange(from, to) })
+	return s.writeEntries(next, func() error { return s.Store.DeleteRange(from, to) })
 }
 
 func (s *powerStore) Set(k, v []byte) error {
@@ -204,7 +204,7 @@ func (p *powerSimulator) currentContents() logContents {
 
 // writeEntries runs a transaction of Pebble. Its files are in the machine's
 // file system, so beforeOperation is called for each write.
-func (s *powerStore) writeEntries(op string, next logContents, f func() error) error {
+func (s *powerStore) writeEntries(next logContents, f func() error) error {
 	s.power.mu.Lock()
 	s.power.nextContents = next
 	s.power.mu.Unlock()

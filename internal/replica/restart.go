@@ -71,7 +71,7 @@ func (r *Replica) startRaft() error {
 		ended := make(chan struct{})
 		go func() { // ends when the disk operation in NewRaft returns
 			defer close(ended)
-			<-done
+			_ = <-done // nobody waits for the result any more
 			run.shutdownIfStarted()
 		}()
 		select {

@@ -21,6 +21,7 @@ func TestCatchingUp(t *testing.T) {
 			}
 		}
 		install := func(wantRepeats int) {
+			//nolint:errcheck // The test checks the state during the call.
 			go leader.InstallSnapshot("b", "b:1", &raft.InstallSnapshotRequest{}, new(raft.InstallSnapshotResponse), nil)
 			time.Sleep(time.Hour - time.Second)
 			check("during a snapshot", true, wantRepeats)
@@ -66,6 +67,7 @@ func TestCatchingUp_EarlierSilence(t *testing.T) {
 		leader := NewTransport(&slowInstaller{duration: time.Minute}, testHeartbeatTimeout, nil)
 		leader.recordHeartbeat("b", io.EOF)
 		time.Sleep(time.Hour)
+		//nolint:errcheck // The test checks the state during the call.
 		go leader.InstallSnapshot("b", "b:1", &raft.InstallSnapshotRequest{}, new(raft.InstallSnapshotResponse), nil)
 		if synctest.Wait(); !leader.CatchingUp() {
 			t.Error("the transfer does not count")

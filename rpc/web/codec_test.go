@@ -33,6 +33,7 @@ func TestCodingTurns(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			turns, end := newCodingTurns(), time.Now().Add(time.Second)
 			for range runtime.GOMAXPROCS(0) {
+				//nolint:errcheck // The call only occupies a turn.
 				go turns.do(context.Background(), maxSmallSize+1, func() error {
 					time.Sleep(time.Until(end))
 					return nil

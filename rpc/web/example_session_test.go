@@ -61,7 +61,7 @@ func ExampleNewHandler() {
 	}
 
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /orders", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "no orders") })
+	mux.HandleFunc("GET /orders", func(w http.ResponseWriter, r *http.Request) { _, _ = fmt.Fprint(w, "no orders") })
 	mux.Handle("/chat/", http.StripPrefix("/chat", web.NewHandler(node, web.Options{})))
 	server := httptest.NewServer(withSession(mux))
 	defer server.Close()

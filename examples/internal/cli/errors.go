@@ -58,14 +58,14 @@ func explain(err error) (text, next string) {
 		}
 		text, details, ok := strings.Cut(err.Error(), e.err.Error()+": ")
 		switch {
-		case ok && e.err == client.ErrNotAllowed:
+		case ok && errors.Is(e.err, client.ErrNotAllowed):
 			// the host program or the node has given its own reason
 			return "not allowed: " + details, ""
 		case e.text != "":
 			return e.text, e.next
 		case !ok:
 			return e.err.Error(), e.next
-		case e.err == client.ErrInvalid:
+		case errors.Is(e.err, client.ErrInvalid):
 			return details, e.next
 		default:
 			return text + e.err.Error() + " (" + details + ")", e.next

@@ -129,7 +129,8 @@ func openInput(ctx context.Context, s *session, in *os.File, out io.Writer) (com
 		}
 	}
 	password := func(text string) (string, error) {
-		defer keys.setInterrupt(keys.setInterrupt(nil)) // pass Ctrl-C to ReadPassword
+		interrupt := keys.setInterrupt(nil) // passes Ctrl-C to ReadPassword
+		defer func() { keys.setInterrupt(interrupt) }()
 		s.prompt.setHidden(true)
 		defer s.prompt.setHidden(false)
 		return t.ReadPassword(text)

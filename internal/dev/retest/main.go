@@ -34,7 +34,7 @@ func main() {
 
 func run(command []string, out io.Writer) error {
 	if len(command) < 3 {
-		return errors.New("want a test command, such as: go test ./...")
+		return errors.New("want a test command, such as \"go test ./...\"")
 	}
 	output, err := runTests(command, out)
 	failed, _ := parseResults(output)

@@ -1,5 +1,5 @@
-// Command host contains the programs of the README, which a test inserts in the place of the two comments: a node, and a
-// client that talks to it.
+// Command host contains the programs of the README, which a test inserts in the
+// place of the two comments: a node, and a client that talks to it.
 package main
 
 import (
@@ -53,7 +53,8 @@ func main() {
 	fmt.Println("ended")
 }
 
-// runUntil calls f, and cancels its context when it has printed a line with a word.
+// runUntil calls f, and cancels its context when it has printed a line with a
+// word.
 func runUntil(word string, f func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

@@ -1,0 +1,51 @@
+# The configuration of golangci-lint, for "make lint". Each exception has its
+# reason: here, or in a comment "//nolint:LINTER // reason" in the code.
+version: "2"
+
+run:
+  relative-path-mode: gomod
+  build-tags: [heavy]
+
+linters:
+  default: none
+  enable:
+    - errcheck
+    - errorlint
+    - govet
+    - nolintlint # refuses an exception that has no reason, or is not needed
+    - staticcheck
+    - unparam
+    - unused
+  settings:
+    nolintlint:
+      require-explanation: true
+      require-specific: true
+    staticcheck:
+      # The checks QF are refactorings that editors offer, and no faults.
+      checks: [all, -QF*]
+  exclusions:
+    warn-unused: true
+    rules:
+      # Tests and examples clean up after they have checked their results, and
+      # Serve always fails when the test stops its server.
+      - path: _test\.go
+        linters: [errcheck]
+        text: '\.(Close|RemoveAll|Serve|Stop)`'
+      # Tests compare errors with == to check that an error is not wrapped, or
+      # to select a case of their table.
+      - path: _test\.go
+        linters: [errorlint]
+        text: comparing with
+      # A helper of tests keeps a parameter that has only one value, because the
+      # value explains the test at the call.
+      - path: _test\.go
+        linters: [unparam]
+        text: always receives|is never used|is always nil
+      # hashicorp/raft still sends and reads this field, so the messages that we
+      # build for raft must have it.
+      - linters: [staticcheck]
+        text: 'SA1019: .*AppendEntriesRequest\)\.Leader'
+
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
