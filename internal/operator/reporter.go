@@ -3,18 +3,17 @@ package operator
 import (
 	"cmp"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm"
-	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/datadir"
 	"example.com/chat/internal/guard"
 	"example.com/chat/internal/metrics"
@@ -45,10 +44,11 @@ type Options struct {
 	Service    *rpc.Service
 	Logger     *zap.Logger
 
-	// CheckReady returns why the node cannot serve clients, or nil. It must not
-	// block. After Close of the node, the error is chaterr.ErrClosed, unless
-	// the node has failed before.
-	CheckReady func() error
+	// StallTimeout is how long the node may know no leader before it sends its
+	// clients away.
+	StallTimeout time.Duration
+	// Closed is closed by Close of the node.
+	Closed <-chan struct{}
 	// LowDisk reports whether the node has little free disk space.
 	LowDisk func() bool
 	// Findings return the problems that further parts of the node have found.
@@ -56,15 +56,16 @@ type Options struct {
 	Findings []func() []cluster.Finding
 }
 
-// Reporter collects what the parts of a node know into its status, its findings
-// and its metrics. It is safe for concurrent use. Its only goroutine reads the
-// free disk space, and ends when the disk answers.
+// Reporter collects what the parts of a node know into its readiness, its
+// status, its findings and its metrics. It is safe for concurrent use. Its only
+// goroutine reads the free disk space, and ends when the disk answers.
 type Reporter struct {
 	options    Options
 	createTime time.Time
 	monitor    *monitor
 	log        *findingLog // used only by Update
 
+	caughtUp      atomic.Bool // see MarkCaughtUp
 	secondCluster secondCluster
 	refusalMu     sync.Mutex // held by UpdateRefusal
 }
@@ -104,14 +105,14 @@ func (r *Reporter) Status() cluster.Status {
 	for _, server := range known.Servers {
 		s.Servers = append(s.Servers, toServer(server))
 	}
-	notReady := o.CheckReady()
+	notReady := r.CheckReady()
 	if s.Ready = notReady == nil; !s.Ready {
 		s.Detail = notReady.Error()
 	}
 	switch {
 	case o.Replica.Err() != nil:
 		s.Role = cluster.Failed
-	case o.Membership.Problem() != "" || errors.Is(notReady, chaterr.ErrClosed):
+	case o.Membership.Problem() != "" || r.isClosed():
 		s.Role = cluster.Outside
 	case o.Replica.Leading():
 		s.Role = cluster.Leader
