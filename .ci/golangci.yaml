@@ -21,8 +21,9 @@ linters:
       require-explanation: true
       require-specific: true
     staticcheck:
-      # The checks QF are refactorings that editors offer, and no faults.
-      checks: [all, -QF*]
+      # The checks QF are refactorings that editors offer, and no faults. S1005
+      # forbids "_ = <-errors", which errcheck demands.
+      checks: [all, -QF*, -S1005]
   exclusions:
     warn-unused: true
     rules:

@@ -7,7 +7,7 @@ type access uint8
 const (
 	// accessSession admits users with a session. A host user without a session
 	// gets one first, which needs a leader.
-	accessSession access = iota
+	accessSession access = iota //nolint:unused // It is the zero value of methodAccess.
 
 	// accessRead is like accessSession, but a host user who has an account
 	// needs no session. So these methods work without a leader.

@@ -1,3 +1,58 @@
+// Package chattest runs clusters of complete chat nodes inside a test. The
+// nodes use the real raft, gossip and gRPC code, on a simulated network and
+// in-memory disks. A host program can test its own code while nodes fail:
+//
+//	func TestOrders(t *testing.T) {
+//		synctest.Test(t, func(t *testing.T) {
+//			c := chattest.New(t, 3)
+//			alice := c.Client("alice")
+//			c.Leader().Kill()
+//			to, draft := client.ToUser("alice"), client.Draft{Text: "hello"}
+//			receipt, err := alice.Send(t.Context(), to, draft)
+//			...
+//		})
+//	}
+//
+// Inside synctest.Test, time is simulated, and a test with several elections
+// ends in less than a second. A cluster also works without synctest.Test, in
+// real time.
+//
+// # Faults
+//
+// [Node.Kill] simulates a power failure, and [Node.Stop] shuts a node down
+// gracefully. [Node.Restart] starts the node again with the data on its disk.
+// Before the restart, [Node.Wipe] can erase the disk, and [Node.Move] can
+// change the address.
+//
+// [Cluster.Cut] and [Cluster.Isolate] interrupt the network between nodes until
+// [Cluster.Heal]. [Cluster.Leader], [Cluster.WaitStable] and [Cluster.Until]
+// wait for a state of the cluster, so that tests need not sleep:
+//
+//	old := c.Leader()
+//	c.Isolate(old)
+//	c.Leader(old) // waits for another leader
+//	c.Heal()
+//	c.WaitStable()
+//
+// # Disks
+//
+// By default, each node has an in-memory disk, on which an fsync takes no time.
+// Kill loses the data that was not synced. With the option [OnDisk], all nodes
+// store their data in files, which a test can inspect. To store the data of
+// only one node in files, set its Options.DataDir.
+//
+// # Testing a host program
+//
+// [WithOptions] changes the options of the nodes. [WithServer] creates their
+// gRPC servers, with the credentials, interceptors and services of the host
+// program. [WithLogin] and [WithClient] configure the clients. A Node embeds
+// its [chat.Node], which a test can pass to the code of the host program.
+// [TestHost] checks with one call that chat works in such a setup.
+//
+// # Cleanup
+//
+// All nodes and clients are closed at the end of the test. The test fails if
+// goroutines of the cluster are still running then.
 package chattest
 
 import (
