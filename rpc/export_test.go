@@ -79,7 +79,7 @@ func (s storedRecords) isDeleted(room uint64) bool {
 // describe returns the records of an account in the form of
 // describeExportRecord.
 func (s storedRecords) describe(account uint64) (lines []string) {
-	const listSaved, listBlocked = 6, 12
+	const listSaved, listBlocked = 6, 9
 	addIf := func(isOwn bool, fields ...any) {
 		if isOwn {
 			lines = append(lines, fmt.Sprintln(fields...))

@@ -358,12 +358,12 @@ func TestLevels(t *testing.T) {
 		code     codes.Code
 		want     string
 	}{
-		"seen before":      {[]string{indexKey, "4"}, 0, codes.OK, ""},
-		"not yet here":     {[]string{indexKey, "5"}, catchUpTimeout, codes.Unavailable, "NO_LEADER"},
+		"seen before":      {[]string{indexKey, "3"}, 0, codes.OK, ""},
+		"not yet here":     {[]string{indexKey, "4"}, catchUpTimeout, codes.Unavailable, "NO_LEADER"},
 		"never":            {[]string{indexKey, "18446744073709551615"}, catchUpTimeout, codes.Unavailable, "NO_LEADER"},
 		"no number":        {[]string{indexKey, "-1"}, 0, codes.InvalidArgument, "INVALID"},
 		"linearizable":     {[]string{consistencyKey, "linearizable"}, catchUpTimeout, codes.Unavailable, "NO_LEADER"},
-		"local":            {[]string{consistencyKey, "local", indexKey, "5"}, 0, codes.OK, ""},
+		"local":            {[]string{consistencyKey, "local", indexKey, "4"}, 0, codes.OK, ""},
 		"another word":     {[]string{consistencyKey, "Local"}, 0, codes.InvalidArgument, "INVALID"},
 		"no such session":  {[]string{authorizationKey, "Bearer " + auth.NewToken()}, catchUpTimeout, codes.Unavailable, "NO_LEADER"},
 		"nothing is asked": {nil, 0, codes.OK, ""},
@@ -372,7 +372,7 @@ func TestLevels(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newTestHost(t, zap.NewNop())
 				alice := h.newUser("alice")
-				if h.Applied() != 4 {
+				if h.Applied() != 3 {
 					t.Fatalf("applied %d", h.Applied())
 				}
 				h.withLock(func() { h.readsBlocked = name == "linearizable" || name == "no such session" })
@@ -387,8 +387,8 @@ func TestLevels(t *testing.T) {
 				if elapsed := time.Since(start); elapsed != tt.duration {
 					t.Errorf("took %v, want %v", elapsed, tt.duration)
 				}
-				if v := header.Get(indexKey); err == nil && (len(v) != 1 || v[0] != "4") {
-					t.Errorf("the answer has %s %q, want 4", indexKey, v)
+				if v := header.Get(indexKey); err == nil && (len(v) != 1 || v[0] != "3") {
+					t.Errorf("the answer has %s %q, want 3", indexKey, v)
 				}
 				// GetStatus always answers at once.
 				start = time.Now()
