@@ -13,8 +13,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// readPasswordFor asks for the password of a user, twice if it is new and a
-// terminal does not show it.
+// readPasswordFor asks for a password. If the password is new and the terminal
+// hides the input, it asks twice, so that a typing error is noticed.
 func (s *session) readPasswordFor(isNew bool) (string, error) {
 	password, err := s.readPassword("password: ")
 	if errors.Is(err, io.EOF) {
@@ -42,7 +42,8 @@ func registerUser(ctx context.Context, s *session, in arguments) error {
 	if err := s.startSession(ctx, a.Name, password); err != nil {
 		return err
 	}
-	s.out.print(map[string]any{"registered": a.Name, "user": a.Name}, "registered %s, and logged in; try /list, /query NAME or /help", a.Name)
+	s.out.print(map[string]any{"registered": a.Name, "user": a.Name},
+		"registered %s, and logged in; try /list, /query NAME or /help", a.Name)
 	return nil
 }
 
@@ -55,21 +56,24 @@ func (s *session) startSession(ctx context.Context, name, password string) error
 	return s.switchUser(ctx, a.Name)
 }
 
-// switchUser continues with the user as whom the client has just logged in.
+// switchUser continues with the user as whom the client has just logged in, and
+// forgets the previous user.
 func (s *session) switchUser(ctx context.Context, name string) error {
 	s.endSession()
 	s.user = name
-	// the session also works without a label
+	// The label helps the user to recognize the session. The session also works
+	// without it, so an error is ignored.
 	_ = s.client.UpdateSession(ctx, client.SessionUpdate{Label: new("terminal on " + runtime.GOOS)})
-	// before the caller reads the unread counts, so that each new message is
-	// shown or counted
+	// The subscription must start before the caller reads the unread counts, so
+	// that each new message is either shown or counted.
 	if s.interactive {
 		return s.startListening(ctx)
 	}
 	return nil
 }
 
-// endSession forgets the user.
+// endSession forgets the user, the open conversation and the names of rooms,
+// and stops the listener. It does not log out.
 func (s *session) endSession() {
 	s.stopListening()
 	s.open.Store(nil)
@@ -97,7 +101,11 @@ func login(ctx context.Context, s *session, in arguments) error {
 		} else if r.Unread > 0 {
 			total += r.Unread
 			unreadFrom[placeName(r)] = r.Unread
-			sources = append(sources, fmt.Sprintf("%d %s %s", r.Unread, map[bool]string{true: "from", false: "in"}[r.Kind == client.DirectRoom], placeName(r)))
+			preposition := "in"
+			if r.Kind == client.DirectRoom {
+				preposition = "from"
+			}
+			sources = append(sources, fmt.Sprintf("%d %s %s", r.Unread, preposition, placeName(r)))
 		}
 	}
 	s.out.print(map[string]any{"user": s.user, "unread": total, "unread_from": unreadFrom},
@@ -144,7 +152,8 @@ func deleteAccount(ctx context.Context, s *session, in arguments) error {
 	if err := remove(ctx, password); err != nil {
 		return err
 	}
-	s.out.print(map[string]any{"deleted": s.user, "erased": in.flag}, "deleted the account %s; its messages %s", s.user, effect)
+	s.out.print(map[string]any{"deleted": s.user, "erased": in.flag},
+		"deleted the account %s; its messages %s", s.user, effect)
 	s.endSession()
 	return nil
 }
@@ -166,12 +175,18 @@ func listUsers(ctx context.Context, s *session, in arguments) error {
 			s.out.hint("/list %s %d shows more", cmp.Or(in.arg(0), "*"), page+1)
 			return nil
 		}
-		last := "" // the user may hide it
+		last := "" // stays empty if the user hides the time
 		if !a.LoginTime.IsZero() {
 			last = "last login " + formatTime(a.LoginTime)
 		}
-		s.out.print(map[string]any{"user": a.Name, "display_name": a.DisplayName, "kind": accountKind(a), "create_time": a.CreateTime, "login_time": a.LoginTime},
-			"%-12s %s", markedName(a), strings.TrimSpace(a.DisplayName+"  "+last))
+		object := map[string]any{
+			"user":         a.Name,
+			"display_name": a.DisplayName,
+			"kind":         accountKind(a),
+			"create_time":  a.CreateTime,
+			"login_time":   a.LoginTime,
+		}
+		s.out.print(object, "%-12s %s", markedName(a), strings.TrimSpace(a.DisplayName+"  "+last))
 	}
 	if shown == 0 {
 		s.out.hint("no users; without a public directory, only the exact name finds a user")
@@ -179,7 +194,9 @@ func listUsers(ctx context.Context, s *session, in arguments) error {
 	return nil
 }
 
-// parseNumber parses a number from 1 to 10000. Without text, n does not change.
+// parseNumber stores a number from 1 to 10000 in n, and reports whether the
+// text is such a number. An empty text is valid and leaves n unchanged, so that
+// n can hold a default.
 func parseNumber(text string, n *int) bool {
 	if text == "" {
 		return true

@@ -1,9 +1,9 @@
 // Package cli implements a chat client for the terminal.
 //
 // Without a command, the client is interactive. With a command, it executes
-// only this command, as the user of the last login command: the session is
-// stored in a file between calls, and is used only for addresses of the same
-// cluster.
+// only this command, as the user of the last login command. A file stores the
+// session between such calls. The client uses this session only with addresses
+// of the same cluster, so that no other cluster receives the token.
 package cli
 
 import (
@@ -23,7 +23,10 @@ import (
 
 // Exit codes.
 const (
-	exitFailed = 1 // the cluster refused the command or is unreachable
+	// exitFailed is the exit code if the cluster has refused the command or is
+	// unreachable, or if the user has interrupted the command.
+	exitFailed = 1
+
 	// ExitUsage is the exit code after wrong usage, EX_USAGE of sysexits.h. It
 	// is not 2, because the Go runtime ends with 2 after a crash, and a service
 	// manager must restart the program after each crash.
@@ -49,20 +52,27 @@ func parseFlags(program string, args []string, output io.Writer) (flags, error) 
 	s.SetOutput(io.Discard)
 	connection.AddFlags(s)
 	s.StringVar(&file, "config", "", "a JSON `file` with more addresses, {\"servers\":{\"ID\":\"host:port\"}}")
-	s.StringVar(&f.session, "session", "", "the `file` that stores the session between calls with a command\n(default chat/session.json in the user's configuration directory)")
-	s.BoolVar(&f.noDiscovery, "no-discovery", false, "use only the given addresses, such as that of a proxy, and not those\nthat the cluster reports")
+	s.StringVar(&f.session, "session", "", "the `file` that stores the session between calls with a command\n"+
+		"(default chat/session.json in the user's configuration directory)")
+	s.BoolVar(&f.noDiscovery, "no-discovery", false,
+		"use only the given addresses, such as that of a proxy, and not those\nthat the cluster reports")
 	err := s.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {
-		_, _ = fmt.Fprintf(output, "%[1]s [flags]            chat in this terminal\n%[1]s [flags] COMMAND    execute one command\n\nFlags:\n", program)
+		_, _ = fmt.Fprintf(output, "%[1]s [flags]            chat in this terminal\n"+
+			"%[1]s [flags] COMMAND    execute one command\n\nFlags:\n", program)
 		s.SetOutput(output)
 		s.PrintDefaults()
-		_, _ = fmt.Fprintf(output, "\nCHAT_SERVERS, CHAT_TLS_CA, CHAT_TLS_CERT and CHAT_TLS_KEY replace the flags of\nthese names.\n\n%s\n%s", wrapText(helpText(true), 80), strings.ReplaceAll(helpExamples, "PROGRAM", program))
+		_, _ = fmt.Fprintf(output, "\nCHAT_SERVERS, CHAT_TLS_CA, CHAT_TLS_CERT and CHAT_TLS_KEY replace the flags of\n"+
+			"these names.\n\n%s\n%s",
+			wrapText(helpText(true), 80), strings.ReplaceAll(helpExamples, "PROGRAM", program))
 		return f, err
 	}
 	if err != nil {
 		return f, usageError{nearest.Flag(s, err)}
 	}
-	if file == "" { // otherwise, CHAT_SERVERS may name another cluster than the file
+	// With a configuration file, CHAT_SERVERS is ignored, because it may name
+	// another cluster than the file.
+	if file == "" {
 		err = config.SetFromEnvironment(s, "servers")
 	}
 	if err == nil {
@@ -111,9 +121,10 @@ Completion of commands and names:
   PROGRAM completion fish | source      in fish
 `
 
-// Run runs the client with the arguments args until it ends or ctx ends, and
-// returns the exit code. program is its name in messages. If in is a terminal,
-// Run restores its state at the end.
+// Run runs the client with the arguments args, until the client is finished or
+// ctx ends, and returns the exit code. program is the name of the client in its
+// messages. If in is a terminal, Run restores the state of the terminal at the
+// end.
 func Run(ctx context.Context, program string, args []string, in *os.File, out, errOut io.Writer) int {
 	f, err := parseFlags(program, args, out)
 	if err == nil {
@@ -167,7 +178,9 @@ func execute(ctx context.Context, f flags, in *os.File, out io.Writer) (err erro
 	s.readPassword, s.confirmPassword = newPasswordReader(ctx, in, lines, out), isTerminal(in)
 	return withClient(ctx, s, f, saved.Token, func() error {
 		err := s.execute(ctx, line)
-		// another call may have stored another session meanwhile
+		// The file is written only if this command has changed the session.
+		// Otherwise it could overwrite a session that another call of the
+		// program has stored meanwhile.
 		if s.client.Token() == saved.Token {
 			return err
 		}

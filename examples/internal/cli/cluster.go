@@ -13,8 +13,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// dialTimeout limits the time until the first answer. That takes two
-// connections, and a slow name server delays each of them.
+// dialTimeout limits the time until the first answer of the cluster. It is
+// long, because the client opens two connections before that answer, and a slow
+// name server delays each of them.
 const dialTimeout = 30 * time.Second
 
 // errNotConnected is returned if the client could not connect to any server.
@@ -35,7 +36,8 @@ func withClient(ctx context.Context, s *session, f flags, token string, do func(
 	if f.noDiscovery {
 		s.dialOptions = append(s.dialOptions, client.WithoutDiscovery())
 	}
-	if s.client, err = client.Dial(dialCtx, f.servers, append([]client.Option{client.WithToken(token)}, s.dialOptions...)...); err != nil {
+	options := append([]client.Option{client.WithToken(token)}, s.dialOptions...)
+	if s.client, err = client.Dial(dialCtx, f.servers, options...); err != nil {
 		return fmt.Errorf("%w: %w", errNotConnected, err)
 	}
 	return errors.Join(do(), s.client.Close())
@@ -46,8 +48,15 @@ func showStatus(ctx context.Context, s *session, _ arguments) error {
 	if err != nil {
 		return err
 	}
-	s.out.print(map[string]any{"node": st.NodeID, "role": st.Role, "term": st.Term, "leader": st.Leader, "applied": st.Applied, "ready": st.Ready},
-		"connected to %s; the leader is %s", st.NodeID, cmp.Or(st.Leader, "unknown"))
+	summary := map[string]any{
+		"node":    st.NodeID,
+		"role":    st.Role,
+		"term":    st.Term,
+		"leader":  st.Leader,
+		"applied": st.Applied,
+		"ready":   st.Ready,
+	}
+	s.out.print(summary, "connected to %s; the leader is %s", st.NodeID, cmp.Or(st.Leader, "unknown"))
 	servers := map[string]client.Server{} // by address
 	addrs := slices.Clone(s.servers)
 	for _, v := range st.Servers {
@@ -57,13 +66,23 @@ func showStatus(ctx context.Context, s *session, _ arguments) error {
 		}
 	}
 	for _, addr := range addrs {
-		server, isMember := servers[addr] // false also if the user is not logged in
+		// isMember is also false if the user is not logged in, because only
+		// users get the list of servers.
+		server, isMember := servers[addr]
 		node, err := s.requestStatus(ctx, addr)
 		if err != nil {
-			s.out.print(map[string]any{"node": server.ID, "address": addr, "error": err.Error()}, "%-8s %s does not answer", cmp.Or(server.ID, "-"), addr)
+			s.out.print(map[string]any{"node": server.ID, "address": addr, "error": err.Error()},
+				"%-8s %s does not answer", cmp.Or(server.ID, "-"), addr)
 			continue
 		}
-		fields := map[string]any{"node": node.NodeID, "address": addr, "role": node.Role, "term": node.Term, "applied": node.Applied, "ready": node.Ready}
+		fields := map[string]any{
+			"node":    node.NodeID,
+			"address": addr,
+			"role":    node.Role,
+			"term":    node.Term,
+			"applied": node.Applied,
+			"ready":   node.Ready,
+		}
 		role := node.Role
 		if isMember {
 			fields["voter"] = server.Voter
@@ -76,7 +95,8 @@ func showStatus(ctx context.Context, s *session, _ arguments) error {
 	return nil
 }
 
-// requestStatus returns the status of the node at an address.
+// requestStatus asks the node at an address for its status, on a connection of
+// its own. It waits at most a second.
 func (s *session) requestStatus(ctx context.Context, addr string) (client.ClusterStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -13,100 +13,150 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// command is a command of the client. The table of commands determines how
-// lines are parsed, the help and the completion.
+// command is a command of the client. The parsing of lines, the help and the
+// completion are all derived from the table of commands.
 type command struct {
 	group string // the title in the help
 	name  string
-	// params are the names of the parameters. [X] is optional, X... can be
-	// repeated, TEXT is the rest of the line, and [--x] is a flag. In an open
-	// conversation, #ROOM and NAME|#ROOM can be omitted.
+	// params names the parameters, separated by spaces. [X] is optional, X...
+	// can be repeated, TEXT is the rest of the line, and [--x] is a flag. In an
+	// open conversation, #ROOM and NAME|#ROOM can be omitted.
 	params      string
 	description string
 	kind        commandKind
 	run         func(ctx context.Context, s *session, in arguments) error
 }
 
+// commandKind tells what a command needs from the cluster.
 type commandKind int
 
 const (
-	// changes the state of the cluster or of this program, or can take longer
-	// than answerTimeout
+	// changes marks a command that changes the state of the cluster or of this
+	// program, or that can take longer than answerTimeout. It runs only once.
 	changes commandKind = iota
-	reads               // only reads, and works without a majority
-	offline             // needs no server
+
+	// reads marks a command that only reads. If the cluster does not answer
+	// within answerTimeout, the command runs again with the state of one node.
+	reads
+
+	// offline marks a command that needs no server.
+	offline
 )
 
 // commands contains all commands in the order of the help.
 var commands []command
 
-func init() { // in init, because showHelp refers to the table
+// The table is filled in init, because showHelp refers to the table, which Go
+// would refuse as an initialization cycle.
+func init() {
 	commands = []command{
 		{"Account", "register", "NAME", "create an account and log in; asks for a password", changes, registerUser},
 		{"Account", "login", "NAME", "log in; asks for the password", changes, login},
-		{"Account", "guest", "[TEXT]", "log in as a new guest with this display name; guests answer users, and join rooms that invite them or have guests_allowed=true", changes, loginAsGuest},
+		{"Account", "guest", "[TEXT]",
+			"log in as a new guest with this display name; " +
+				"guests answer users, and join rooms that invite them or have guests_allowed=true",
+			changes, loginAsGuest},
 		{"Account", "logout", "[SESSION]", "log out, or end another session", changes, logout},
 		{"Account", "sessions", "", "list the devices on which you are logged in", reads, listSessions},
-		{"Account", "profile", "[KEY=VALUE...]", "show or change your display name and privacy settings", changes, showProfile},
+		{"Account", "profile", "[KEY=VALUE...]",
+			"show or change your display name and privacy settings", changes, showProfile},
 		{"Account", "block", "[NAME] [--remove]", "block a user, and list the blocked ones", changes, blockUser},
-		{"Account", "delete_account", "[--erase]", "delete your account; --erase also erases its messages and reactions; " +
-			"asks for the password unless you are a guest", changes, deleteAccount},
-		{"Account", "export", "FILE", "write your profile, messages and other data to a new file, as lines of JSON", changes, exportAccount},
-		{"Account", "list", "[PATTERN] [PAGE] [PER_PAGE]", "find a user by name; with a public directory, list users, and * matches any text", reads, listUsers},
+		{"Account", "delete_account", "[--erase]",
+			"delete your account; --erase also erases its messages and reactions; " +
+				"asks for the password unless you are a guest", changes, deleteAccount},
+		{"Account", "export", "FILE",
+			"write your profile, messages and other data to a new file, as lines of JSON", changes, exportAccount},
+		{"Account", "list", "[PATTERN] [PAGE] [PER_PAGE]",
+			"find a user by name; with a public directory, list users, and * matches any text", reads, listUsers},
 		{"Account", "presence", "NAME...", "show whether users are online", reads, showPresence},
 
-		{"Conversations", "join", "ROOM", "join a public room, or accept an invitation, and open the room", changes, joinRoom},
+		{"Conversations", "join", "ROOM",
+			"join a public room, or accept an invitation, and open the room", changes, joinRoom},
 		{"Conversations", "query", "NAME", "open the direct room with a user", changes, openDirect},
-		{"Conversations", "leave", "[#ROOM]", "close the open conversation; with #ROOM, end your membership or decline an invitation", changes, leaveRoom},
-		{"Conversations", "messages", "[NAME|#ROOM] [COUNT]", "show the latest messages, 10 by default, of one conversation or of all", reads, showMessages},
-		{"Conversations", "send", "NAME|#ROOM TEXT", "send a message; the text - reads one message per line from standard input", changes, sendMessage},
+		{"Conversations", "leave", "[#ROOM]",
+			"close the open conversation; with #ROOM, end your membership or decline an invitation",
+			changes, leaveRoom},
+		{"Conversations", "messages", "[NAME|#ROOM] [COUNT]",
+			"show the latest messages, 10 by default, of one conversation or of all", reads, showMessages},
+		{"Conversations", "send", "NAME|#ROOM TEXT",
+			"send a message; the text - reads one message per line from standard input", changes, sendMessage},
 		{"Conversations", "unread", "", "list the conversations with unread messages", reads, listUnread},
 		{"Conversations", "mentions", "[COUNT]", "show the messages that mention you", reads, showMentions},
-		{"Conversations", "thread", "ID [TEXT]", "open the thread of a message, or reply in it; its name is the ID, such as #lobby:5", changes, openThread},
-		{"Conversations", "threads", "[NAME|#ROOM]", "list the threads that you follow, or those of a conversation", reads, listThreads},
-		{"Conversations", "mute", "NAME|#ROOM [TIME] [--remove]", "stop notifications for a time, 8h by default", changes, muteConversation},
-		{"Conversations", "notify", "LEVEL NAME|#ROOM", "select notifications: all, mentions, none or default; none stops following a thread", changes, setNotificationLevel},
-		{"Conversations", "listen", "[CURSOR]", "print new messages and other events until Ctrl-C; starts after the event with the cursor", changes, listen},
+		{"Conversations", "thread", "ID [TEXT]",
+			"open the thread of a message, or reply in it; its name is the ID, such as #lobby:5", changes, openThread},
+		{"Conversations", "threads", "[NAME|#ROOM]",
+			"list the threads that you follow, or those of a conversation", reads, listThreads},
+		{"Conversations", "mute", "NAME|#ROOM [TIME] [--remove]",
+			"stop notifications for a time, 8h by default", changes, muteConversation},
+		{"Conversations", "notify", "LEVEL NAME|#ROOM",
+			"select notifications: all, mentions, none or default; none stops following a thread",
+			changes, setNotificationLevel},
+		{"Conversations", "listen", "[CURSOR]",
+			"print new messages and other events until Ctrl-C; starts after the event with the cursor",
+			changes, listen},
 
-		{"Messages", "search", "WORD... [--all]", "find messages with all words; in:#lobby, in:bob and from:bob restrict the search", changes, searchMessages},
+		{"Messages", "search", "WORD... [--all]",
+			"find messages with all words; in:#lobby, in:bob and from:bob restrict the search",
+			changes, searchMessages},
 		{"Messages", "reply", "ID TEXT", "reply to a message", changes, replyToMessage},
 		{"Messages", "edit", "ID TEXT", "replace the text of your message", changes, editMessage},
-		{"Messages", "delete", "ID... [--everybody]", "delete your own messages for everybody, and hide received ones for you only; " +
-			"with --everybody, a moderator deletes received ones, too", changes, deleteMessages},
+		{"Messages", "delete", "ID... [--everybody]",
+			"delete your own messages for everybody, and hide received ones for you only; " +
+				"with --everybody, a moderator deletes received ones, too", changes, deleteMessages},
 		{"Messages", "hide", "ID...", "hide messages for you only", changes, hideMessages},
 		{"Messages", "react", "ID KEY [--remove]", "react with an emoji or a short text", changes, reactToMessage},
 		{"Messages", "pin", "ID [--remove]", "pin a message for all members", changes, pinMessage},
 		{"Messages", "pins", "NAME|#ROOM", "show the pinned messages", reads, filteredMessages(client.PinnedMessages)},
 		{"Messages", "save", "ID [--remove]", "save a message for yourself", changes, saveMessage},
 		{"Messages", "saved", "", "show your saved messages", reads, showSaved},
-		{"Messages", "attachments", "NAME|#ROOM", "show the messages with attachments", reads, filteredMessages(client.MessagesWithFiles)},
+		{"Messages", "attachments", "NAME|#ROOM",
+			"show the messages with attachments", reads, filteredMessages(client.MessagesWithFiles)},
 		{"Messages", "read", "ID...", "mark messages and earlier ones as read", changes, markRead},
-		{"Messages", "report", "ID TEXT", "report a message to the operators; the text is the reason", changes, reportMessage},
+		{"Messages", "report", "ID TEXT",
+			"report a message to the operators; the text is the reason", changes, reportMessage},
 
-		{"Rooms", "rooms", "[PATTERN]", "list your rooms and invitations, or find public rooms as list finds users", reads, listRooms},
-		{"Rooms", "create", "ROOM [--private]", "create a room, which users can join freely or only after an invitation", changes, createRoom},
-		{"Rooms", "delete_room", "ROOM [--yes]", "delete a room that you own, with all messages; --yes confirms this", changes, deleteRoom},
-		{"Rooms", "members", "#ROOM", "list the members of a conversation, their roles, and how far they have read", reads, listMembers},
+		{"Rooms", "rooms", "[PATTERN]",
+			"list your rooms and invitations, or find public rooms as list finds users", reads, listRooms},
+		{"Rooms", "create", "ROOM [--private]",
+			"create a room, which users can join freely or only after an invitation", changes, createRoom},
+		{"Rooms", "delete_room", "ROOM [--yes]",
+			"delete a room that you own, with all messages; --yes confirms this", changes, deleteRoom},
+		{"Rooms", "members", "#ROOM",
+			"list the members of a conversation, their roles, and how far they have read", reads, listMembers},
 		{"Rooms", "topic", "#ROOM TEXT", "set the topic of a room", changes, setTopic},
 		{"Rooms", "invite", "#ROOM NAME", "invite a user", changes, roleSetter(client.RoleInvited)},
-		{"Rooms", "remove", "#ROOM NAME", "remove a member or an invitation; the user can join a public room again", changes, removeMember},
-		{"Rooms", "ban", "#ROOM NAME", "remove a user, and refuse to let the user join again", changes, roleSetter(client.RoleBanned)},
+		{"Rooms", "remove", "#ROOM NAME",
+			"remove a member or an invitation; the user can join a public room again", changes, removeMember},
+		{"Rooms", "ban", "#ROOM NAME",
+			"remove a user, and refuse to let the user join again", changes, roleSetter(client.RoleBanned)},
 		{"Rooms", "unban", "#ROOM NAME", "end a ban", changes, endBan},
 		{"Rooms", "role", "#ROOM NAME ROLE", "make a member a reader, member, moderator or owner", changes, setRole},
-		{"Rooms", "rules", "#ROOM [KEY=ROLE...]", "show or change which role each action needs; slow_mode=30s, hide_history=true and guests_allowed=true are rules, too", changes, showRules},
+		{"Rooms", "rules", "#ROOM [KEY=ROLE...]",
+			"show or change which role each action needs; " +
+				"slow_mode=30s, hide_history=true and guests_allowed=true are rules, too",
+			changes, showRules},
 
 		{"Program", "status", "", "show the state of the cluster", changes, showStatus},
 		{"Program", "connect", "HOST:PORT", "switch to another node, and show the state", changes, connectToNode},
 		{"Program", "help", "[COMMAND]", "show all commands, or one of them", offline, showHelp},
-		{"Program", "completion", "SHELL", "print a script with which bash, zsh or fish completes commands", offline, printCompletion},
+		{"Program", "completion", "SHELL",
+			"print a script with which bash, zsh or fish completes commands", offline, printCompletion},
 		{"Program", "exit", "", "log out and end the program", changes, exitSession},
 	}
 }
 
 // aliases are other names of commands.
-var aliases = map[string]string{"?": "help", "quit": "exit", "accept": "join", "decline": "leave", "msg": "send", "kick": "remove"}
+var aliases = map[string]string{
+	"?":       "help",
+	"quit":    "exit",
+	"accept":  "join",
+	"decline": "leave",
+	"msg":     "send",
+	"kick":    "remove",
+}
 
-// findCommand returns the command with a name. The name may begin with a slash.
+// findCommand returns the command with a name or an alias, which may begin with
+// a slash. For an unknown name, the error suggests a similar command.
 func findCommand(name string) (command, error) {
 	name = strings.TrimPrefix(name, "/")
 	if alias, ok := aliases[name]; ok {
@@ -148,12 +198,15 @@ func (in arguments) arg(i int) string {
 	return ""
 }
 
-// parse converts the rest of a line to arguments. open is the name of the open
-// conversation, which replaces an omitted one.
+// parse converts the rest of a line, after the name of the command, to
+// arguments. open is the ID of the open conversation or "", and is used where
+// the line omits a conversation.
 func (c command) parse(rest, open string) (in arguments, err error) {
 	rest = strings.TrimSpace(rest)
 	params := strings.Fields(c.params)
-	if strings.Contains(c.params, "TEXT") { // which may contain any flag
+	// A text may contain words that look like flags, so --json counts only as
+	// its first word.
+	if strings.Contains(c.params, "TEXT") {
 		if word, text := cutWord(rest); word == "--json" {
 			in.json, rest = true, text
 		}
@@ -205,8 +258,9 @@ func cutWord(line string) (word, rest string) {
 	return line[:i], strings.TrimSpace(line[i:])
 }
 
-// answerTimeout is the time that the user waits for the cluster before a
-// command returns the state of one node, or prints that it is still waiting.
+// answerTimeout is how long the user waits for the cluster without an
+// explanation. After this time, a command that reads shows the state of one
+// node, and a send prints that it is still waiting.
 const answerTimeout = 3 * time.Second
 
 // execute executes a line, which begins with the name of a command.
@@ -224,8 +278,9 @@ func (s *session) execute(ctx context.Context, line string) error {
 		s.out.json = true
 		defer func() { s.out.json = false }()
 	}
-	// A new client has no index of earlier writes. Without Linearizable, a node
-	// could return a state from before the last call of this program.
+	// Each call of this program has a new client, which does not know the log
+	// index of earlier writes. Without Linearizable, a node could thus return a
+	// state from before the previous call.
 	ctx = client.WithConsistency(ctx, client.Linearizable)
 	if c.kind != reads {
 		return c.run(ctx, s, in)
@@ -236,14 +291,15 @@ func (s *session) execute(ctx context.Context, line string) error {
 	if ctx.Err() != nil || !errors.Is(err, client.ErrNoLeader) && !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
-	s.out.print(map[string]any{"consistency": "local"}, "The cluster has no majority now. This is the state of one node, and may be old:")
+	s.out.print(map[string]any{"consistency": "local"},
+		"The cluster has no majority now. This is the state of one node, and may be old:")
 	s.isStale = true
 	defer func() { s.isStale = false }()
 	return c.run(client.WithConsistency(ctx, client.Local), s, in)
 }
 
-// helpText returns the names of all commands by group, or with their parameters
-// and descriptions.
+// helpText lists all commands by group. With detailed, it adds the parameters
+// and the description of each command.
 func helpText(detailed bool) string {
 	var b strings.Builder
 	group := ""
@@ -267,10 +323,14 @@ func showHelp(_ context.Context, s *session, in arguments) error {
 		if err != nil {
 			return err
 		}
-		s.out.print(map[string]any{"command": c.name, "args": c.params, "help": c.description}, "%s: %s", trustedText(c.usage()), c.description)
+		s.out.print(map[string]any{"command": c.name, "args": c.params, "help": c.description},
+			"%s: %s", trustedText(c.usage()), c.description)
 		return nil
 	}
-	text := helpText(false) + "\n\n/help COMMAND explains a command.\n/query NAME or /join ROOM opens a conversation. There, each line is a message, and commands begin with a slash.\nID is the number of a message there, and elsewhere bob:5 or #lobby:5."
+	text := helpText(false) + "\n\n/help COMMAND explains a command.\n" +
+		"/query NAME or /join ROOM opens a conversation. " +
+		"There, each line is a message, and commands begin with a slash.\n" +
+		"ID is the number of a message there, and elsewhere bob:5 or #lobby:5."
 	s.out.print(map[string]any{"commands": commandNames()}, "%s", trustedText(text))
 	return nil
 }

@@ -11,16 +11,17 @@ import (
 )
 
 const (
-	// maxNames is the number of names for completion, and maxLines the number
-	// of lines in the history.
-	maxNames, maxLines = 1000, 200
+	maxNames = 1000 // names that the completion remembers
+	maxLines = 200  // lines in the history
 )
 
-// nameList contains the printed names of users and rooms, for completion. It is
-// safe for concurrent use.
+// nameList remembers the names of users and rooms that the client has printed,
+// so that Tab can complete them. It is safe for concurrent use.
 type nameList struct {
-	mu    sync.Mutex // guards list
-	names []string   // rooms with roomMark; the latest name is the last
+	mu sync.Mutex // guards names
+
+	// names has the newest name last. The names of rooms begin with roomMark.
+	names []string
 }
 
 // addFrom adds the names in a printed object.
@@ -32,7 +33,8 @@ func (n *nameList) addFrom(object map[string]any) {
 	}
 }
 
-// add adds a name, unless it has several words.
+// add adds a name, unless it has several words or is already known. If the list
+// is full, the oldest name is dropped.
 func (n *nameList) add(name string) {
 	name = sanitize(name)
 	n.mu.Lock()
@@ -49,10 +51,12 @@ func (n *nameList) all() []string {
 }
 
 // complete completes the word before the cursor position pos when the user
-// presses Tab: the first word to a command, and others to a name. In an open
-// conversation, commands begin with a slash. If there are several candidates,
-// it adds their common prefix. It returns the new line and position, and false
-// for all keys except Tab. It implements term.Terminal.AutoCompleteCallback.
+// presses Tab. The first word becomes a command, and other words become names.
+// In an open conversation, the first word is a command only if it begins with a
+// slash. If there are several candidates, complete adds their common prefix.
+//
+// The results are those of term.Terminal.AutoCompleteCallback: the new line,
+// the new position, and false for all keys except Tab.
 func (s *session) complete(line string, pos int, key rune) (string, int, bool) {
 	if key != '\t' {
 		return "", 0, false
@@ -84,13 +88,15 @@ func (s *session) complete(line string, pos int, key rune) (string, int, bool) {
 		common += " "
 	}
 	if len(common) <= len(word) {
-		return line, pos, true // true, so that the line editor does not insert the Tab
+		// Nothing can be added. The result is still true, so that the line
+		// editor does not insert the Tab.
+		return line, pos, true
 	}
 	return before[:start] + common + line[pos:], start + len(common), true
 }
 
-// history contains the typed lines, except for those with passwords. It
-// implements term.History.
+// history is the term.History of the line editor. It contains the typed lines,
+// except those that may contain a password.
 type history struct{ lines []string }
 
 // Add adds a line, unless it is empty or contains a password.
@@ -107,8 +113,9 @@ func (h *history) Len() int { return len(h.lines) }
 // At returns a line. The latest line has index 0.
 func (h *history) At(i int) string { return h.lines[len(h.lines)-1-i] }
 
-// containsPassword reports whether a command has an argument that may be a
-// password.
+// containsPassword reports whether a line has an argument that may be a
+// password. The commands ask for passwords separately, but a user may type one
+// as an additional argument by mistake.
 func containsPassword(words []string) bool {
 	switch strings.TrimPrefix(words[0], "/") {
 	case "register", "login":
@@ -135,8 +142,9 @@ func colourName(name string) trustedText {
 // colours.
 func colourEnabled() bool { return os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" }
 
-// completionScripts contains a script for each shell. They complete commands at
-// any position, because flags may precede the command.
+// completionScripts contains a script for each shell, with placeholders for the
+// name of the program and the list of commands. The scripts complete commands
+// at any position, because flags may precede the command.
 var completionScripts = map[string]string{
 	"bash": "complete -W '%[2]s' %[1]s",
 	"zsh":  "_chat_%[1]s() { _arguments '*: :(%[2]s)' }\ncompdef _chat_%[1]s %[1]s",

@@ -14,37 +14,59 @@ type usageError struct{ error }
 
 func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
-// explanations contains a sentence about each error, and the next step of the
-// user. Without a sentence, the text of the error contains details.
+// explanations translates errors for the user. text says what has happened, and
+// next says what the user can do. If text is empty, the user sees the text of
+// the error itself, because it contains details.
 var explanations = []struct {
 	err        error
 	text, next string
 }{
 	{errNotConnected, "", "check that the nodes of --servers are running"},
-	{client.ErrUnknownOutcome, "the cluster has not confirmed this in time, but may still do it", "check the result with /messages before you try again"},
-	{client.ErrNoLeader, "the cluster cannot do this now, perhaps because it has lost its majority", "/status shows its nodes"},
+	{
+		client.ErrUnknownOutcome, "the cluster has not confirmed this in time, but may still do it",
+		"check the result with /messages before you try again",
+	},
+	{
+		client.ErrNoLeader, "the cluster cannot do this now, perhaps because it has lost its majority",
+		"/status shows its nodes",
+	},
 	{context.DeadlineExceeded, "the cluster did not answer in time", "/status shows its nodes"},
 	{context.Canceled, "interrupted", ""},
 	{client.ErrOverloaded, "the cluster is busy", "try again later"},
 	{client.ErrUnauthenticated, "you are not logged in", "log in first: /login NAME"},
 	{client.ErrBadCredentials, "wrong name or password", "/register NAME creates an account"},
 	{client.ErrAccountDisabled, "the account is disabled", "ask an operator to enable it"},
-	{client.ErrRegistrationClosed, "the cluster accepts no new accounts of this kind", "ask an operator for an account"},
+	{
+		client.ErrRegistrationClosed, "the cluster accepts no new accounts of this kind",
+		"ask an operator for an account",
+	},
 	{client.ErrNameTaken, "the name is taken", "choose another name"},
 	{client.ErrNoSuchUser, "there is no such user", "check the name with /list NAME; the names of rooms begin with #"},
-	{client.ErrNoSuchRoom, "there is no such room or conversation", "/rooms shows your rooms, and /rooms NAME finds a public one"},
+	{
+		client.ErrNoSuchRoom, "there is no such room or conversation",
+		"/rooms shows your rooms, and /rooms NAME finds a public one",
+	},
 	{client.ErrNotMember, "you are not a member of this room", "join the room first: /join ROOM"},
-	{client.ErrNotAllowed, "your role or a ban does not allow this", "ask a moderator of the room; /help guest shows the limits of guests"},
+	{
+		client.ErrNotAllowed, "your role or a ban does not allow this",
+		"ask a moderator of the room; /help guest shows the limits of guests",
+	},
 	{client.ErrNotAccepted, "the user does not accept messages or invitations from you", ""},
 	{client.ErrDirectRoom, "this is not possible in a direct room", "/create ROOM creates a room"},
 	{client.ErrNoSuchMessage, "there is no such message", "/messages shows the messages and their IDs"},
-	{client.ErrTooLate, "the message is too old for this change", "send a new one, or ask a moderator or an operator to delete it"},
+	{
+		client.ErrTooLate, "the message is too old for this change",
+		"send a new one, or ask a moderator or an operator to delete it",
+	},
 	{client.ErrRevisionChanged, "the message has just been edited", "read it before you try again"},
 	{client.ErrUpgradeNeeded, "some nodes of the cluster are too old for this", "upgrade all nodes"},
 	{client.ErrNoSpace, "", "ask an operator to free disk space"},
 	{client.ErrSlowDown, "", ""},
 	{client.ErrRateLimited, "", ""},
-	{client.ErrTLSRequired, "nodes on other machines accept passwords only with TLS", "start the nodes with a certificate, and the client with --tls-ca"},
+	{
+		client.ErrTLSRequired, "nodes on other machines accept passwords only with TLS",
+		"start the nodes with a certificate, and the client with --tls-ca",
+	},
 	{client.ErrInvalid, "", ""},
 	{client.ErrLimit, "", ""},
 }
@@ -59,7 +81,8 @@ func explain(err error) (text, next string) {
 		text, details, ok := strings.Cut(err.Error(), e.err.Error()+": ")
 		switch {
 		case ok && errors.Is(e.err, client.ErrNotAllowed):
-			// the host program or the node has given its own reason
+			// The host program or the node has given a reason, which is more
+			// exact than the general sentence.
 			return "not allowed: " + details, ""
 		case e.text != "":
 			return e.text, e.next

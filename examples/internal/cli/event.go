@@ -15,10 +15,14 @@ import (
 // message to it.
 type conversation struct {
 	room client.Room
-	// the number of the last message that was shown when the conversation was
-	// opened
-	shown      uint64
-	typingTime time.Time // when sendTyping has last sent a signal
+
+	// shown is the number of the last message that was printed when the
+	// conversation was opened. The listener does not print these messages
+	// again.
+	shown uint64
+
+	// typingTime is the time at which sendTyping last sent a signal.
+	typingTime time.Time
 }
 
 // openName returns the ID of the open conversation, or "".
@@ -65,7 +69,8 @@ func (s *session) startListening(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := context.WithCancel(context.WithoutCancel(ctx)) // continue after the command
+	// The listener must continue after the command that has started it.
+	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	s.cancelListening = func() {
 		stop()
 		_ = sub.Close()
@@ -87,8 +92,8 @@ func (s *session) startListening(ctx context.Context) error {
 	return nil
 }
 
-// reportConnection reports that the subscription is live again, or that it is
-// interrupted.
+// reportConnection shows whether the subscription is live or interrupted. In a
+// terminal, the prompt shows this. Otherwise each change prints a line.
 func (s *session) reportConnection(live bool) {
 	if s.prompt.setReconnecting(!live) {
 		word := map[bool]string{true: "back", false: "lost"}[live]
@@ -130,12 +135,17 @@ func listen(ctx context.Context, s *session, in arguments) error {
 // listener prints events.
 type listener struct {
 	*session
-	out           printer
-	user          string // the user of this program
-	isInteractive bool   // omit what the user does, and changes outside of the open conversation
+	out  printer
+	user string // the user of this program
+
+	// isInteractive reduces the output for conversations that are not open: the
+	// text output omits their changes, and a new message appears only if it is
+	// from another user and passes the notification settings.
+	isInteractive bool
 }
 
-// show prints an event. Messages in the open conversation count as read.
+// show prints an event, and marks a new message in the open conversation as
+// read.
 func (l *listener) show(ctx context.Context, e client.Event) {
 	if e.Kind.IsSignal() {
 		if e.Signal.Name == client.Typing && e.RoomID == l.openName() {
@@ -143,8 +153,10 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 		}
 		return
 	}
-	if e.Kind == client.MemberChanged && e.User == l.user && e.Member.Role == client.RoleInvited || e.Kind == client.SettingsChanged {
-		l.rooms.Delete(e.RoomID) // to read the inviter or the settings
+	isInvitation := e.Kind == client.MemberChanged && e.User == l.user && e.Member.Role == client.RoleInvited
+	if isInvitation || e.Kind == client.SettingsChanged {
+		// Read the room again, to get the inviter or the new settings.
+		l.rooms.Delete(e.RoomID)
 	}
 	open, r, view := l.open.Load(), l.room(ctx, e.RoomID), viewAll
 	isOpen := open != nil && open.room.ID == e.RoomID
@@ -154,7 +166,9 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 	object := map[string]any{"event": e.Kind.String(), "cursor": e.Cursor, "time": e.Time}
 	switch {
 	case e.Kind == client.MessageSent:
-		if l.isInteractive && (isOpen && e.Message.Seq <= open.shown || !isOpen && (e.User == l.user || !notifies(r.Notifications, e.Message, l.user))) {
+		isShown := isOpen && e.Message.Seq <= open.shown
+		isQuiet := !isOpen && (e.User == l.user || !notifies(r.Notifications, e.Message, l.user))
+		if l.isInteractive && (isShown || isQuiet) {
 			return
 		}
 		if m := &e.Message; m.ReplyTo > 0 {
@@ -167,9 +181,11 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 			l.prompt.hideTyping(e.User)
 			ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 			defer cancel()
-			_ = l.client.MarkRead(ctx, r.ID, e.Message.Seq) // the next message marks this one, too
+			// An error does no harm: marking the next message also marks this
+			// message.
+			_ = l.client.MarkRead(ctx, r.ID, e.Message.Seq)
 		}
-	case e.Kind == client.MemberChanged && e.User == l.user && e.Member.Role == client.RoleInvited && !l.out.json:
+	case isInvitation && !l.out.json:
 		l.out.printInvitation(r)
 	case l.out.json:
 		maps.Copy(object, changeObject(e, r))
@@ -189,8 +205,7 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 	}
 }
 
-// changeObject returns the fields of an event for JSON, except for a new
-// message.
+// changeObject returns the JSON fields for any event except a new message.
 func changeObject(e client.Event, r client.Room) map[string]any {
 	switch e.Kind {
 	case client.MessageChanged:
@@ -214,8 +229,9 @@ func changeObject(e client.Event, r client.Room) map[string]any {
 	}
 }
 
-// describeChange returns a sentence about an event, except for a new message.
-// It is empty if the event concerns only the devices of this user.
+// describeChange returns a sentence about any event except a new message. The
+// sentence is empty for events that are not worth a line, such as those that
+// only synchronize the sessions of this user.
 func describeChange(e client.Event, r client.Room, v view) string {
 	m, id := e.Message, v.messageID(e.Message, r)
 	switch {
@@ -236,7 +252,8 @@ func describeChange(e client.Event, r client.Room, v view) string {
 	case !m.DeleteTime.IsZero():
 		return id + " was deleted"
 	case e.Reactions.User != "":
-		return e.Reactions.User + " reacted to " + id + ": " + cmp.Or(strings.Join(e.Reactions.Keys, " "), "nothing any more")
+		keys := cmp.Or(strings.Join(e.Reactions.Keys, " "), "nothing any more")
+		return e.Reactions.User + " reacted to " + id + ": " + keys
 	case m.UpdateTime.Equal(e.Time):
 		return m.Sender + " edited " + id + ": " + m.Text
 	case m.PinTime.Equal(e.Time):

@@ -10,7 +10,7 @@ import (
 )
 
 // exportAccount writes the data of the user to a new file, which only its owner
-// can read. It removes an incomplete file.
+// can read. If the export fails, the incomplete file is removed.
 func exportAccount(ctx context.Context, s *session, in arguments) error {
 	name := in.args[0]
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)

@@ -30,8 +30,9 @@ func accountKind(a client.Account) string {
 	}
 }
 
-// markedName returns the name of a user, after a mark for guests and bots. A
-// mark after the name could be a display name.
+// markedName returns the name of a user, with a mark for guests and bots. The
+// mark comes first, because a user could imitate a mark after the name with a
+// display name.
 func markedName(a client.Account) string {
 	if a.Guest || a.Bot {
 		return "[" + accountKind(a) + "] " + a.Name

@@ -19,21 +19,29 @@ import (
 
 // commandInput reads commands from a terminal or a file.
 type commandInput struct {
-	readLine     func() (string, error) // returns io.EOF at the end
+	// readLine returns the next line, or io.EOF at the end of the input.
+	readLine     func() (string, error)
 	readPassword func(prompt string) (string, error)
-	// adapts the line editor to the size of the terminal
+
+	// updateSize adapts the line editor to the size of the terminal.
 	updateSize func()
-	endLine    func() // moves the cursor below the current line
-	// sets the function that Ctrl-C calls; nil while no command runs
+
+	// endLine moves the cursor below the current line.
+	endLine func()
+
+	// setInterrupt sets the function that Ctrl-C calls. That function is nil
+	// while no command runs.
 	setInterrupt func(interrupt context.CancelFunc)
 }
 
 func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 
-// newPasswordReader returns a function that reads a password. In a terminal, it
-// shows a prompt and does not echo the password. Otherwise, the password is the
-// next one of lines.
-func newPasswordReader(ctx context.Context, in *os.File, lines *bufio.Reader, out io.Writer) func(string) (string, error) {
+// newPasswordReader returns a function that reads a password. In a terminal,
+// this function shows a prompt and does not echo the password. Otherwise it
+// reads the next line from lines.
+func newPasswordReader(
+	ctx context.Context, in *os.File, lines *bufio.Reader, out io.Writer,
+) func(string) (string, error) {
 	return func(prompt string) (string, error) {
 		if !isTerminal(in) {
 			return readLine(lines)
@@ -59,7 +67,9 @@ func newPasswordReader(ctx context.Context, in *os.File, lines *bufio.Reader, ou
 		case <-ctx.Done():
 			err = context.Cause(ctx)
 		}
-		_ = term.Restore(fd, state) // ReadPassword has not restored it if ctx has ended
+		// If ctx has ended, ReadPassword is still running and has not restored
+		// the terminal.
+		_ = term.Restore(fd, state)
 		_, _ = io.WriteString(out, "\n")
 		return text, err
 	}
@@ -116,7 +126,8 @@ func openInput(ctx context.Context, s *session, in *os.File, out io.Writer) (com
 		io.Writer
 	}{keys, out}, "")
 	t.History = &history{}
-	// for every key, except in passwords
+	// The line editor calls this function for every key, except while it reads
+	// a password.
 	t.AutoCompleteCallback = func(line string, pos int, key rune) (string, int, bool) {
 		s.sendTyping(ctx, line, key)
 		return s.complete(line, pos, key)
@@ -137,18 +148,22 @@ func openInput(ctx context.Context, s *session, in *os.File, out io.Writer) (com
 	}
 	endLine := func() { _, _ = io.WriteString(out, "\r\n") }
 	stop := onResize(updateSize)
-	return commandInput{t.ReadLine, password, updateSize, endLine, func(f context.CancelFunc) { keys.setInterrupt(f) }}, sync.OnceFunc(func() {
+	setInterrupt := func(f context.CancelFunc) { keys.setInterrupt(f) }
+	restore := sync.OnceFunc(func() {
 		stop()
 		s.prompt.update(func() { s.prompt.terminal = nil })
 		s.out.w = out
 		_ = term.Restore(int(in.Fd()), state)
-	}), nil
+	})
+	return commandInput{t.ReadLine, password, updateSize, endLine, setInterrupt}, restore, nil
 }
 
 // keyboard reads a terminal continuously, so that Ctrl-C can interrupt a
 // running command. While no command runs, the line editor receives Ctrl-C.
 type keyboard struct {
-	beforeEnter func() // is called before Read returns a line break; may be nil
+	// beforeEnter, if it is not nil, is called before Read returns a line
+	// break.
+	beforeEnter func()
 	chunks      chan []byte
 	unread      []byte
 	err         error // the reason why chunks is closed
@@ -223,7 +238,8 @@ func runInteractive(ctx context.Context, s *session, in *os.File, out io.Writer)
 	s.readPassword, s.confirmPassword, s.interactive, s.out.interactive = input.readPassword, isTerminal(in), true, true
 	s.events = s.out
 	if s.user == "" {
-		s.out.print(map[string]any{"connected": s.client.Endpoints()[0]}, "connected to %s; start with /register NAME or /login NAME", s.client.Endpoints()[0])
+		s.out.print(map[string]any{"connected": s.client.Endpoints()[0]},
+			"connected to %s; start with /register NAME or /login NAME", s.client.Endpoints()[0])
 	} else if err := s.startListening(ctx); err != nil {
 		return err
 	}
@@ -236,7 +252,9 @@ func runInteractive(ctx context.Context, s *session, in *os.File, out io.Writer)
 		s.prompt.setUser(s.user, place)
 		text, err := callWithContext(ctx, input.readLine)
 		if errors.Is(err, io.EOF) || ctx.Err() != nil {
-			s.stopListening() // before endLine, because it may change the prompt
+			// The listener may redraw the prompt, so it must stop before the
+			// line ends.
+			s.stopListening()
 			input.endLine()
 			break
 		}
@@ -288,8 +306,9 @@ func callWithContext(ctx context.Context, f func() (string, error)) (string, err
 	}
 }
 
-// executeLine sends a line to the open conversation, or executes it. A message
-// can begin with a slash if the line has two.
+// executeLine sends a line as a message to the open conversation. It executes
+// the line as a command if no conversation is open, or if the line begins with
+// a slash. Two slashes begin a message whose text begins with one slash.
 func (s *session) executeLine(ctx context.Context, text string) error {
 	open := s.open.Load()
 	if open == nil || strings.HasPrefix(text, "/") && !strings.HasPrefix(text, "//") {

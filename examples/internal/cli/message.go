@@ -13,8 +13,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// newDraft returns a message with a text, which mentions the users after each
-// @.
+// newDraft returns a message with a text. Each word of the form @name mentions
+// that user, and @everyone mentions all members.
 func newDraft(text string) client.Draft {
 	d := client.Draft{Text: text}
 	for word := range strings.FieldsSeq(text) {
@@ -57,17 +57,20 @@ func sendMessage(ctx context.Context, s *session, in arguments) error {
 	}
 }
 
-// send sends a message to the conversation with a name.
+// send sends a message and confirms it. name is the name of the conversation in
+// this confirmation.
 func (s *session) send(ctx context.Context, to client.Target, name string, d client.Draft) error {
 	if s.interactive {
 		out := s.out
-		defer time.AfterFunc(answerTimeout, func() { out.hint("the message is not confirmed yet; Ctrl-C gives up") }).Stop()
+		slow := time.AfterFunc(answerTimeout, func() { out.hint("the message is not confirmed yet; Ctrl-C gives up") })
+		defer slow.Stop()
 	}
 	r, err := s.client.Send(ctx, to, d)
 	if err != nil {
 		return err
 	}
-	s.confirm(r.RoomID, map[string]any{"sent": messageID(r.RoomID, r.Seq), "time": r.Time}, "sent %s", messageID(name, r.Seq))
+	s.confirm(r.RoomID, map[string]any{"sent": messageID(r.RoomID, r.Seq), "time": r.Time},
+		"sent %s", messageID(name, r.Seq))
 	return nil
 }
 
@@ -75,8 +78,8 @@ func (s *session) send(ctx context.Context, to client.Target, name string, d cli
 // conversation.
 func messageID(place string, seq uint64) string { return place + ":" + strconv.FormatUint(seq, 10) }
 
-// findMessage returns the room and the number of a message. In the open
-// conversation, the number is enough.
+// findMessage returns the room and the number of the message with an ID such as
+// bob:5. In the open conversation, the number alone is enough.
 func (s *session) findMessage(ctx context.Context, id string) (roomID string, seq uint64, err error) {
 	i := strings.LastIndexByte(id, ':')
 	if seq, err = strconv.ParseUint(id[i+1:], 10, 64); err != nil || i == 0 || seq == 0 {
@@ -101,7 +104,8 @@ func editMessage(ctx context.Context, s *session, in arguments) error {
 			return client.ErrNoSuchMessage
 		}
 		d := newDraft(in.args[1])
-		// Edit replaces all
+		// Edit replaces the whole content, so the draft must repeat what stays.
+		// The revision protects against a concurrent edit.
 		d.Attachments, d.Data, d.Revision = old[0].Attachments, old[0].Data, &old[0].Revision
 		_, err = s.client.Edit(ctx, room, seq, d)
 		return err
@@ -130,7 +134,9 @@ func pinMessage(ctx context.Context, s *session, in arguments) error {
 	if in.flag {
 		pin = s.client.Unpin
 	}
-	return s.changeMessage(ctx, in, "pinned", public, func(room string, seq uint64) error { return pin(ctx, room, seq) })
+	return s.changeMessage(ctx, in, "pinned", public, func(room string, seq uint64) error {
+		return pin(ctx, room, seq)
+	})
 }
 
 func saveMessage(ctx context.Context, s *session, in arguments) error {
@@ -138,11 +144,13 @@ func saveMessage(ctx context.Context, s *session, in arguments) error {
 	if in.flag {
 		save = s.client.Unsave
 	}
-	return s.changeMessage(ctx, in, "saved", private, func(room string, seq uint64) error { return save(ctx, room, seq) })
+	return s.changeMessage(ctx, in, "saved", private, func(room string, seq uint64) error {
+		return save(ctx, room, seq)
+	})
 }
 
-// visibility says who sees a change of a message. The listener shows public
-// changes in the open conversation.
+// visibility says who sees a change of a message. The listener prints public
+// changes in the open conversation, so the command does not confirm them there.
 type visibility int
 
 const (
@@ -150,9 +158,11 @@ const (
 	public
 )
 
-// changeMessage calls change with the message that the first argument names,
-// and prints what is done.
-func (s *session) changeMessage(ctx context.Context, in arguments, done string, v visibility, change func(room string, seq uint64) error) error {
+// changeMessage calls change for the message that the first argument names. It
+// then prints a confirmation with the word done, such as "pinned".
+func (s *session) changeMessage(
+	ctx context.Context, in arguments, done string, v visibility, change func(room string, seq uint64) error,
+) error {
 	room, seq, err := s.findMessage(ctx, in.args[0])
 	if err == nil {
 		err = change(room, seq)
@@ -190,8 +200,9 @@ func hideMessages(ctx context.Context, s *session, in arguments) error {
 	return s.forEachRoom(ctx, in.args, "hidden for you only", s.client.Hide)
 }
 
-// deleteMessages only hides received messages unless the line has the flag, so
-// that moderators who empty their inbox do not delete the messages of others.
+// deleteMessages deletes the user's own messages for everybody. Received
+// messages are only hidden, unless the line has the flag --everybody. Otherwise
+// moderators who clean up their view would delete the messages of others.
 func deleteMessages(ctx context.Context, s *session, in arguments) error {
 	var toDelete, toHide []string
 	for _, id := range in.args {
@@ -214,10 +225,12 @@ func deleteMessages(ctx context.Context, s *session, in arguments) error {
 	return hideMessages(ctx, s, arguments{args: toHide})
 }
 
-// forEachRoom groups messages by room, calls do for each room, and prints done,
-// whose first word is the key in JSON. It finds all messages before the first
-// call.
-func (s *session) forEachRoom(ctx context.Context, ids []string, done string, do func(context.Context, string, ...uint64) error) error {
+// forEachRoom groups the messages with the given IDs by room, and calls do once
+// for each room. It resolves all IDs first, so that a wrong ID changes nothing.
+// At the end it prints the text done, whose first word is also the key in JSON.
+func (s *session) forEachRoom(
+	ctx context.Context, ids []string, done string, do func(context.Context, string, ...uint64) error,
+) error {
 	var rooms []string
 	seqs := map[string][]uint64{}
 	for _, id := range ids {
@@ -260,19 +273,20 @@ func showMessages(ctx context.Context, s *session, in arguments) error {
 	return err
 }
 
-// defaultCount is the number of messages that the client shows. maxUnread is
-// the limit if more are unread.
+// defaultCount is the number of messages that the client shows by default. If
+// more messages are unread, it shows up to maxUnread.
 const defaultCount, maxUnread = 10, 100
 
-// showConversation shows the latest messages of one conversation, by default at
-// least the unread ones, and marks them as read. It returns the number of the
-// last message.
+// showConversation shows the latest count messages of one conversation, and
+// marks them as read. If count is 0, it chooses a number that includes the
+// unread messages. It returns the number of the last message.
 func (s *session) showConversation(ctx context.Context, r client.Room, count int) (last uint64, err error) {
 	if count == 0 {
 		count = min(max(defaultCount, int(r.Unread)), maxUnread)
 	}
 	last, err = s.show(ctx, []client.Room{r}, client.Query{Limit: count}, viewOne)
-	last = max(last, r.LastSeq) // the last messages may be from blocked users
+	// The last messages may be missing because they are from blocked users.
+	last = max(last, r.LastSeq)
 	if err == nil && last > r.ReadSeq && !s.isStale {
 		err = s.client.MarkRead(ctx, r.ID, last)
 	}
@@ -294,8 +308,8 @@ func (s *session) showAll(ctx context.Context, q client.Query) error {
 	return err
 }
 
-// show shows the latest messages of some rooms, the oldest first. It returns
-// the highest number.
+// show prints the latest messages of some rooms in the order of their times,
+// the oldest first. It returns the highest message number that it has read.
 func (s *session) show(ctx context.Context, rooms []client.Room, q client.Query, v view) (last uint64, err error) {
 	type line struct {
 		client.Message
@@ -338,7 +352,8 @@ func showMentions(ctx context.Context, s *session, in arguments) error {
 	return s.showAll(ctx, client.Query{Filter: client.MessagesWithMention, Limit: count})
 }
 
-// filteredMessages returns a command that shows messages of one conversation.
+// filteredMessages returns a command that shows those messages of one
+// conversation that pass a filter.
 func filteredMessages(f client.Filter) func(context.Context, *session, arguments) error {
 	return func(ctx context.Context, s *session, in arguments) error {
 		r, err := s.findConversation(ctx, in.args[0])

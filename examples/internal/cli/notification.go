@@ -18,7 +18,9 @@ func setNotificationLevel(ctx context.Context, s *session, in arguments) error {
 	if level < 0 {
 		return usagef("%q is not a level; the levels are %s", in.args[0], strings.Join(levelNames, ", "))
 	}
-	return s.changeNotifications(ctx, in.args[1], func(n *client.NotificationSettings) { n.Level = client.NotificationLevel(level) })
+	return s.changeNotifications(ctx, in.args[1], func(n *client.NotificationSettings) {
+		n.Level = client.NotificationLevel(level)
+	})
 }
 
 func muteConversation(ctx context.Context, s *session, in arguments) error {
@@ -38,7 +40,9 @@ func muteConversation(ctx context.Context, s *session, in arguments) error {
 }
 
 // changeNotifications changes the settings of a conversation, and prints them.
-func (s *session) changeNotifications(ctx context.Context, name string, change func(*client.NotificationSettings)) error {
+func (s *session) changeNotifications(
+	ctx context.Context, name string, change func(*client.NotificationSettings),
+) error {
 	r, err := s.findConversation(ctx, name)
 	if err != nil {
 		return err

@@ -24,18 +24,20 @@ func showPresence(ctx context.Context, s *session, in arguments) error {
 	return err
 }
 
-// sendTyping tells the open conversation that the user is typing, if the key
-// continues a message and not a command. It does not wait.
+// sendTyping tells the members of the open conversation that the user is
+// typing, if the key continues a message and not a command. It sends at most
+// one signal per [client.TypingInterval], and does not wait for the result.
 func (s *session) sendTyping(ctx context.Context, line string, key rune) {
 	open := s.open.Load()
-	if open == nil || !unicode.IsPrint(key) || strings.HasPrefix(line+string(key), "/") || time.Since(open.typingTime) < client.TypingInterval {
+	if open == nil || !unicode.IsPrint(key) || strings.HasPrefix(line+string(key), "/") ||
+		time.Since(open.typingTime) < client.TypingInterval {
 		return
 	}
 	open.typingTime = time.Now()
 	go func(c *client.Client) {
 		ctx, cancel := context.WithTimeout(ctx, client.TypingInterval)
 		defer cancel()
-		// the user can write without it
+		// A lost signal does no harm, so the error is ignored.
 		_ = c.SendSignal(ctx, client.ToRoom(open.room.ID), client.Typing, nil)
 	}(s.client)
 }

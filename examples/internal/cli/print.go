@@ -27,15 +27,17 @@ type printer struct {
 
 // screen is the output of the program.
 type screen struct {
-	colour      bool       // print the names of senders in colours
-	names       *nameList  // printed names, for completion
-	width       func() int // the number of columns, or 0 to print long lines without breaks
-	program     string     // precedes errors
-	interactive bool       // commands in texts begin with a slash
+	colour bool      // print the names of senders in colours
+	names  *nameList // printed names, for completion
+	// width returns the number of columns, or 0 to print long lines without
+	// breaks.
+	width       func() int
+	program     string // printed before each error
+	interactive bool   // commands in texts begin with a slash
 
 	mu      sync.Mutex // guards the fields below
 	w       io.Writer
-	printed int // the number of texts
+	printed int // the number of printed texts
 	entered int // the value of printed when the user pressed Enter
 }
 
@@ -43,7 +45,7 @@ func newPrinter(w io.Writer, json bool) printer {
 	return printer{&screen{w: w, names: new(nameList), width: func() int { return 0 }}, json}
 }
 
-// setWidth breaks long lines at the width of a terminal.
+// setWidth makes the screen break long lines at the width of a terminal.
 func (s *screen) setWidth(terminal *os.File) {
 	s.width = func() int {
 		w, _, _ := term.GetSize(int(terminal.Fd())) // 0 for an error
@@ -51,12 +53,13 @@ func (s *screen) setWidth(terminal *os.File) {
 	}
 }
 
-// trustedText is text of this program. It may contain escape codes for the
-// terminal.
+// trustedText is text that this program has written, as opposed to text of
+// other users. It may contain escape codes for the terminal.
 type trustedText string
 
-// print prints the object as JSON, or the text. Arguments of type string may
-// contain text of other users, so print removes escape codes from them.
+// print prints one result: the object if the output is JSON, and otherwise the
+// formatted text. Arguments of type string may contain text of other users, so
+// print removes escape codes from them.
 func (p printer) print(object map[string]any, format string, args ...any) {
 	for i, a := range args {
 		switch text := a.(type) {
@@ -78,15 +81,17 @@ func (p printer) print(object map[string]any, format string, args ...any) {
 	p.printed++
 }
 
-// recordEnter is called before the line editor receives Enter.
+// recordEnter notes how many texts were printed when the user pressed Enter, so
+// that eraseTyped can tell whether another text has followed.
 func (s *screen) recordEnter() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.entered = s.printed
 }
 
-// eraseTyped erases the line that the user has typed, with its prompt, if it is
-// the last text on the screen and the number of its rows is certain.
+// eraseTyped erases the line that the user has typed, together with its prompt.
+// It does nothing if another text has followed the line, or if wide characters
+// make it uncertain how many rows the line has.
 func (s *screen) eraseTyped(line string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,7 +135,9 @@ func wrapText(text string, width int) string {
 		return text
 	}
 	var b strings.Builder
-	column, space := 0, 0 // of the current line; the columns of spaces that are not yet written
+	// column is the length of the current line, and space is the number of
+	// spaces that are not written yet.
+	column, space := 0, 0
 	for i, line := range strings.Split(text, "\n") {
 		if i > 0 {
 			b.WriteByte('\n')
@@ -157,7 +164,9 @@ func textWidth(text string) (n int) {
 		switch {
 		case r == '\x1b' || inEscape:
 			inEscape = r != 'm'
-		case r >= 0x1100: // CJK and emoji; too much for some others, which does no harm
+		case r >= 0x1100:
+			// CJK characters and emoji have two columns. This overestimates
+			// some other characters, which does no harm.
 			n += 2
 		default:
 			n++
@@ -166,15 +175,15 @@ func textWidth(text string) (n int) {
 	return n
 }
 
-// view says what a list of messages contains.
+// view says whether a list has the messages of one conversation or of several.
 type view int
 
 const (
-	viewAll view = iota // messages of several conversations; each message names its own
-	viewOne             // messages of one conversation
+	viewAll view = iota // each message names its conversation
+	viewOne             // the conversation is known
 )
 
-// messageID returns the ID by which commands call a message.
+// messageID returns the ID with which the user refers to a message in commands.
 func (v view) messageID(m client.Message, r client.Room) string {
 	if v == viewOne {
 		return fmt.Sprint(m.Seq)
@@ -182,8 +191,8 @@ func (v view) messageID(m client.Message, r client.Room) string {
 	return messageID(placeName(r), m.Seq)
 }
 
-// printMessage prints a message for a user. object contains more fields for
-// JSON.
+// printMessage prints a message as the given user sees it. object contains
+// further fields for JSON, and may be nil.
 func (p printer) printMessage(m client.Message, r client.Room, user string, v view, object map[string]any) {
 	mark, to := " ", ""
 	if object["unread"] == true {
@@ -192,7 +201,8 @@ func (p printer) printMessage(m client.Message, r client.Room, user string, v vi
 	if v == viewAll && m.Sender == user && r.Peer != "" {
 		to = " to " + placeName(r)
 	}
-	from, head := trustedText(sanitize(cmp.Or(m.Sender, "(deleted user)"))), trustedText(sanitize(fmt.Sprintf("%s%2s %s", mark, v.messageID(m, r), formatTime(m.Time))))
+	from := trustedText(sanitize(cmp.Or(m.Sender, "(deleted user)")))
+	head := trustedText(sanitize(fmt.Sprintf("%s%2s %s", mark, v.messageID(m, r), formatTime(m.Time))))
 	if p.colour {
 		from, head = colourName(string(from)), "\x1b[2m"+head+"\x1b[0m"
 	}
@@ -205,15 +215,16 @@ func (p printer) printMessage(m client.Message, r client.Room, user string, v vi
 	p.print(o, "%s %s%s: %s", head, from, to, text)
 }
 
-// messageText returns the text of a message with its other content in a short
-// form.
+// messageText returns the text of a message, with short forms of its quotation,
+// its attachments and its reactions.
 func messageText(m client.Message) string {
 	if !m.DeleteTime.IsZero() {
 		return "(deleted)"
 	}
 	text := m.Text
 	if q := m.Quoted; q != nil {
-		text = fmt.Sprintf("[re %d %s: %s] %s", q.Seq, cmp.Or(q.Sender, "(deleted user)"), shorten(messageText(*q), 20), text)
+		sender := cmp.Or(q.Sender, "(deleted user)")
+		text = fmt.Sprintf("[re %d %s: %s] %s", q.Seq, sender, shorten(messageText(*q), 20), text)
 	} else if m.ReplyTo > 0 {
 		text = fmt.Sprintf("[re %d] %s", m.ReplyTo, text)
 	}
@@ -232,7 +243,8 @@ func messageText(m client.Message) string {
 	return strings.TrimSpace(text)
 }
 
-// shorten returns the first n characters of a text.
+// shorten cuts a text to at most n characters. A text that was cut ends with
+// three dots, which count towards n.
 func shorten(text string, n int) string {
 	if runes := []rune(text); len(runes) > n {
 		return string(runes[:n-3]) + "..."
@@ -242,7 +254,13 @@ func shorten(text string, n int) string {
 
 // messageObject returns the fields of a message for JSON.
 func messageObject(m client.Message, r client.Room) map[string]any {
-	o := map[string]any{"id": messageID(m.RoomID, m.Seq), "conversation": placeName(r), "sender": m.Sender, "text": m.Text, "time": m.Time}
+	o := map[string]any{
+		"id":           messageID(m.RoomID, m.Seq),
+		"conversation": placeName(r),
+		"sender":       m.Sender,
+		"text":         m.Text,
+		"time":         m.Time,
+	}
 	if !m.DeleteTime.IsZero() {
 		o["deleted"] = true
 	}
@@ -292,7 +310,8 @@ func sanitize(s string) string {
 	}, s)
 }
 
-// formatTime returns the time of day, with the date unless it is today.
+// formatTime returns a short form of a time: the time of day for today, the day
+// and the time for this year, and only the date for other years.
 func formatTime(t time.Time) string {
 	t = t.Local()
 	switch now := time.Now(); {

@@ -9,7 +9,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// showProfile changes the fields in the arguments, and shows all.
+// showProfile changes the fields that the arguments name, and then shows the
+// whole profile.
 func showProfile(ctx context.Context, s *session, in arguments) error {
 	update, err := parseAccountUpdate(in.args)
 	if err == nil && len(in.args) > 0 {
@@ -22,22 +23,33 @@ func showProfile(ctx context.Context, s *session, in arguments) error {
 	if err != nil {
 		return err
 	}
-	s.out.print(profileObject(a), "%s\ndisplay_name=%s\navatar_uri=%s\nhide_presence=%v hide_read_markers=%v refuse_new_contacts=%v",
-		markedName(a), a.DisplayName, a.AvatarURI, a.Privacy.HidePresence, a.Privacy.HideReadMarkers, a.Privacy.RefuseNewContacts)
+	s.out.print(profileObject(a),
+		"%s\ndisplay_name=%s\navatar_uri=%s\nhide_presence=%v hide_read_markers=%v refuse_new_contacts=%v",
+		markedName(a), a.DisplayName, a.AvatarURI,
+		a.Privacy.HidePresence, a.Privacy.HideReadMarkers, a.Privacy.RefuseNewContacts)
 	return nil
 }
 
 func profileObject(a client.Account) map[string]any {
 	return map[string]any{
-		"user": a.Name, "display_name": a.DisplayName, "avatar_uri": a.AvatarURI, "hide_presence": a.Privacy.HidePresence,
-		"hide_read_markers": a.Privacy.HideReadMarkers, "refuse_new_contacts": a.Privacy.RefuseNewContacts, "kind": accountKind(a),
+		"user":                a.Name,
+		"display_name":        a.DisplayName,
+		"avatar_uri":          a.AvatarURI,
+		"hide_presence":       a.Privacy.HidePresence,
+		"hide_read_markers":   a.Privacy.HideReadMarkers,
+		"refuse_new_contacts": a.Privacy.RefuseNewContacts,
+		"kind":                accountKind(a),
 	}
 }
 
-// parseAccountUpdate parses words of the form KEY=VALUE. A display name
-// continues in the words after it.
+// parseAccountUpdate parses words of the form KEY=VALUE. A display name may
+// have spaces, so words without a key are appended to it.
 func parseAccountUpdate(words []string) (u client.AccountUpdate, err error) {
-	switches := map[string]**bool{"hide_presence": &u.HidePresence, "hide_read_markers": &u.HideReadMarkers, "refuse_new_contacts": &u.RefuseNewContacts}
+	switches := map[string]**bool{
+		"hide_presence":       &u.HidePresence,
+		"hide_read_markers":   &u.HideReadMarkers,
+		"refuse_new_contacts": &u.RefuseNewContacts,
+	}
 	for _, word := range words {
 		key, value, hasKey := strings.Cut(word, "=")
 		switch on, err := strconv.ParseBool(value); {
@@ -50,7 +62,8 @@ func parseAccountUpdate(words []string) (u client.AccountUpdate, err error) {
 		case switches[key] != nil && err == nil:
 			*switches[key] = &on
 		default:
-			return u, usagef("%q is not a field of the profile; examples are display_name=Ann Lee and hide_presence=true", word)
+			return u, usagef("%q is not a field of the profile; "+
+				"examples are display_name=Ann Lee and hide_presence=true", word)
 		}
 	}
 	return u, nil
@@ -71,7 +84,8 @@ func blockUser(ctx context.Context, s *session, in arguments) error {
 	if err != nil {
 		return err
 	}
-	s.out.print(map[string]any{"blocked": append([]string{}, users...)}, "you block %s", cmp.Or(strings.Join(users, ", "), "nobody"))
+	s.out.print(map[string]any{"blocked": append([]string{}, users...)},
+		"you block %s", cmp.Or(strings.Join(users, ", "), "nobody"))
 	return nil
 }
 
@@ -82,8 +96,8 @@ func listSessions(ctx context.Context, s *session, _ arguments) error {
 		if x.Current {
 			label += " (this session)"
 		}
-		s.out.print(map[string]any{"session": x.ID, "label": x.Label, "create_time": x.CreateTime, "current": x.Current},
-			"%-8s since %s  %s", x.ID, formatTime(x.CreateTime), label)
+		object := map[string]any{"session": x.ID, "label": x.Label, "create_time": x.CreateTime, "current": x.Current}
+		s.out.print(object, "%-8s since %s  %s", x.ID, formatTime(x.CreateTime), label)
 	}
 	if len(sessions) > 1 {
 		s.out.hint("/logout SESSION ends another session")

@@ -16,14 +16,14 @@ import (
 type prompt struct {
 	mu       sync.Mutex // guards the fields below
 	terminal *term.Terminal
-	// the sender and the recipient; empty without a session or an open
-	// conversation
-	user, place  string
-	reconnecting bool // the subscription is interrupted
-	hidden       bool // the password prompt replaces it
-	shown        string
-	typist       string // who has last typed in the open conversation
-	typingEnd    time.Time
+
+	user         string    // empty without a session
+	place        string    // name of the open conversation, or empty
+	reconnecting bool      // the subscription is interrupted
+	hidden       bool      // the prompt for a password is shown instead
+	shown        string    // the text on the screen
+	typist       string    // who has last typed in the open conversation
+	typingEnd    time.Time // until when the typist is shown
 }
 
 // update changes the state with change, and draws the prompt again if its text
@@ -89,8 +89,9 @@ func (p *prompt) current() string {
 
 func (p *prompt) setHidden(hidden bool) { p.update(func() { p.hidden = hidden }) }
 
-// setReconnecting returns true if the state has changed and there is no
-// terminal that shows it.
+// setReconnecting records whether the subscription is interrupted. It returns
+// true if the caller must report the change, because there is no terminal in
+// which the prompt shows it.
 func (p *prompt) setReconnecting(reconnecting bool) (report bool) {
 	p.update(func() {
 		report = p.reconnecting != reconnecting && p.terminal == nil

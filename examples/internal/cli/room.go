@@ -16,8 +16,9 @@ import (
 // roomMark precedes the names of rooms, to distinguish them from users.
 const roomMark = "#"
 
-// placeName returns the name by which commands call a conversation: #support
-// for a room, bob for the conversation with bob, and #support:5 for a thread.
+// placeName returns the name with which the user refers to a conversation:
+// #support for a room, bob for the direct room with bob, and #support:5 for a
+// thread.
 func placeName(r client.Room) string {
 	switch {
 	case r.Kind == client.Thread:
@@ -35,8 +36,9 @@ func placeName(r client.Room) string {
 // thread.
 var endsWithNumber = regexp.MustCompile(`.:[1-9]\d*$`)
 
-// findConversation returns the conversation of this user with a name, or with
-// an ID.
+// findConversation returns the conversation of this user that has the given
+// name or ID. It accepts all forms of placeName, and the name of a room without
+// roomMark if no direct room has that name.
 func (s *session) findConversation(ctx context.Context, name string) (found client.Room, err error) {
 	for r, err := range s.client.Rooms(ctx) {
 		if err != nil || r.ID == strings.TrimPrefix(name, roomMark) {
@@ -56,7 +58,7 @@ func (s *session) findConversation(ctx context.Context, name string) (found clie
 	if endsWithNumber.MatchString(name) {
 		return s.findThread(ctx, name)
 	}
-	// the ID of a thread
+	// The list of rooms has no threads, so the name may be the ID of a thread.
 	if r, err := s.client.Room(ctx, strings.TrimPrefix(name, roomMark)); err == nil {
 		return s.nameThread(ctx, r), nil
 	}
@@ -109,7 +111,8 @@ func joinRoom(ctx context.Context, s *session, in arguments) error {
 	return s.enterRoom(ctx, r)
 }
 
-// enterRoom opens a room of this user.
+// enterRoom tells the user about a room that the user has joined or created,
+// and opens the room if the client is interactive.
 func (s *session) enterRoom(ctx context.Context, r client.Room) error {
 	s.out.print(map[string]any{"room": r.Name, "id": r.ID, "members": r.Members}, "you are in %s (%s)%s",
 		placeName(r), plural(r.Members, "member"), strings.TrimSuffix("; topic: "+r.Topic, "; topic: "))
@@ -160,7 +163,8 @@ func deleteRoom(ctx context.Context, s *session, in arguments) error {
 		return err
 	}
 	if !in.flag {
-		return usagef("this deletes %s with all messages for everybody, and cannot be undone; add --yes to confirm it", placeName(r))
+		return usagef("this deletes %s with all messages for everybody, and cannot be undone; "+
+			"add --yes to confirm it", placeName(r))
 	}
 	if err := s.client.DeleteRoom(ctx, r.ID); err != nil {
 		return err
@@ -199,8 +203,15 @@ func listRooms(ctx context.Context, s *session, in arguments) error {
 		if r.Kind == client.PrivateRoom {
 			details = append(details, "private")
 		}
-		s.out.print(map[string]any{"room": r.Name, "id": r.ID, "members": r.Members, "unread": r.Unread, "private": r.Kind == client.PrivateRoom, "topic": r.Topic},
-			"%-12s %s  %s", placeName(r), strings.Join(details, ", "), r.Topic)
+		object := map[string]any{
+			"room":    r.Name,
+			"id":      r.ID,
+			"members": r.Members,
+			"unread":  r.Unread,
+			"private": r.Kind == client.PrivateRoom,
+			"topic":   r.Topic,
+		}
+		s.out.print(object, "%-12s %s  %s", placeName(r), strings.Join(details, ", "), r.Topic)
 	}
 	if shown == 0 {
 		s.out.hint("no rooms; /rooms NAME finds a public one, /create ROOM creates one")
@@ -211,7 +222,8 @@ func listRooms(ctx context.Context, s *session, in arguments) error {
 // printInvitation prints how to accept or to decline an invitation.
 func (p printer) printInvitation(r client.Room) {
 	p.print(map[string]any{"room": r.Name, "id": r.ID, "inviter": r.Inviter},
-		"%s invites you to %s; /accept %s or /decline %s", cmp.Or(r.Inviter, "somebody"), placeName(r), placeName(r), placeName(r))
+		"%s invites you to %s; /accept %s or /decline %s",
+		cmp.Or(r.Inviter, "somebody"), placeName(r), placeName(r), placeName(r))
 }
 
 func listUnread(ctx context.Context, s *session, _ arguments) error {
@@ -228,7 +240,13 @@ func listUnread(ctx context.Context, s *session, _ arguments) error {
 		if r.UnreadMentions > 0 {
 			mentions = fmt.Sprintf(", %d for you", r.UnreadMentions)
 		}
-		s.out.print(map[string]any{"conversation": placeName(r), "id": r.ID, "unread": r.Unread, "unread_mentions": r.UnreadMentions}, "%-12s %d unread%s", placeName(r), r.Unread, mentions)
+		object := map[string]any{
+			"conversation":    placeName(r),
+			"id":              r.ID,
+			"unread":          r.Unread,
+			"unread_mentions": r.UnreadMentions,
+		}
+		s.out.print(object, "%-12s %d unread%s", placeName(r), r.Unread, mentions)
 	}
 	if shown == 0 {
 		s.out.hint("no unread messages")
@@ -241,7 +259,8 @@ func listMembers(ctx context.Context, s *session, in arguments) error {
 	if err != nil {
 		return err
 	}
-	// 0 for all members
+	// The role 0 selects all members. Invited and banned users have lists of
+	// their own.
 	for _, role := range []client.Role{0, client.RoleInvited, client.RoleBanned} {
 		for m, err := range s.client.MembersWithRole(ctx, r.ID, role) {
 			if role != 0 && client.Reason(err) == "NOT_ALLOWED" {
@@ -283,7 +302,8 @@ func roleSetter(role client.Role) func(context.Context, *session, arguments) err
 		if err := s.client.SetRole(ctx, r.ID, in.args[1], role); err != nil {
 			return err
 		}
-		s.confirm(r.ID, map[string]any{"room": r.Name, "user": in.args[1], "role": role.String()}, "%s %s", in.args[1], describeRole(role, placeName(r)))
+		s.confirm(r.ID, map[string]any{"room": r.Name, "user": in.args[1], "role": role.String()},
+			"%s %s", in.args[1], describeRole(role, placeName(r)))
 		return nil
 	}
 }
@@ -316,8 +336,9 @@ func endBan(ctx context.Context, s *session, in arguments) error {
 	return nil
 }
 
-// findBan returns a room, and whether a user is banned from it. RoleNone ends
-// both a membership and a ban, so commands check first.
+// findBan returns a room, and whether a user is banned from it. Setting
+// RoleNone ends both a membership and a ban. The commands remove and unban
+// therefore check first, so that neither does the work of the other by mistake.
 func (s *session) findBan(ctx context.Context, room, user string) (r client.Room, banned bool, err error) {
 	if r, err = s.findRoom(ctx, room); err != nil {
 		return r, false, err
@@ -369,13 +390,17 @@ func parseRole(name string) (client.Role, error) {
 type roleRule struct {
 	name     string
 	role     *client.Role
-	standard client.Role // if role is 0
+	standard client.Role // the default, which applies if *role is 0
 }
 
 func roleRules(r *client.Rules) []roleRule {
 	return []roleRule{
-		{"send", &r.Send, client.RoleMember}, {"invite", &r.Invite, client.RoleMember}, {"update", &r.Update, client.RoleModerator},
-		{"react", &r.React, client.RoleReader}, {"pin", &r.Pin, client.RoleModerator}, {"mention_everyone", &r.MentionEveryone, client.RoleModerator},
+		{"send", &r.Send, client.RoleMember},
+		{"invite", &r.Invite, client.RoleMember},
+		{"update", &r.Update, client.RoleModerator},
+		{"react", &r.React, client.RoleReader},
+		{"pin", &r.Pin, client.RoleModerator},
+		{"mention_everyone", &r.MentionEveryone, client.RoleModerator},
 		{"thread_reply", &r.ThreadReply, cmp.Or(r.Send, client.RoleMember)},
 	}
 }
@@ -405,7 +430,8 @@ func changeRule(r *client.Rules, text string) (err error) {
 	return nil
 }
 
-// showRules changes the rules in the arguments, and shows all.
+// showRules changes the rules that the arguments name, and then shows all rules
+// of the room.
 func showRules(ctx context.Context, s *session, in arguments) error {
 	r, err := s.findRoom(ctx, in.args[0])
 	if err != nil {
@@ -422,12 +448,19 @@ func showRules(ctx context.Context, s *session, in arguments) error {
 			return err
 		}
 	}
-	object, text := map[string]any{"room": r.Name, "slow_mode": rules.SlowMode.String(), "hide_history": rules.HideHistory, "guests_allowed": rules.GuestsAllowed}, ""
+	object := map[string]any{
+		"room":           r.Name,
+		"slow_mode":      rules.SlowMode.String(),
+		"hide_history":   rules.HideHistory,
+		"guests_allowed": rules.GuestsAllowed,
+	}
+	text := ""
 	for _, rule := range roleRules(&rules) {
 		role := cmp.Or(*rule.role, rule.standard).String()
 		object[rule.name] = role
 		text += rule.name + "=" + role + " "
 	}
-	s.out.print(object, "%sslow_mode=%v hide_history=%v guests_allowed=%v", text, rules.SlowMode, rules.HideHistory, rules.GuestsAllowed)
+	s.out.print(object, "%sslow_mode=%v hide_history=%v guests_allowed=%v",
+		text, rules.SlowMode, rules.HideHistory, rules.GuestsAllowed)
 	return nil
 }

@@ -11,7 +11,8 @@ import (
 // maxResults is the number of messages that a search shows without --all.
 const maxResults = 20
 
-// searchMessages shows the newest results, the oldest of them first.
+// searchMessages finds the newest results, and prints them in the order of
+// their times, so that the newest result is nearest to the prompt.
 func searchMessages(ctx context.Context, s *session, in arguments) error {
 	words, q, err := s.parseSearch(ctx, in.args)
 	if err != nil {

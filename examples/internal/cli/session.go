@@ -17,31 +17,42 @@ import (
 
 // session is the state of the client during one run of the program.
 type session struct {
-	client       *client.Client
-	dialOptions  []client.Option // for more clients
-	program      string
-	servers      []string // from the command line
-	out          printer  // of the current command
-	events       printer  // of the listener
+	client      *client.Client
+	dialOptions []client.Option // for further connections to single nodes
+	program     string          // the name of the program in messages
+	servers     []string        // the addresses from the command line
+
+	out    printer // prints the results of the current command
+	events printer // prints the events of the listener
+	prompt prompt
+
+	// readLine reads a line of standard input. It is nil in the interactive
+	// client, where standard input contains the commands.
+	readLine     func() (string, error)
 	readPassword func(prompt string) (string, error)
-	// ask twice for new passwords, because a terminal does not show them
+
+	// confirmPassword makes the client ask twice for a new password, because a
+	// terminal does not show it.
 	confirmPassword bool
-	readLine        func() (string, error) // reads standard input; nil if it contains commands
-	user            string                 // empty if no user is logged in
-	interactive     bool                   // show new messages
-	exited          bool                   // after the command exit
-	isStale         bool                   // the current command reads the state of one node
-	prompt          prompt
-	open            atomic.Pointer[conversation] // nil if there is none
-	// client.Room by ID, for the names of conversations
+
+	user        string // empty if no user is logged in
+	interactive bool   // the client reads commands and shows new messages
+	exited      bool   // the user has given the command exit
+	isStale     bool   // the current command reads the state of one node
+
+	// open is the open conversation, or nil.
+	open atomic.Pointer[conversation]
+
+	// rooms caches a client.Room for each ID, for the names of conversations.
 	rooms sync.Map
 
-	cancelListening context.CancelFunc // stops the listener; nil if there is none
+	cancelListening context.CancelFunc // stops the listener, or is nil
 	listener        sync.WaitGroup
 }
 
-// room returns a room with its name. Without access to the room, it has only an
-// ID.
+// room returns the room with an ID, from the cache if possible. If the room
+// cannot be read, the result has only the ID, which placeName then uses as the
+// name.
 func (s *session) room(ctx context.Context, id string) client.Room {
 	if r, ok := s.rooms.Load(id); ok {
 		return r.(client.Room)
@@ -73,17 +84,20 @@ type savedSession struct {
 	TLS     bool     `json:"tls"`
 }
 
-// belongsTo reports whether the flags name the cluster of the session. Another
-// one must not receive its token.
+// belongsTo reports whether the session may be used with the flags. The flags
+// must name an address of the session's cluster, because another cluster must
+// not receive the token. If the login used TLS, the flags must use TLS, too.
 func (k savedSession) belongsTo(f flags) bool {
-	return (f.tls != nil || !k.TLS) && slices.ContainsFunc(f.servers, func(addr string) bool { return slices.Contains(k.Servers, addr) })
+	isKnown := func(addr string) bool { return slices.Contains(k.Servers, addr) }
+	return (f.tls != nil || !k.TLS) && slices.ContainsFunc(f.servers, isKnown)
 }
 
 // knownServers returns the addresses from the command line, and those that the
 // cluster reports.
 func (s *session) knownServers(ctx context.Context) []string {
 	addrs := slices.Clone(s.servers)
-	status, _ := s.client.Status(ctx) // the session also works without further addresses
+	// The session also works without further addresses, so an error is ignored.
+	status, _ := s.client.Status(ctx)
 	for _, server := range status.Servers {
 		addrs = append(addrs, server.Address)
 	}
@@ -91,8 +105,8 @@ func (s *session) knownServers(ctx context.Context) []string {
 	return slices.Compact(addrs)
 }
 
-// loadSession reads a session from a file. The session is empty if the file
-// does not exist.
+// loadSession reads a session from a file, or from the default file if the name
+// is empty. The session is empty if the file does not exist.
 func loadSession(file string) (savedSession, error) {
 	if file == "" {
 		dir, err := os.UserConfigDir()
@@ -131,7 +145,8 @@ func (k savedSession) save() error {
 	if err := os.MkdirAll(filepath.Dir(k.file), 0o700); err != nil {
 		return err
 	}
-	// only this user can read it, and no other process has its name
+	// Only this user can read the temporary file, and no other process uses its
+	// name. The rename then replaces the session in one step.
 	f, err := os.CreateTemp(filepath.Dir(k.file), filepath.Base(k.file)+".*")
 	if err != nil {
 		return err

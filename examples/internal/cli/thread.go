@@ -23,7 +23,8 @@ func (s *session) findThread(ctx context.Context, id string) (client.Room, error
 	if err != nil {
 		return client.Room{}, err
 	}
-	// the root message may be hidden or expired
+	// The root message may be hidden or expired, so the search uses the list of
+	// threads and not the message.
 	for thread, err := range s.client.Threads(ctx, room) {
 		if err != nil || thread.RootSeq == seq {
 			return s.nameThread(ctx, thread), err
@@ -68,7 +69,8 @@ func openThread(ctx context.Context, s *session, in arguments) error {
 	return s.openConversation(ctx, thread)
 }
 
-// listThreads lists the threads of a conversation, or the followed ones.
+// listThreads lists the threads of a conversation or, without an argument, the
+// threads that the user follows.
 func listThreads(ctx context.Context, s *session, in arguments) error {
 	threads := s.client.FollowedThreads(ctx)
 	if len(in.args) > 0 {
@@ -87,7 +89,8 @@ func listThreads(ctx context.Context, s *session, in arguments) error {
 		if m := r.LastMessage; m != nil {
 			last = strings.TrimPrefix(m.Sender+": ", ": ") + shorten(messageText(*m), 40)
 		}
-		s.out.print(map[string]any{"conversation": name, "id": r.ID, "unread": r.Unread}, "%-12s %d unread  %s", name, r.Unread, last)
+		s.out.print(map[string]any{"conversation": name, "id": r.ID, "unread": r.Unread},
+			"%-12s %d unread  %s", name, r.Unread, last)
 		shown++
 	}
 	if shown == 0 {

@@ -7,11 +7,11 @@ import (
 	"os"
 )
 
-// The functions in this file are for the tools of an operator, which treat the
-// terminal as the client does.
+// The functions in this file let the tools of an operator read passwords and
+// print the texts of users in the same way as the client.
 
-// ReadNewPassword returns the first line of in. If in is a terminal, it writes
-// prompts, and reads the password twice without an echo.
+// ReadNewPassword returns the first line of in. If in is a terminal, it reads
+// the password twice without an echo, and writes its questions to prompts.
 func ReadNewPassword(ctx context.Context, in io.Reader, prompts io.Writer) (string, error) {
 	lines := bufio.NewReader(in)
 	s := &session{readPassword: func(string) (string, error) { return readLine(lines) }}

@@ -19,7 +19,7 @@ import (
 	"example.com/chat/examples/internal/nearest"
 )
 
-// servers is the key of File.Servers.
+// servers is the key of [File.Servers] in a configuration file.
 const servers = "servers"
 
 // File is the content of a configuration file.
@@ -27,6 +27,7 @@ type File struct {
 	// Servers maps the IDs of the nodes that form the cluster to their
 	// addresses, host:port.
 	Servers map[string]string
+
 	// Flags maps the names of flags to their values.
 	Flags map[string]string
 }
@@ -36,10 +37,15 @@ func (f File) Addrs() []string { return slices.Sorted(maps.Values(f.Servers)) }
 
 // Read reads a file such as this:
 //
-//	{"servers":{"server1":"localhost:8001"},"id":"server1","data-dir":"data"}
+//	{
+//	  "servers": {"server1": "localhost:8001"},
+//	  "id": "server1",
+//	  "data-dir": "data"
+//	}
 //
-// All keys except "servers" are the names of flags. Their values are strings,
-// numbers, booleans, or lists of them, which stand for values with commas.
+// All keys except "servers" are the names of flags. A value is a string, a
+// number, a boolean, or a list of such values. A list means the same as its
+// elements separated by commas on the command line.
 func Read(name string) (File, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -109,8 +115,9 @@ func flagValue(value any) (text string, ok bool) {
 	return "", false
 }
 
-// SetFlags sets those of the named flags that have no value yet. It fails if
-// the file has a key that is not in names, and suggests a similar key.
+// SetFlags copies the values of the file to the flags in s, except to flags
+// that are already set. names lists the flags that a file may set. If the file
+// has another key, SetFlags fails and suggests a similar key.
 func (f File) SetFlags(s *flag.FlagSet, names []string) error {
 	given := givenFlags(s)
 	for key, value := range f.Flags {

@@ -42,11 +42,14 @@ func (c Connection) Servers() ([]string, error) {
 	return addrs, nil
 }
 
-// TLS contains the names of PEM files. All of them are empty without TLS.
+// TLS contains the values of the flags for TLS, which are the names of PEM
+// files. All names are empty if the program does not use TLS.
 type TLS struct {
 	ca, cert, key string
-	// OnError receives an error if a renewed certificate cannot be used, or
-	// lacks a host of the old one. nil ignores it.
+
+	// OnError receives an error if a renewed certificate cannot be used, or if
+	// it lacks a host that the old certificate had. If OnError is nil, such
+	// errors are ignored.
 	OnError func(error)
 }
 
@@ -58,7 +61,8 @@ func (t *TLS) AddFlags(s *flag.FlagSet) {
 }
 
 // Config returns a configuration for clients and servers, or nil without TLS.
-// It reads the certificate and its key again when the files change.
+// The configuration reads the certificate and its key again when their files
+// change.
 func (t TLS) Config() (*tls.Config, error) {
 	if t.ca == "" && t.cert == "" && t.key == "" {
 		return nil, nil
@@ -91,10 +95,13 @@ func (t TLS) Config() (*tls.Config, error) {
 // TLSError is a mistake in the flags for TLS. Its text names the flag.
 type TLSError struct{ error }
 
+// CheckServers lets a program fail at once if no server is reachable. A client
+// would instead try again until its timeout, because servers may start later,
+// but a person at a terminal prefers an immediate error.
+//
 // CheckServers returns nil as soon as one server accepts a connection, with TLS
-// if c is not nil. If none does, the error has the reason of each server, or is
-// a TLSError. Without this check, a client would try again until its timeout,
-// because servers may start later. A person prefers an error.
+// if c is not nil. If no server does, the error lists the reason for each
+// server. It is a [TLSError] if the flags for TLS do not fit a server.
 func CheckServers(ctx context.Context, addrs []string, c *tls.Config) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the remaining checks
@@ -127,7 +134,8 @@ func checkServer(ctx context.Context, addr string, c *tls.Config) error {
 	defer func() { _ = conn.Close() }() // nothing was written
 	expectsTLS := c != nil
 	if !expectsTLS {
-		// the handshake only shows whether the server uses TLS
+		// This handshake only shows whether the server uses TLS. No data
+		// follows, so the certificate needs no check.
 		c = &tls.Config{InsecureSkipVerify: true}
 	}
 	c = c.Clone()
@@ -162,8 +170,8 @@ func rootCause(err error) error {
 	return err
 }
 
-// SetFromEnvironment sets those of the named flags that are not on the command
-// line from the environment, such as --data-dir from CHAT_DATA_DIR.
+// SetFromEnvironment sets the named flags from environment variables, such as
+// --data-dir from CHAT_DATA_DIR. A flag that is already set keeps its value.
 func SetFromEnvironment(s *flag.FlagSet, names ...string) error {
 	given := givenFlags(s)
 	for _, name := range names {

@@ -16,18 +16,21 @@ import (
 type keyPair struct {
 	certFile, keyFile string
 	roots             *x509.CertPool // nil means those of the system
-	onError           func(error)    // receives the problems of changed files; may be nil
+	onError           func(error)    // see TLS.OnError
 
 	mu   sync.Mutex       // guards the fields below
 	cert *tls.Certificate // from the last files that were valid
-	// of the last files that were read; nil for a file that was missing
+
+	// certInfo and keyInfo describe the files that were last read. They are nil
+	// for a file that was missing.
 	certInfo, keyInfo os.FileInfo
 }
 
-// load returns the certificate. If the files have changed but cannot be used,
-// for example because only one of them is new, it returns the previous
-// certificate. It fails only if there is none. A trusted certificate is
-// replaced only by a trusted one.
+// load returns the current certificate. If the files have changed but cannot be
+// used, for example because only one of them is new, load returns the previous
+// certificate. It fails only if there is no previous certificate. While the
+// previous certificate is trusted, an untrusted certificate does not replace
+// it.
 func (k *keyPair) load() (*tls.Certificate, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -42,7 +45,8 @@ func (k *keyPair) load() (*tls.Certificate, error) {
 	}
 	switch {
 	case err == nil:
-		// may be intended, and the old one will expire
+		// Lost hosts cause only a warning. The loss may be intended, and the
+		// old certificate will expire anyway.
 		if lost := lostHosts(k.cert, &cert); len(lost) > 0 && k.onError != nil {
 			k.onError(fmt.Errorf("the new certificate is in use, but new connections to the hosts %q will fail", lost))
 		}
@@ -82,7 +86,9 @@ func (k *keyPair) verifyChain(cert *tls.Certificate) error {
 	for _, c := range chain[1:] {
 		o.Intermediates.AddCert(c)
 	}
-	if time.Now().Before(chain[0].NotBefore) { // the clock of the authority may be ahead
+	// The clock of the authority may be ahead, so a certificate that is not
+	// valid yet is accepted.
+	if time.Now().Before(chain[0].NotBefore) {
 		o.CurrentTime = chain[0].NotBefore
 	}
 	if _, err := chain[0].Verify(o); err != nil {
@@ -91,8 +97,9 @@ func (k *keyPair) verifyChain(cert *tls.Certificate) error {
 	return nil
 }
 
-// isUnchanged reports whether a file is the same as before. Its time alone is
-// not exact enough. Both can be nil.
+// isUnchanged reports whether a file is the same as before. It compares the
+// identity and the size, too, because the time of the last change is not exact
+// enough. nil stands for a missing file.
 func isUnchanged(before, now os.FileInfo) bool {
 	if before == nil || now == nil {
 		return before == nil && now == nil

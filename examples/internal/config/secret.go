@@ -19,6 +19,7 @@ const (
 	// file is in the parent of the nodes' data directories, so that all nodes
 	// on one machine share it. Nodes on other machines need a copy.
 	SecretName = "cluster.secret"
+
 	// minSecret is the smallest length of a secret, in bytes.
 	minSecret = 32
 )
