@@ -63,10 +63,14 @@ func (l *LocalServer) Dial(ctx context.Context, user string) (net.Conn, error) {
 // Invoke calls a unary method of chat.admin.v1 as the host program. Such calls
 // are rare, so each call has a connection of its own.
 //
-// The error wraps a sentinel of package chaterr. If the call fails without a
-// reason from its handler, for example because ctx ends, the error wraps
-// [chaterr.ErrUnknownOutcome].
+// If ctx has already ended, Invoke makes no call and returns the cause of ctx.
+// Other errors wrap a sentinel of package chaterr. If the call fails without a
+// reason from its handler, for example because ctx ends during the call, that
+// sentinel is [chaterr.ErrUnknownOutcome].
 func (l *LocalServer) Invoke(ctx context.Context, method string, req, resp any) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	conn, err := grpc.NewClient("passthrough:in-process", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.Dial(ctx, "") }))
 	if err != nil {
@@ -74,7 +78,7 @@ func (l *LocalServer) Invoke(ctx context.Context, method string, req, resp any) 
 	}
 	defer func() { _ = conn.Close() }() // the call has ended
 	if err = conn.Invoke(ctx, method, req, resp); err != nil && grpcerr.Reason(err) == "" {
-		return fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, cmp.Or(ctx.Err(), err))
+		return fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, cmp.Or(context.Cause(ctx), err))
 	}
 	return grpcerr.FromStatus(err)
 }
