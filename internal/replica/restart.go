@@ -60,8 +60,8 @@ func (r *Replica) startRaft() error {
 	}()
 	select {
 	case err := <-done:
-		if r.Err() != nil {
-			err = r.Err()
+		if r.failure.happened() { // the other errors of r.Err are temporary
+			err = r.failure.err
 		}
 		if err != nil {
 			run.shutdownIfStarted()
