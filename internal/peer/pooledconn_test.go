@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"sync/atomic"
@@ -105,6 +106,25 @@ func TestPooledConn_NodeReturns(t *testing.T) {
 		}
 		if took := time.Since(start); took > 20*time.Millisecond {
 			t.Errorf("it took %v", took)
+		}
+	})
+}
+
+// A handshake that times out replaces the connection. Another handshake on that
+// connection continues on the new connection, until its own deadline.
+func TestPooledConn_ReplacedDuringDial(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, a, _, _ := newPair(t, nil)
+		if _, err := dial(t, a, Call, "b", "b"); err != nil {
+			t.Fatal(err)
+		}
+		n.Cut("a", "b")
+		defer n.HealAll()
+		go func() { _, _ = a.Dial(t.Context(), Call, "b", "b") }()
+		time.Sleep(handshakeTimeout / 2)
+		_, err := a.Dial(withTimeout(t, handshakeTimeout), Call, "b", "b")
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v, want a timeout", err)
 		}
 	})
 }
