@@ -96,9 +96,17 @@ func (f *fakeCluster) start(t *testing.T) (c *Clock, stop func()) {
 // expectAhead checks how far the time for entries and for expiry is ahead.
 func expectAhead(t *testing.T, c *Clock, want time.Duration) {
 	t.Helper()
+	expectTimes(t, c, want, want)
+}
+
+// expectTimes is like expectAhead for a time for expiry that differs.
+func expectTimes(t *testing.T, c *Clock, want, wantExpiry time.Duration) {
+	t.Helper()
 	expiry, err := c.ExpiryTime(t.Context())
-	if got := time.Until(c.Now()); err != nil || (got-want).Abs() > 2*roundTrip || !expiry.Equal(c.Now()) {
-		t.Errorf("the time is %v ahead, and that for expiry %v, %v; want %v", got, time.Until(expiry), err, want)
+	got, gotExpiry := time.Until(c.Now()), time.Until(expiry)
+	if err != nil || (got-want).Abs() > 2*roundTrip || (gotExpiry-wantExpiry).Abs() > 2*roundTrip {
+		t.Errorf("the time is %v ahead, and that for expiry %v, %v; want %v and %v",
+			got, gotExpiry, err, want, wantExpiry)
 	}
 }
 
@@ -107,6 +115,7 @@ func TestClock_Measure(t *testing.T) {
 	for name, tt := range map[string]struct {
 		ahead     clocks // the leader first
 		log, want time.Duration
+		lag       time.Duration // of the time for expiry
 	}{
 		"the leader is ahead":              {ahead: clocks{year, 0, 0}},
 		"the leader is a little ahead":     {ahead: clocks{time.Minute, 0, 0}},
@@ -115,19 +124,20 @@ func TestClock_Measure(t *testing.T) {
 		"most are ahead":                   {ahead: clocks{0, year, year}, want: year},
 		"ahead, and one is silent":         {ahead: clocks{year, silent, 0}},
 		"two of five ahead, two silent":    {ahead: clocks{year, year, silent, silent, 0}},
-		"one ahead, one before the log":    {ahead: clocks{year, -year, silent, silent, 0}},
+		"one ahead, one before the log":    {ahead: clocks{year, -year, silent, silent, 0}, lag: year},
 		"one of two is ahead":              {ahead: clocks{year, 0}},
 		"one of two is behind":             {ahead: clocks{0, -day}, log: -year, want: -day},
-		"one of two is before the log":     {ahead: clocks{0, -day}},
+		"one of two is before the log":     {ahead: clocks{0, -day}, lag: day},
 		"all are before the log":           {ahead: clocks{day, 0}, log: year},
 		"most agree on a time before that": {ahead: clocks{2 * year, 0, 0}, log: year},
+		"only a wrong clock fits the log":  {ahead: clocks{0, year, silent}, log: time.Hour, want: year, lag: year},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFakeCluster(tt.ahead...)
 				f.logTimeMS.Add(tt.log.Milliseconds())
 				c, _ := f.start(t)
-				expectAhead(t, c, tt.want)
+				expectTimes(t, c, tt.want, tt.want-tt.lag)
 			})
 		})
 	}
@@ -183,6 +193,36 @@ func TestClock_Run(t *testing.T) {
 	})
 }
 
+// One of three voters is silent, and the clock of another one jumps back. The
+// log is too old to prove that clock wrong. The leader keeps its time, because
+// it would otherwise refuse operation IDs as coming from the future.
+func TestClock_FollowerJumpsBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(0, 0, 0)
+		f.logTimeMS.Add(-day.Milliseconds())
+		c, _ := f.start(t)
+		expectAhead(t, c, 0)
+		f.setClocks(0, -time.Hour, silent)
+		time.Sleep(3 * measureInterval)
+		expectTimes(t, c, 0, -time.Hour)
+	})
+}
+
+// The only voter has written entries with a clock that is ahead. After a
+// correction of the clock, older messages do not expire early.
+func TestClock_LateCorrection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ahead = maxStartGap / 2
+		f := newFakeCluster(ahead)
+		c, _ := f.start(t)
+		time.Sleep(expiryDelay + measureInterval)
+		f.logTimeMS.Store(c.Now().UnixMilli())
+		f.setClocks(0)
+		time.Sleep(2 * heartbeat)
+		expectTimes(t, c, ahead, 0)
+	})
+}
+
 // The only voter follows a wall clock that drifts, but not one that jumps.
 func TestClock_OnlyVoter(t *testing.T) {
 	for name, tt := range map[string]struct{ wall, want time.Duration }{
@@ -197,7 +237,7 @@ func TestClock_OnlyVoter(t *testing.T) {
 				c, _ := f.start(t)
 				f.setClocks(tt.wall)
 				time.Sleep(2 * measureInterval)
-				expectAhead(t, c, tt.want)
+				expectTimes(t, c, tt.want, min(tt.want, tt.wall))
 			})
 		})
 	}

@@ -20,7 +20,7 @@ func (c *Clock) measure(ctx context.Context, hurry bool) error {
 	m := measurement{wall: c.Wall(), at: time.Now(), term: c.options.Raft.Term()}
 	others, voters := c.otherVoters()
 	if voters == 1 && len(others) == 0 {
-		m.time = c.timeOfOnlyVoter(m.wall)
+		m.time, m.expiryLag = c.timeOfOnlyVoter(m.wall)
 	} else {
 		majority := voters/2 + 1
 		clocks := c.readClocks(ctx, m, others, voters, hurry)
@@ -28,13 +28,24 @@ func (c *Clock) measure(ctx context.Context, hurry bool) error {
 			return fmt.Errorf("%w: only %d of %d voters have reported their clocks",
 				chaterr.ErrNoLeader, len(clocks), voters)
 		}
-		m.time = reachedTime(clocks, majority, time.UnixMilli(c.options.LogTimeMS()))
+		m.time, m.expiryLag = reachedTime(clocks, majority, c.knownTime(m))
 	}
 	c.storeExpiryLimit(m.time) // before an entry can have this time
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.last = m
 	return nil
+}
+
+// knownTime returns a time that has passed at the moment of m: the time of the
+// log or, if that is later, the time that this leader has measured in its term.
+// The log alone is not enough, because an idle cluster writes no entries.
+func (c *Clock) knownTime(m measurement) time.Time {
+	logTime, last := time.UnixMilli(c.options.LogTimeMS()), c.lastMeasurement()
+	if measured := last.time.Add(m.at.Sub(last.at)); last.term == m.term && measured.After(logTime) {
+		return measured
+	}
+	return logTime
 }
 
 // otherVoters returns the voters except for this node, and the number of all
@@ -54,11 +65,11 @@ func (c *Clock) otherVoters() (others []node.Server, voters int) {
 
 // timeOfOnlyVoter returns the time of a cluster in which only this node votes.
 // Its monotonic clock serves as a second voter, so that a jump of the wall
-// clock into the future has no effect.
-func (c *Clock) timeOfOnlyVoter(wall time.Time) time.Time {
+// clock into the future has no effect. The results are those of reachedTime.
+func (c *Clock) timeOfOnlyVoter(wall time.Time) (_ time.Time, expiryLag time.Duration) {
 	monotonic := c.Now()
 	if agree(wall, monotonic) {
-		return wall
+		return wall, 0
 	}
 	logTime := time.UnixMilli(c.options.LogTimeMS())
 	if c.hasJustRestarted() {
@@ -117,19 +128,22 @@ func (c *Clock) readClock(ctx context.Context, m measurement, s node.Server) tim
 // reachedTime returns the latest time that a majority of the sorted clocks has
 // reached.
 //
-// If no majority agrees, some of the clocks are wrong. A clock before the time
-// of the log is then ignored, because time does not go back. But if a majority
-// agrees on such a time, it is the log that is wrong.
-func reachedTime(clocks []time.Time, majority int, logTime time.Time) time.Time {
+// If no majority agrees, some of the clocks are wrong. A clock before the known
+// time is then ignored, because time does not go back. But if a majority agrees
+// on such a time, it is the known time that is wrong.
+//
+// An ignored clock may be right after all, so it still counts for expiry.
+// expiryLag is how far the earliest of these clocks is behind the result.
+func reachedTime(clocks []time.Time, majority int, known time.Time) (_ time.Time, expiryLag time.Duration) {
 	reached := clocks[len(clocks)-majority:]
 	if !majorityAgrees(clocks, majority) {
 		for _, t := range reached {
-			if t.After(logTime) || agree(t, logTime) {
-				return t
+			if t.After(known) || agree(t, known) {
+				return t, t.Sub(reached[0])
 			}
 		}
 	}
-	return reached[0]
+	return reached[0], 0
 }
 
 // majorityAgrees reports whether a majority of the sorted clocks agree with
