@@ -391,11 +391,6 @@ type SubscribeResponse struct {
 	Events []*Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	// The position after the last event of this frame.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Set if the cursor of the request was too old. The events between that
-	// cursor and the cursor of this frame are then missing. ListMessages and
-	// ListRooms return the current state. This version never sets the field,
-	// because it keeps all events.
-	Reset_ *Reset `protobuf:"bytes,3,opt,name=reset,proto3" json:"reset,omitempty"`
 	// The clock of the node. Only set in frames without events.
 	ServerTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=server_time,json=serverTime,proto3" json:"server_time,omitempty"`
 	// Signals have no cursor, and no defined order relative to the events.
@@ -446,13 +441,6 @@ func (x *SubscribeResponse) GetCursor() string {
 		return x.Cursor
 	}
 	return ""
-}
-
-func (x *SubscribeResponse) GetReset_() *Reset {
-	if x != nil {
-		return x.Reset_
-	}
-	return nil
 }
 
 func (x *SubscribeResponse) GetServerTime() *timestamppb.Timestamp {
@@ -1501,52 +1489,6 @@ func (x *MessagesHidden) GetSeqs() []uint64 {
 	return nil
 }
 
-// Reset describes the gap in a stream.
-type Reset struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The position of the oldest event that the cluster still has.
-	OldestCursor  string `protobuf:"bytes,1,opt,name=oldest_cursor,json=oldestCursor,proto3" json:"oldest_cursor,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Reset) Reset() {
-	*x = Reset{}
-	mi := &file_chat_v1_event_proto_msgTypes[20]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Reset) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Reset) ProtoMessage() {}
-
-func (x *Reset) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[20]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Reset.ProtoReflect.Descriptor instead.
-func (*Reset) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{20}
-}
-
-func (x *Reset) GetOldestCursor() string {
-	if x != nil {
-		return x.OldestCursor
-	}
-	return ""
-}
-
 var File_chat_v1_event_proto protoreflect.FileDescriptor
 
 const file_chat_v1_event_proto_rawDesc = "" +
@@ -1573,11 +1515,10 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12%\n" +
 	"\x0epresence_users\x18\x03 \x03(\tR\rpresenceUsers\x12\x12\n" +
 	"\x04away\x18\x04 \x01(\bR\x04away\x12!\n" +
-	"\froom_signals\x18\x05 \x01(\bR\vroomSignals\"\xe1\x01\n" +
+	"\froom_signals\x18\x05 \x01(\bR\vroomSignals\"\xbb\x01\n" +
 	"\x11SubscribeResponse\x12&\n" +
 	"\x06events\x18\x01 \x03(\v2\x0e.chat.v1.EventR\x06events\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12$\n" +
-	"\x05reset\x18\x03 \x01(\v2\x0e.chat.v1.ResetR\x05reset\x12;\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12;\n" +
 	"\vserver_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"serverTime\x12)\n" +
 	"\asignals\x18\x05 \x03(\v2\x0f.chat.v1.SignalR\asignals\"\xb1\x01\n" +
@@ -1603,7 +1544,7 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\v2\x0f.chat.v1.TargetR\x06target\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"\x14\n" +
-	"\x12SendSignalResponse\"\x90\a\n" +
+	"\x12SendSignalResponse\"\xe8\x06\n" +
 	"\x05Event\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12,\n" +
@@ -1621,7 +1562,7 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x0faccount_deleted\x18\x1f \x01(\v2\x10.chat.v1.AccountH\x00R\x0eaccountDeleted\x12?\n" +
 	"\x0eevents_skipped\x18  \x01(\v2\x16.chat.v1.EventsSkippedH\x00R\reventsSkipped\x12!\n" +
 	"\x04room\x18! \x01(\v2\r.chat.v1.RoomR\x04roomB\x06\n" +
-	"\x04kindJ\x04\b\x04\x10\x05J\x04\b\x05\x10\x06R\rmember_joinedR\vmember_left\"{\n" +
+	"\x04kind\"{\n" +
 	"\x0eMessageChanged\x12*\n" +
 	"\amessage\x18\x01 \x01(\v2\x10.chat.v1.MessageR\amessage\x12=\n" +
 	"\x0euser_reactions\x18\x02 \x01(\v2\x16.chat.v1.UserReactionsR\ruserReactions\"0\n" +
@@ -1640,9 +1581,7 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"=\n" +
 	"\x0eMessagesHidden\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x12\n" +
-	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\",\n" +
-	"\x05Reset\x12#\n" +
-	"\roldest_cursor\x18\x01 \x01(\tR\foldestCursor2\xdd\x01\n" +
+	"\x04seqs\x18\x02 \x03(\x04R\x04seqs2\xdd\x01\n" +
 	"\fEventService\x12D\n" +
 	"\tSubscribe\x12\x19.chat.v1.SubscribeRequest\x1a\x1a.chat.v1.SubscribeResponse0\x01\x12@\n" +
 	"\aConnect\x12\x17.chat.v1.ConnectRequest\x1a\x18.chat.v1.ConnectResponse(\x010\x01\x12E\n" +
@@ -1661,7 +1600,7 @@ func file_chat_v1_event_proto_rawDescGZIP() []byte {
 	return file_chat_v1_event_proto_rawDescData
 }
 
-var file_chat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_chat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_chat_v1_event_proto_goTypes = []any{
 	(*ConnectRequest)(nil),        // 0: chat.v1.ConnectRequest
 	(*ConnectResponse)(nil),       // 1: chat.v1.ConnectResponse
@@ -1683,65 +1622,63 @@ var file_chat_v1_event_proto_goTypes = []any{
 	(*EventsSkipped)(nil),         // 17: chat.v1.EventsSkipped
 	(*MarkerMoved)(nil),           // 18: chat.v1.MarkerMoved
 	(*MessagesHidden)(nil),        // 19: chat.v1.MessagesHidden
-	(*Reset)(nil),                 // 20: chat.v1.Reset
-	(*SendRequest)(nil),           // 21: chat.v1.SendRequest
-	(*Receipt)(nil),               // 22: chat.v1.Receipt
-	(*durationpb.Duration)(nil),   // 23: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
-	(*Presence)(nil),              // 25: chat.v1.Presence
-	(*Target)(nil),                // 26: chat.v1.Target
-	(*Message)(nil),               // 27: chat.v1.Message
-	(*Account)(nil),               // 28: chat.v1.Account
-	(*Report)(nil),                // 29: chat.v1.Report
-	(*Room)(nil),                  // 30: chat.v1.Room
-	(*UserReactions)(nil),         // 31: chat.v1.UserReactions
-	(*Member)(nil),                // 32: chat.v1.Member
-	(*NotificationSettings)(nil),  // 33: chat.v1.NotificationSettings
+	(*SendRequest)(nil),           // 20: chat.v1.SendRequest
+	(*Receipt)(nil),               // 21: chat.v1.Receipt
+	(*durationpb.Duration)(nil),   // 22: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 23: google.protobuf.Timestamp
+	(*Presence)(nil),              // 24: chat.v1.Presence
+	(*Target)(nil),                // 25: chat.v1.Target
+	(*Message)(nil),               // 26: chat.v1.Message
+	(*Account)(nil),               // 27: chat.v1.Account
+	(*Report)(nil),                // 28: chat.v1.Report
+	(*Room)(nil),                  // 29: chat.v1.Room
+	(*UserReactions)(nil),         // 30: chat.v1.UserReactions
+	(*Member)(nil),                // 31: chat.v1.Member
+	(*NotificationSettings)(nil),  // 32: chat.v1.NotificationSettings
 }
 var file_chat_v1_event_proto_depIdxs = []int32{
-	21, // 0: chat.v1.ConnectRequest.sends:type_name -> chat.v1.SendRequest
+	20, // 0: chat.v1.ConnectRequest.sends:type_name -> chat.v1.SendRequest
 	2,  // 1: chat.v1.ConnectResponse.outcomes:type_name -> chat.v1.SendOutcome
-	22, // 2: chat.v1.SendOutcome.receipt:type_name -> chat.v1.Receipt
+	21, // 2: chat.v1.SendOutcome.receipt:type_name -> chat.v1.Receipt
 	3,  // 3: chat.v1.SendOutcome.failure:type_name -> chat.v1.Failure
-	23, // 4: chat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
+	22, // 4: chat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
 	11, // 5: chat.v1.SubscribeResponse.events:type_name -> chat.v1.Event
-	20, // 6: chat.v1.SubscribeResponse.reset:type_name -> chat.v1.Reset
-	24, // 7: chat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
-	6,  // 8: chat.v1.SubscribeResponse.signals:type_name -> chat.v1.Signal
-	25, // 9: chat.v1.Signal.presence:type_name -> chat.v1.Presence
-	7,  // 10: chat.v1.Signal.user_signal:type_name -> chat.v1.UserSignal
-	8,  // 11: chat.v1.Signal.read_marker:type_name -> chat.v1.ReadMarker
-	26, // 12: chat.v1.SendSignalRequest.target:type_name -> chat.v1.Target
-	24, // 13: chat.v1.Event.time:type_name -> google.protobuf.Timestamp
-	27, // 14: chat.v1.Event.message:type_name -> chat.v1.Message
-	18, // 15: chat.v1.Event.marker_moved:type_name -> chat.v1.MarkerMoved
-	19, // 16: chat.v1.Event.messages_hidden:type_name -> chat.v1.MessagesHidden
-	12, // 17: chat.v1.Event.message_changed:type_name -> chat.v1.MessageChanged
-	13, // 18: chat.v1.Event.room_changed:type_name -> chat.v1.RoomChanged
-	14, // 19: chat.v1.Event.member_changed:type_name -> chat.v1.MemberChanged
-	15, // 20: chat.v1.Event.settings_changed:type_name -> chat.v1.SettingsChanged
-	28, // 21: chat.v1.Event.account_changed:type_name -> chat.v1.Account
-	16, // 22: chat.v1.Event.blocks_changed:type_name -> chat.v1.BlocksChanged
-	29, // 23: chat.v1.Event.message_reported:type_name -> chat.v1.Report
-	28, // 24: chat.v1.Event.account_deleted:type_name -> chat.v1.Account
-	17, // 25: chat.v1.Event.events_skipped:type_name -> chat.v1.EventsSkipped
-	30, // 26: chat.v1.Event.room:type_name -> chat.v1.Room
-	27, // 27: chat.v1.MessageChanged.message:type_name -> chat.v1.Message
-	31, // 28: chat.v1.MessageChanged.user_reactions:type_name -> chat.v1.UserReactions
-	30, // 29: chat.v1.RoomChanged.room:type_name -> chat.v1.Room
-	32, // 30: chat.v1.MemberChanged.member:type_name -> chat.v1.Member
-	33, // 31: chat.v1.SettingsChanged.notification_settings:type_name -> chat.v1.NotificationSettings
-	4,  // 32: chat.v1.EventService.Subscribe:input_type -> chat.v1.SubscribeRequest
-	0,  // 33: chat.v1.EventService.Connect:input_type -> chat.v1.ConnectRequest
-	9,  // 34: chat.v1.EventService.SendSignal:input_type -> chat.v1.SendSignalRequest
-	5,  // 35: chat.v1.EventService.Subscribe:output_type -> chat.v1.SubscribeResponse
-	1,  // 36: chat.v1.EventService.Connect:output_type -> chat.v1.ConnectResponse
-	10, // 37: chat.v1.EventService.SendSignal:output_type -> chat.v1.SendSignalResponse
-	35, // [35:38] is the sub-list for method output_type
-	32, // [32:35] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	23, // 6: chat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
+	6,  // 7: chat.v1.SubscribeResponse.signals:type_name -> chat.v1.Signal
+	24, // 8: chat.v1.Signal.presence:type_name -> chat.v1.Presence
+	7,  // 9: chat.v1.Signal.user_signal:type_name -> chat.v1.UserSignal
+	8,  // 10: chat.v1.Signal.read_marker:type_name -> chat.v1.ReadMarker
+	25, // 11: chat.v1.SendSignalRequest.target:type_name -> chat.v1.Target
+	23, // 12: chat.v1.Event.time:type_name -> google.protobuf.Timestamp
+	26, // 13: chat.v1.Event.message:type_name -> chat.v1.Message
+	18, // 14: chat.v1.Event.marker_moved:type_name -> chat.v1.MarkerMoved
+	19, // 15: chat.v1.Event.messages_hidden:type_name -> chat.v1.MessagesHidden
+	12, // 16: chat.v1.Event.message_changed:type_name -> chat.v1.MessageChanged
+	13, // 17: chat.v1.Event.room_changed:type_name -> chat.v1.RoomChanged
+	14, // 18: chat.v1.Event.member_changed:type_name -> chat.v1.MemberChanged
+	15, // 19: chat.v1.Event.settings_changed:type_name -> chat.v1.SettingsChanged
+	27, // 20: chat.v1.Event.account_changed:type_name -> chat.v1.Account
+	16, // 21: chat.v1.Event.blocks_changed:type_name -> chat.v1.BlocksChanged
+	28, // 22: chat.v1.Event.message_reported:type_name -> chat.v1.Report
+	27, // 23: chat.v1.Event.account_deleted:type_name -> chat.v1.Account
+	17, // 24: chat.v1.Event.events_skipped:type_name -> chat.v1.EventsSkipped
+	29, // 25: chat.v1.Event.room:type_name -> chat.v1.Room
+	26, // 26: chat.v1.MessageChanged.message:type_name -> chat.v1.Message
+	30, // 27: chat.v1.MessageChanged.user_reactions:type_name -> chat.v1.UserReactions
+	29, // 28: chat.v1.RoomChanged.room:type_name -> chat.v1.Room
+	31, // 29: chat.v1.MemberChanged.member:type_name -> chat.v1.Member
+	32, // 30: chat.v1.SettingsChanged.notification_settings:type_name -> chat.v1.NotificationSettings
+	4,  // 31: chat.v1.EventService.Subscribe:input_type -> chat.v1.SubscribeRequest
+	0,  // 32: chat.v1.EventService.Connect:input_type -> chat.v1.ConnectRequest
+	9,  // 33: chat.v1.EventService.SendSignal:input_type -> chat.v1.SendSignalRequest
+	5,  // 34: chat.v1.EventService.Subscribe:output_type -> chat.v1.SubscribeResponse
+	1,  // 35: chat.v1.EventService.Connect:output_type -> chat.v1.ConnectResponse
+	10, // 36: chat.v1.EventService.SendSignal:output_type -> chat.v1.SendSignalResponse
+	34, // [34:37] is the sub-list for method output_type
+	31, // [31:34] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_chat_v1_event_proto_init() }
@@ -1781,7 +1718,7 @@ func file_chat_v1_event_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_event_proto_rawDesc), len(file_chat_v1_event_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
