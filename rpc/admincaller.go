@@ -40,8 +40,7 @@ func (s *Service) RegisterAdmin(r grpc.ServiceRegistrar) {
 }
 
 // ForOperators wraps r. The services that are registered on the result accept
-// only users whose accounts have the rights of an operator. These services must
-// have no streams, because the check covers only unary methods.
+// only users whose accounts have the rights of an operator.
 func (s *Service) ForOperators(r grpc.ServiceRegistrar) grpc.ServiceRegistrar {
 	return wrappingRegistrar{r, s, s.authorizeOperator}
 }

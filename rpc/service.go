@@ -444,7 +444,7 @@ func (s *Service) endCall() {
 type wrappingRegistrar struct {
 	registrar grpc.ServiceRegistrar
 	service   *Service
-	authorize authorizeFunc // for unary methods; streams use Service.authenticateCall
+	authorize authorizeFunc
 }
 
 // authorizeFunc checks the caller of a method, and returns the context for its
@@ -458,7 +458,7 @@ func (w wrappingRegistrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 		wrapped.Methods = append(wrapped.Methods, w.service.wrapUnary(m, w.authorize))
 	}
 	for _, m := range d.Streams {
-		wrapped.Streams = append(wrapped.Streams, w.service.wrapStream(d.ServiceName, m))
+		wrapped.Streams = append(wrapped.Streams, w.service.wrapStream(d.ServiceName, m, w.authorize))
 	}
 	w.registrar.RegisterService(&wrapped, impl)
 }
@@ -542,12 +542,12 @@ func (s *Service) pauseFailedCall(ctx context.Context) {
 	})
 }
 
-func (s *Service) wrapStream(service string, desc grpc.StreamDesc) grpc.StreamDesc {
+func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize authorizeFunc) grpc.StreamDesc {
 	method := fmt.Sprintf("/%s/%s", service, desc.StreamName)
 	handle := desc.Handler
 	desc.Handler = func(srv any, stream grpc.ServerStream) error {
 		return s.handleCall(stream.Context(), method, func() error {
-			ctx, err := s.authenticateCall(stream.Context(), method)
+			ctx, err := authorize(stream.Context(), method)
 			if err != nil {
 				return err
 			}
