@@ -66,7 +66,9 @@ func presentedChain(config *tls.Config) []*x509.Certificate {
 // has a chain, it returns the presented certificates.
 func verifiedChains(presented []*x509.Certificate, roots *x509.CertPool, now time.Time) [][]*x509.Certificate {
 	leaf := presented[0]
-	o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
+	o := x509.VerifyOptions{
+		Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+	}
 	for _, c := range presented[1:] {
 		o.Intermediates.AddCert(c)
 	}

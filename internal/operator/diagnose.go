@@ -152,7 +152,9 @@ func (r *Reporter) connect(ctx context.Context, id, addr string) error {
 // checkConnections connects a node to all other servers, at the addresses that
 // they advertise. It returns a finding for each server that the node does not
 // reach, also if the server is only down.
-func checkConnections(ctx context.Context, nodeID string, servers []node.Server, connect func(ctx context.Context, id, addr string) error) []cluster.Finding {
+func checkConnections(
+	ctx context.Context, nodeID string, servers []node.Server, connect func(ctx context.Context, id, addr string) error,
+) []cluster.Finding {
 	return forEach(servers, func(s node.Server) []cluster.Finding {
 		if s.ID == nodeID || s.Address == "" {
 			return nil
@@ -164,8 +166,9 @@ func checkConnections(ctx context.Context, nodeID string, servers []node.Server,
 			return nil
 		}
 		err = cmp.Or(ctx.Err(), err) // after the timeout, a tunnel may report that it was canceled
-		return []cluster.Finding{node.Warning(cluster.AddressWrong, s.ID, fmt.Sprintf("%s cannot reach %s at %s: %s", nodeID, s.ID, s.Address, shortText(err)),
-			fmt.Sprintf("give %s an advertised address that all nodes reach, or let the firewall accept its port", s.ID))}
+		return []cluster.Finding{node.Warning(cluster.AddressWrong, s.ID,
+			fmt.Sprintf("%s cannot reach %s at %s: %s", nodeID, s.ID, s.Address, shortText(err)),
+			"give "+s.ID+" an advertised address that all nodes reach, or let the firewall accept its port")}
 	})
 }
 
@@ -186,13 +189,17 @@ func shortText(err error) string {
 	return text
 }
 
-// collectFindings asks all servers for their problems with diagnose, which also
-// checks their connections. known are the problems that the leader knows. From
-// another server, collectFindings adds the problems that concern only that
-// server, and unreachable addresses. A server that no other one reaches is
-// probably down. collectFindings reports that unless the leader does, which
-// needs some seconds to notice it.
-func collectFindings(ctx context.Context, known []cluster.Finding, servers []node.Server, diagnose func(context.Context, node.Server) ([]cluster.Finding, error)) []cluster.Finding {
+// collectFindings adds the findings of all servers to known, which are the
+// findings of the leader. Every server also has an opinion on the cluster,
+// which may be outdated. So only two kinds of its findings count: those about
+// the server itself, and those about addresses that the server cannot reach.
+//
+// If no server reaches an address, the node there is probably down. The leader
+// needs some seconds to notice that, so collectFindings reports it meanwhile.
+func collectFindings(
+	ctx context.Context, known []cluster.Finding, servers []node.Server,
+	diagnose func(context.Context, node.Server) ([]cluster.Finding, error),
+) []cluster.Finding {
 	var mu sync.Mutex
 	answered := map[string]bool{}
 	all := forEach(servers, func(s node.Server) []cluster.Finding {
@@ -205,7 +212,9 @@ func collectFindings(ctx context.Context, known []cluster.Finding, servers []nod
 		mu.Lock()
 		defer mu.Unlock()
 		answered[s.ID] = true
-		return slices.DeleteFunc(findings, func(f cluster.Finding) bool { return f.Node != s.ID && f.Code != cluster.AddressWrong })
+		return slices.DeleteFunc(findings, func(f cluster.Finding) bool {
+			return f.Node != s.ID && f.Code != cluster.AddressWrong
+		})
 	})
 	findings := slices.Clone(known)
 	failedConnections := map[string]int{} // by the ID of the called server
@@ -216,21 +225,25 @@ func collectFindings(ctx context.Context, known []cluster.Finding, servers []nod
 	}
 	for _, f := range all {
 		if f.Code == cluster.AddressWrong && strings.Contains(f.Text, node.SecretsDiffer) {
-			f = node.Warning(cluster.SecretsDiffer, "", f.Text, "give all nodes the same secret, and restart those that had another one")
+			f = node.Warning(cluster.SecretsDiffer, "", f.Text,
+				"give all nodes the same secret, and restart those that had another one")
 		} else if !answered[f.Node] && failedConnections[f.Node] == len(answered) {
 			if slices.ContainsFunc(known, namesSilentVoters) {
 				continue
 			}
-			f = node.Warning(cluster.DeadServer, f.Node, "no server reaches "+f.Node, fmt.Sprintf("start %s, or check its network", f.Node))
+			f = node.Warning(cluster.DeadServer, f.Node, "no server reaches "+f.Node,
+				"start "+f.Node+", or check its network")
 		}
-		isKnown := slices.ContainsFunc(findings, func(k cluster.Finding) bool { return k.Code == f.Code && k.Node == f.Node })
-		if !isKnown {
+		isSame := func(k cluster.Finding) bool { return k.Code == f.Code && k.Node == f.Node }
+		if !slices.ContainsFunc(findings, isSame) {
 			findings = append(findings, f)
 		}
 	}
 	return sortByUrgency(findings)
 }
 
+// namesSilentVoters reports whether a finding already says which voters are
+// down.
 func namesSilentVoters(f cluster.Finding) bool {
 	return f.Code == cluster.NoQuorum || f.Code == cluster.NoFailureTolerated
 }

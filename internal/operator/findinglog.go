@@ -8,16 +8,24 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// A finding is logged after it has lasted for logDelay, or for a longer time if
-// a restart, an election or an upgrade of some nodes also causes it.
+// logDelay is how long a finding must last before it is logged. Each election
+// causes findings for a moment, and a healthy cluster must log no warnings.
 const logDelay = 10 * time.Second
 
+// longLogDelays replaces logDelay for the findings that are normal for a longer
+// time, while operators start, restart or upgrade the nodes.
 var longLogDelays = map[cluster.Code]time.Duration{
-	cluster.WaitingForNodes: time.Minute, cluster.NoFailureTolerated: time.Minute, cluster.TwoVoters: time.Minute, cluster.ChangeWaits: time.Minute,
-	cluster.OldSecretAccepted: time.Hour, cluster.LevelHeld: time.Hour, cluster.OptionsDiffer: time.Hour, cluster.SinkMissing: 5 * time.Minute,
+	cluster.WaitingForNodes:    time.Minute,
+	cluster.NoFailureTolerated: time.Minute,
+	cluster.TwoVoters:          time.Minute,
+	cluster.ChangeWaits:        time.Minute,
+	cluster.SinkMissing:        5 * time.Minute,
+	cluster.OldSecretAccepted:  time.Hour,
+	cluster.LevelHeld:          time.Hour,
+	cluster.OptionsDiffer:      time.Hour,
 }
 
-// findingLog writes one line when a finding appears, and one when it ends.
+// findingLog writes one line when a finding begins, and one line when it ends.
 type findingLog struct {
 	log   *zap.Logger
 	known map[findingKey]*loggedFinding
@@ -29,7 +37,7 @@ type findingKey struct {
 }
 
 type loggedFinding struct {
-	since, last time.Time // when it was present first and last
+	since, last time.Time // the first and the latest update with the finding
 	logged      bool
 }
 
@@ -56,7 +64,8 @@ func (l *findingLog) Update(findings []cluster.Finding, now time.Time) {
 		if f.Critical {
 			write = l.log.Error
 		}
-		write("found a problem", zap.String("code", string(f.Code)), zap.String("text", f.Text), zap.String("fix", f.Fix))
+		write("found a problem",
+			zap.String("code", string(f.Code)), zap.String("text", f.Text), zap.String("fix", f.Fix))
 	}
 	for key, k := range l.known {
 		if now.Sub(k.last) < logDelay {

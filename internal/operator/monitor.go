@@ -34,28 +34,34 @@ const (
 	processInterval = 10 * time.Second
 )
 
-// monitor finds problems of a node and its process. It is safe for concurrent
-// use.
+// monitor finds the problems of a node's machine: its disk, its file
+// descriptors and its certificate. It also counts elections. It is safe for
+// concurrent use.
 type monitor struct {
-	nodeID             string
-	diskSpace          func() (free, total uint64)
-	lowDisk            func() bool
-	tls                *tls.Config
-	writes, slowWrites atomic.Int64 // since the start of the period
-	reading            atomic.Bool  // readProcess is running
-	process            atomic.Pointer[process]
+	nodeID    string
+	diskSpace func() (free, total uint64)
+	lowDisk   func() bool
+	tls       *tls.Config
+
+	// writes and slowWrites count the writes to the log since periodStart.
+	writes, slowWrites atomic.Int64
+
+	// A disk can hang, and the status must not. So a goroutine stores the use
+	// of resources in process, and reading is true while that goroutine runs.
+	process atomic.Pointer[process]
+	reading atomic.Bool
 
 	mu            sync.Mutex  // guards the fields below
-	now           time.Time   // of the last update
-	term          uint64      // of the last leader
-	elections     []time.Time // of the last hour
+	now           time.Time   // the time of the last update
+	term          uint64      // the term of the last leader
+	elections     []time.Time // the elections in the last hour
 	leaderChanges int
 	periodStart   time.Time
-	slowDisk      string // description of the last period, or empty
+	slowDisk      string // the slow writes of the last period, or empty
 }
 
-// process contains the use of limited resources. A field is zero if its value
-// is unknown.
+// process is what the process of a node uses of its limited resources. A field
+// is zero if its value is unknown.
 type process struct {
 	freeDisk, totalDisk uint64 // bytes
 	lowDisk             bool
@@ -68,7 +74,9 @@ type process struct {
 // and the size of the file system with its data in bytes, and may hang. lowDisk
 // reports whether the node has little free space. config is for connections to
 // other nodes, and may be nil.
-func newMonitor(nodeID string, diskSpace func() (free, total uint64), lowDisk func() bool, config *tls.Config) *monitor {
+func newMonitor(
+	nodeID string, diskSpace func() (free, total uint64), lowDisk func() bool, config *tls.Config,
+) *monitor {
 	m := &monitor{nodeID: nodeID, diskSpace: diskSpace, lowDisk: lowDisk, tls: config}
 	m.process.Store(&process{})
 	return m
@@ -85,7 +93,8 @@ func (m *monitor) ObserveLogWrite(d time.Duration) {
 // Update looks for problems. The node calls it once a second. leader is empty
 // if the node knows none.
 func (m *monitor) Update(leader string, term uint64, now time.Time) {
-	if p := m.process.Load(); (now.Sub(p.read) >= processInterval || p.lowDisk != m.lowDisk()) && !m.reading.Swap(true) {
+	p := m.process.Load()
+	if (now.Sub(p.read) >= processInterval || p.lowDisk != m.lowDisk()) && !m.reading.Swap(true) {
 		go m.readProcess(now) // ends when the disk answers
 	}
 	m.mu.Lock()
@@ -147,15 +156,20 @@ func (m *monitor) Findings() (findings []cluster.Finding) {
 	defer m.mu.Unlock()
 	p := m.process.Load()
 	add := func(code cluster.Code, critical bool, fix, format string, args ...any) {
-		findings = append(findings, cluster.Finding{Code: code, Node: m.nodeID, Critical: critical, Text: fmt.Sprintf(format, args...), Fix: fix})
+		findings = append(findings, cluster.Finding{
+			Code: code, Node: m.nodeID, Critical: critical, Text: fmt.Sprintf(format, args...), Fix: fix,
+		})
 	}
 	if p.totalDisk > 0 && p.lowDisk {
 		add(cluster.LowDisk, true, "add space: enlarge the disk, or delete other files on it; deleting large rooms "+
 			"or shortening the retention cannot be undone, takes minutes, and may free too little",
-			"%s has %d MiB of free disk space, which is %d %%: if most voters have so little, the cluster refuses new messages", m.nodeID, p.freeDisk>>20, 100*p.freeDisk/p.totalDisk)
+			"%s has %d MiB of free disk space, which is %d %%: "+
+				"if most voters have so little, the cluster refuses new messages",
+			m.nodeID, p.freeDisk>>20, 100*p.freeDisk/p.totalDisk)
 	}
 	if m.slowDisk != "" {
-		add(cluster.SlowDisk, false, "use a faster disk, or one that no other program uses", "%s: %s", m.nodeID, m.slowDisk)
+		add(cluster.SlowDisk, false, "use a faster disk, or one that no other program uses",
+			"%s: %s", m.nodeID, m.slowDisk)
 	}
 	if p.maxFiles > 0 && p.openFiles > p.maxFiles/100*descriptorShare {
 		add(cluster.FewDescriptors, false, "raise the limit, for example with LimitNOFILE=65536 in a systemd unit",
@@ -167,10 +181,13 @@ func (m *monitor) Findings() (findings []cluster.Finding) {
 			text = "has expired, and other nodes refuse new connections"
 		}
 		if p.certificate.authority == "" {
-			add(cluster.CertificateExpires, left <= 0, "install a new certificate; restart the node if this finding remains", "the certificate of %s %s", m.nodeID, text)
+			add(cluster.CertificateExpires, left <= 0,
+				"install a new certificate; restart the node if this finding remains",
+				"the certificate of %s %s", m.nodeID, text)
 		} else {
-			add(cluster.CertificateExpires, left <= 0, "renew the authority; if it is a root, add the new one to the trusted authorities and restart "+
-				"one node after the other; then install certificates with the new chain",
+			add(cluster.CertificateExpires, left <= 0,
+				"renew the authority; if it is a root, add the new one to the trusted authorities and restart "+
+					"one node after the other; then install certificates with the new chain",
 				"the authority %s, on which the certificate of %s depends, %s", p.certificate.authority, m.nodeID, text)
 		}
 	}

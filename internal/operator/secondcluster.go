@@ -13,46 +13,54 @@ import (
 )
 
 const (
-	// secondClusterTime is how long a contact with another cluster counts.
-	// Nodes call their seeds every five seconds, plus the timeouts of seeds
-	// that are down.
+	// secondClusterTime is how long a node reacts to a contact with another
+	// cluster. It must last until the next contact: nodes call their seeds
+	// every five seconds, and also wait for seeds that are down.
 	secondClusterTime = time.Minute
+
 	// maxNewEntries is the number of log entries up to which a cluster counts
 	// as new. A forgotten node of an earlier cluster must not stop a cluster
-	// that is in use.
+	// that is in use, so only a new cluster gives way to such a node.
 	maxNewEntries = 1000
-	// returnTime is the time after its start in which a node begins to refuse
-	// clients because of a restore. A test of a backup must not stop nodes that
-	// are in use.
+
+	// returnTime is how long after its start a node counts as returning. An
+	// operator who tests a backup must not stop the nodes that are in use, so
+	// only a returning node gives way to a restored cluster.
 	returnTime = time.Minute
 )
 
-// ownCluster describes a node and its cluster.
+// ownCluster describes this node and its cluster.
 type ownCluster struct {
 	ID, NodeID string
 	Servers    []node.Server
-	// the node has formed it without other nodes, and not from a backup or by a
-	// recovery
+	// FormedAlone is true if the node has formed the cluster without other
+	// nodes, and not by a restore or a recovery.
 	FormedAlone bool
 	Applied     uint64
 	Uptime      time.Duration
 }
 
-// otherCluster describes a contact with a node of another cluster with the same
-// name and secret. Unless one of the booleans is set, the contact may be a
-// recorded handshake, and only causes a finding.
+// otherCluster describes a contact with a node of another cluster that has the
+// same name and secret. If neither CallsAsServer nor Answered is true, a
+// stranger may have replayed a recorded handshake. Such a contact only causes a
+// finding.
 type otherCluster struct {
 	ID, NodeID string
-	// its raft has called this node, whose node ID is thus in its configuration
+	// CallsAsServer is true if the raft of the other node has called this node.
+	// The configuration of the other cluster then has this node's ID.
 	CallsAsServer bool
-	Answered      bool   // it has answered at the address of a seed or a server
-	Address       string // at which it has answered
-	Servers       int    // number of servers of its cluster, if it has answered
+	// Answered is true if the other node has answered at Address, which belongs
+	// to a seed or a server of this node. Servers is then the number of servers
+	// in the other cluster.
+	Answered bool
+	Address  string
+	Servers  int
 }
 
 // secondCluster decides whether a node refuses clients because of another
-// cluster. Clients could otherwise reach either cluster, and the messages of
-// one would have to be discarded. The zero value is ready for concurrent use.
+// cluster with the same name. If both clusters served clients, an operator
+// would later have to discard the messages of one cluster. The zero value is
+// ready for concurrent use.
 type secondCluster struct {
 	mu       sync.Mutex // guards the fields below
 	finding  cluster.Finding
@@ -60,8 +68,8 @@ type secondCluster struct {
 	time     time.Time // of the contact
 }
 
-// reaction is the effect of a contact with another cluster. A higher one takes
-// precedence.
+// reaction is the effect of a contact with another cluster. A higher reaction
+// replaces a lower reaction.
 type reaction int
 
 const (
@@ -70,7 +78,8 @@ const (
 	refuseUntilRestart
 )
 
-// Record records a contact.
+// Record reacts to a contact with another cluster, unless an earlier contact
+// has caused a stronger reaction that still applies.
 func (s *secondCluster) Record(own ownCluster, other otherCluster) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,15 +99,18 @@ func selectReaction(own ownCluster, other otherCluster, refusing bool) (r reacti
 	// An operator may read the finding on either node, so the texts never say
 	// "this node" or "the other one".
 	names := strings.NewReplacer("OWN", own.NodeID, "OTHER", other.NodeID).Replace
-	const rejoin = "Move the data directories of the stopped nodes away, and let these nodes join the remaining cluster."
+	const rejoin = "Move the data directories of the stopped nodes away, " +
+		"and let these nodes join the remaining cluster."
 	const keepOne = "If your data is on OTHER, stop all nodes of OWN's cluster. " +
 		"If your data is on OWN, stop all nodes of OTHER's cluster. " + rejoin
 	alone, restored := len(own.Servers) == 1, node.IsRestored(own.ID)
 	isServer := slices.ContainsFunc(own.Servers, func(s node.Server) bool { return s.ID == other.NodeID })
-	replacesServer := other.Answered &&
-		slices.ContainsFunc(own.Servers, func(s node.Server) bool { return s.ID == other.NodeID && s.Address == other.Address })
-	// A node that returns to a working successor must not serve clients as soon
-	// as its only contact there fails.
+	replacesServer := other.Answered && slices.ContainsFunc(own.Servers, func(s node.Server) bool {
+		return s.ID == other.NodeID && s.Address == other.Address
+	})
+	// A returning node may know only one node of the cluster that has replaced
+	// its own. If that one node fails, the returning node must not begin to
+	// serve clients. So it refuses them until its restart.
 	replaced, undo := refuseDuringContact, "stop all nodes of OTHER's cluster instead, which loses its newer messages"
 	if replacesServer && other.Servers > 1 && own.Uptime < returnTime {
 		replaced, undo = refuseUntilRestart, undo+", and restart OWN"

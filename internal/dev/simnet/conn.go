@@ -97,7 +97,10 @@ type conn struct {
 }
 
 func (n *Net) newConn(local, remote string, in, out *pipe) *conn {
-	c := &conn{net: n, local: Addr(local), remote: Addr(remote), in: in, out: out, closed: make(chan struct{}), deadlineChanged: make(chan struct{})}
+	c := &conn{
+		net: n, local: Addr(local), remote: Addr(remote), in: in, out: out,
+		closed: make(chan struct{}), deadlineChanged: make(chan struct{}),
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.conns[c] = struct{}{}
