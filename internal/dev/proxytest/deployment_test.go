@@ -119,10 +119,11 @@ func (d *deployment) writeFile(name, text string) {
 	must(d.t, os.WriteFile(filepath.Join(d.dir, name), []byte(text), 0o600))
 }
 
-// createCertificate writes proxy.pem with the command for tests in the guide of
-// examples/standalone.
+// createCertificate writes proxy.pem with the command for tests in the operators'
+// guide.
 func (d *deployment) createCertificate() {
-	cmd := exec.Command("sh", "-c", regexp.MustCompile("openssl req [^`]+").FindString(d.readExample("../README.md"))+" && cat cert.pem key.pem")
+	command := regexp.MustCompile("openssl req [^`]+").FindString(d.readExample("../OPERATIONS.md"))
+	cmd := exec.Command("sh", "-c", strings.TrimSpace(command)+" && cat cert.pem key.pem")
 	cmd.Dir = d.dir
 	pem, err := cmd.Output()
 	must(d.t, err)
