@@ -28,9 +28,9 @@ type LocalServer struct {
 }
 
 // NewLocalServer starts a server for clients within the process. The server has
-// the services of chat.v1, an AdminService that trusts all callers, and the
-// services that register adds. Call [LocalServer.Close] to end its goroutines.
-func (s *Service) NewLocalServer(register func(grpc.ServiceRegistrar)) *LocalServer {
+// the services of chat.v1, and an AdminService that trusts all callers. Call
+// [LocalServer.Close] to end its goroutines.
+func (s *Service) NewLocalServer() *LocalServer {
 	l := &LocalServer{
 		grpcServer: grpc.NewServer(grpc.Creds(localCreds{})),
 		newConns:   make(chan net.Conn),
@@ -40,7 +40,6 @@ func (s *Service) NewLocalServer(register func(grpc.ServiceRegistrar)) *LocalSer
 	s.RegisterTrustedAdmin(l.grpcServer, func(context.Context) (name, address string) {
 		return "host program", localAddr{}.String()
 	})
-	register(l.grpcServer)
 	go func() { _ = l.grpcServer.Serve(localListener{l}) }() // ends with Close
 	return l
 }
