@@ -119,8 +119,8 @@ func (d *deployment) writeFile(name, text string) {
 	must(d.t, os.WriteFile(filepath.Join(d.dir, name), []byte(text), 0o600))
 }
 
-// createCertificate writes proxy.pem with the command for tests in the operators'
-// guide.
+// createCertificate writes proxy.pem with the command for tests in the
+// operators' guide.
 func (d *deployment) createCertificate() {
 	command := regexp.MustCompile("openssl req [^`]+").FindString(d.readExample("../OPERATIONS.md"))
 	cmd := exec.Command("sh", "-c", strings.TrimSpace(command)+" && cat cert.pem key.pem")
