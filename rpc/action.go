@@ -41,7 +41,8 @@ type Action struct {
 	// Attachments are the attachments in the request, if it has any.
 	Attachments []*chatpb.Attachment
 
-	// Request is the request of the call. Its handler has not validated it yet.
+	// Request is the request of the call. Its labels and texts are cleaned as
+	// they will be stored, but its handler has not validated it yet.
 	Request proto.Message
 }
 
@@ -319,6 +320,7 @@ func (s *Service) proposeDraft(
 	err = s.callHost(ctx, func() error { return s.options.BeforeCommit(ctx, call.action, draft) })
 	var changed *state.Command
 	if err == nil {
+		cleanRequest(draft)
 		changed, err = newCommand() // fails if the new content is invalid
 	}
 	switch {

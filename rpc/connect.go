@@ -243,6 +243,7 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 	commands, numbers := make([]*state.Command, 0, len(frame.Sends)), make([]uint64, 0, len(frame.Sends))
 	for _, r := range frame.Sends {
 		c.lastNumber++
+		cleanRequest(r)
 		err := cmp.Or(c.countSend(), stall)
 		if err == nil && c.needsHost(r) {
 			go c.sendAlone(c.lastNumber, r)

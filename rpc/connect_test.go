@@ -144,7 +144,7 @@ func TestConnect_Sends(t *testing.T) {
 			reason string
 		}{
 			{newSendRequest(room, ""), codes.InvalidArgument, "INVALID"},
-			{newSendRequest(room, "a\x00"), codes.InvalidArgument, "INVALID"},
+			{newSendRequest(room, "\x00"), codes.InvalidArgument, "INVALID"},
 			{newSendRequest(room+100, "x"), codes.NotFound, "NO_SUCH_ROOM"},
 			{&chatpb.SendRequest{Text: "to nobody"}, codes.InvalidArgument, "INVALID"},
 			{&chatpb.SendRequest{Text: "x", OperationId: "nonsense", Target: same.Target}, codes.InvalidArgument, "INVALID"},

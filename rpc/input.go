@@ -10,7 +10,6 @@ import (
 
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/text/secure/precis"
-	"golang.org/x/text/unicode/norm"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
@@ -124,46 +123,31 @@ func checkSize(field, value string, maxBytes int) error {
 	return nil
 }
 
-// checkText validates the text of a message. The text must be UTF-8, must be
-// neither empty nor too long, and must have no control characters other than
-// line feeds and tabs.
+// checkText validates the text of a message after cleanRequest. The text must
+// be UTF-8, and neither empty nor too long.
 func checkText(text string) error {
-	if text == "" || len(text) > state.MaxText {
-		return grpcerr.Invalid("text", "has %d bytes, 1 to %d are allowed", len(text), state.MaxText)
+	if text == "" {
+		return grpcerr.Invalid("text", "is empty, or has only control characters; write a text")
 	}
 	if !utf8.ValidString(text) {
 		return grpcerr.Invalid("text", "is not UTF-8")
 	}
-	// Every message passes this loop, and bytes are faster than runes. The
-	// control characters U+0080 to U+009F begin with the byte 0xc2.
-	for i := range len(text) {
-		b := text[i]
-		if b < ' ' && b != '\n' && b != '\t' || b == 0x7f || b == 0xc2 && text[i+1] < 0xa0 {
-			r, _ := utf8.DecodeRuneInString(text[i:])
-			return grpcerr.Invalid("text", "has the control character %U", r)
-		}
-	}
-	return nil
+	return checkSize("text", text, state.MaxText)
 }
 
-// canonicalReaction returns the canonical form of a reaction, so that each
-// emoji has only one key. That form is NFC without variation selectors, spaces
-// and control characters. As for names, the replicated state compares only
-// bytes.
-func canonicalReaction(key string) (string, error) {
-	if len(key) > maxInputBytes {
-		return "", grpcerr.Invalid("key", "has %d bytes, at most %d are allowed", len(key), state.MaxReactionKey)
+// maxReactionBytes is the largest size of a reaction without its variation
+// selectors, which the node adds itself. The longest emoji has this size.
+const maxReactionBytes = 32
+
+// checkReaction validates the key of a reaction after cleanRequest.
+func checkReaction(key string) error {
+	if key == "" {
+		return grpcerr.Invalid("key", "has no visible character; use an emoji or a short text")
 	}
-	folded := strings.Map(func(r rune) rune {
-		if r == 0xfe0e || r == 0xfe0f || unicode.IsSpace(r) || unicode.IsControl(r) {
-			return -1
-		}
-		return r
-	}, norm.NFC.String(key))
-	if folded == "" || len(folded) > state.MaxReactionKey {
-		return "", grpcerr.Invalid("key", "has %d bytes, 1 to %d are allowed", len(folded), state.MaxReactionKey)
+	if len(key) > state.MaxReactionKey {
+		return checkSize("key", key, maxReactionBytes)
 	}
-	return folded, nil
+	return checkSize("key", strings.ReplaceAll(key, "\ufe0f", ""), maxReactionBytes)
 }
 
 // parseOperationID returns the bytes of an operation ID, which is a ULID. It

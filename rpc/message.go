@@ -82,11 +82,11 @@ func convertContent(c content) (mentions []string, attachments []*state.Attachme
 		return nil, nil, grpcerr.Invalid("data", "has %d bytes, at most %d are allowed", n, state.MaxData)
 	}
 	for _, user := range c.GetMentions() {
-		name, err := canonicalName("mentions", user)
-		if err != nil {
-			return nil, nil, err
+		// A mention that cannot be a name is omitted, as the state omits an
+		// unknown user.
+		if name, err := canonicalName("mentions", user); err == nil {
+			mentions = append(mentions, name)
 		}
-		mentions = append(mentions, name)
 	}
 	for _, a := range c.GetAttachments() {
 		out := &state.Attachment{
@@ -318,11 +318,10 @@ func (s messageService) React(ctx context.Context, r *chatpb.ReactRequest) (*cha
 	if err != nil {
 		return nil, err
 	}
-	key, err := canonicalReaction(r.Key)
-	if err != nil {
+	if err := checkReaction(r.Key); err != nil {
 		return nil, err
 	}
-	command := &state.React{Room: id, Seq: r.Seq, Key: key, Remove: r.Remove}
+	command := &state.React{Room: id, Seq: r.Seq, Key: r.Key, Remove: r.Remove}
 	if _, err := s.proposeCommand(ctx, r.OperationId, command); err != nil {
 		return nil, err
 	}

@@ -508,6 +508,7 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 
 // runUnary runs the handler of a call whose caller is authorized.
 func (s *Service) runUnary(ctx context.Context, method string, req any, handle grpc.UnaryHandler) (any, error) {
+	cleanRequest(req)
 	ctx, err := s.authorizeByHost(ctx, method, req)
 	if err != nil {
 		return nil, err

@@ -174,8 +174,9 @@ export class Actions {
   /** #toggle adds a reaction of this user, or removes it. */
   #toggle(li, key) {
     const { m } = li.item;
-    // The cluster stores keys without variation selectors.
-    const remove = m.ownReactions.includes(key.replace("\ufe0f", ""));
+    // The cluster adds the variation selectors that a keyboard has omitted.
+    const bare = (emoji) => emoji.replace(/[\ufe0e\ufe0f]/g, "");
+    const remove = m.ownReactions.map(bare).includes(bare(key));
     this.#attempt(li, this.#call("react", m, { key, remove }));
   }
 

@@ -706,16 +706,16 @@ type SendRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	Target      *Target                `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
-	// 1 to 16,384 bytes of UTF-8, without control characters except line feed and
-	// tab. It may be empty if there are attachments or data.
+	// 1 to 16,384 bytes of UTF-8, after the cleaning that AccountService
+	// describes. It may be empty if there are attachments or data.
 	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
 	// The sequence number of a message in the same room that this message replies
 	// to.
 	ReplyTo uint64 `protobuf:"varint,4,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
 	// The names of the users whom the message mentions, at most 50. The cluster
 	// does not extract them from the text. It drops the names of users who do not
-	// exist, cannot read the room or block the caller. A malformed name is
-	// INVALID.
+	// exist, cannot read the room or block the caller, and strings that cannot be
+	// a name.
 	Mentions []string `protobuf:"bytes,5,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	// Mention all members. Rules.mention_everyone says who may do this.
 	MentionsEveryone bool `protobuf:"varint,6,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
@@ -1621,10 +1621,11 @@ type ReactRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	Seq         uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
-	// An emoji, or another text such as ":shipit:". 1 to 32 bytes. One emoji can
-	// have several encodings, so the cluster normalizes the key: it converts the
-	// key to NFC, and removes variation selectors, spaces and control characters.
-	// A key that is then empty is INVALID.
+	// An emoji, or another text such as ":shipit:". 1 to 32 bytes, not counting
+	// variation selectors. All encodings of an emoji are one reaction: the
+	// cluster cleans the key like a label, removes its spaces, converts it to
+	// NFC, and makes each emoji fully qualified (UTS 51). Responses have this
+	// form. A key without a visible character is INVALID.
 	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
 	Remove        bool   `protobuf:"varint,5,opt,name=remove,proto3" json:"remove,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -71,8 +71,20 @@ tags:
       hide rooms and accounts from lists and streams (Options.Authorizer in Go), so
       a page can be short or empty although more pages follow.
 
-      Strings: The cluster checks only names, reactions and the text of messages
-      for control characters. Clients must escape all strings for display.
+      Strings: Users paste characters that they cannot see, so the cluster cleans
+      what they write before it checks the size.
+
+        - Texts are messages, and the reasons and resolutions of reports. The line
+          ends of all systems become line feeds. Escape sequences of terminals, and
+          control characters other than line feed and tab, are removed.
+        - Labels are display names, topics, the labels of sessions, and the names
+          and media types of attachments. They are cleaned like texts, and become
+          one line without spaces at its ends. Controls of the direction, and
+          invisible characters that neither a script nor an emoji needs, are
+          removed. A label without a visible character is empty.
+
+      URIs and custom data are stored unchanged, and a text can override the
+      direction. Clients must escape all strings for display.
 
       Rates: By default, an account can send 250 messages at once and then 50 per
       second, with at most 256 KiB per second. Other changes that users see count
@@ -2714,10 +2726,11 @@ definitions:
       key:
         type: string
         description: |-
-          An emoji, or another text such as ":shipit:". 1 to 32 bytes. One emoji can
-          have several encodings, so the cluster normalizes the key: it converts the
-          key to NFC, and removes variation selectors, spaces and control characters.
-          A key that is then empty is INVALID.
+          An emoji, or another text such as ":shipit:". 1 to 32 bytes, not counting
+          variation selectors. All encodings of an emoji are one reaction: the
+          cluster cleans the key like a label, removes its spaces, converts it to
+          NFC, and makes each emoji fully qualified (UTS 51). Responses have this
+          form. A key without a visible character is INVALID.
       remove:
         type: boolean
   ReactResponse:
@@ -3120,8 +3133,8 @@ definitions:
       text:
         type: string
         description: |-
-          1 to 16,384 bytes of UTF-8, without control characters except line feed and
-          tab. It may be empty if there are attachments or data.
+          1 to 16,384 bytes of UTF-8, after the cleaning that AccountService
+          describes. It may be empty if there are attachments or data.
       replyTo:
         type: string
         format: uint64
@@ -3135,8 +3148,8 @@ definitions:
         description: |-
           The names of the users whom the message mentions, at most 50. The cluster
           does not extract them from the text. It drops the names of users who do not
-          exist, cannot read the room or block the caller. A malformed name is
-          INVALID.
+          exist, cannot read the room or block the caller, and strings that cannot be
+          a name.
       mentionsEveryone:
         type: boolean
         description: Mention all members. Rules.mention_everyone says who may do this.

@@ -162,6 +162,20 @@ func TestPrinter_EscapeCodes(t *testing.T) {
 }
 
 // escapes matches the colours of senders.
+func TestSanitize(t *testing.T) {
+	for _, text := range []string{
+		"山田\u3000太郎", "👩\u200d💻", "می\u200cروم", "oui\u00a0!", "שלום!\u200f", "Ab\u00adteil", "\U0001faef", "\uf8ff",
+		"🏴\U000e0067\U000e0062\U000e0077\U000e006c\U000e0073\U000e007f",
+	} {
+		if got := sanitize(text); got != text {
+			t.Errorf("%+q has become %+q", text, got)
+		}
+	}
+	if got, want := sanitize("\x1b\u009b\x9b\x7f\r\u202e\u2067\n\u2028"), strings.Repeat("\ufffd", 7)+"  "; got != want {
+		t.Errorf("got %+q, want %+q", got, want)
+	}
+}
+
 var escapes = regexp.MustCompile("\x1b\\[[0-9]{1,2}m")
 
 // TestHelp_Alone checks that help for a command needs no server.

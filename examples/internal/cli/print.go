@@ -296,17 +296,22 @@ func messageObject(m client.Message, r client.Room) map[string]any {
 	return o
 }
 
-// sanitize replaces control characters, so that the text of other users cannot
-// contain escape codes for the terminal.
+// sanitize returns a text of other users as one line. It replaces the
+// characters that can control the terminal or reverse text, and no others:
+// languages and emoji need special spaces and joiners, and a text may be newer
+// than the Unicode tables of Go.
 func sanitize(s string) string {
 	return strings.Map(func(r rune) rune {
-		if r == '\n' || r == '\t' {
+		switch {
+		case r == '\n', r == '\t', unicode.In(r, unicode.Zl, unicode.Zp):
 			return ' '
-		}
-		if !unicode.IsPrint(r) {
+		case r == '\u200e', r == '\u200f', r == '\u061c': // these marks act only like a letter of their direction
+			return r
+		case unicode.In(r, unicode.Cc, unicode.Bidi_Control):
 			return unicode.ReplacementChar
+		default:
+			return r
 		}
-		return r
 	}, s)
 }
 

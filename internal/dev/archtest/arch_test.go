@@ -30,7 +30,7 @@ var allowedImports = map[string][]string{
 		"rpc/chatpb",       // for the status of a node
 		"rpc/admin",
 	},
-	"rpc":                  {"rpc/chatpb", "rpc/adminpb", "fsm/state", "internal/fanout", "internal/search", "internal/signals", "internal/node", "internal/auth", "internal/guard", "internal/limit", "internal/grpcerr", "internal/cursor"},
+	"rpc":                  {"rpc/chatpb", "rpc/adminpb", "fsm/state", "internal/fanout", "internal/search", "internal/text", "internal/signals", "internal/node", "internal/auth", "internal/guard", "internal/limit", "internal/grpcerr", "internal/cursor"},
 	"rpc/chatpb":           {},
 	"rpc/adminpb":          {"rpc/chatpb"},
 	"rpc/web":              {"rpc/chatpb", "internal/grpcerr", "internal/guard", "internal/limit"},
@@ -51,7 +51,7 @@ var allowedImports = map[string][]string{
 	"fsm/state":            {"fsm/fsmpb", "internal/cursor"},
 	"fsm/fsmpb":            {},
 	"internal/fanout":      {"fsm/state"},
-	"internal/search":      {"fsm/state"},
+	"internal/search":      {"fsm/state", "internal/text"},
 	"internal/signals":     {"internal/fanout", "internal/node"},
 	"internal/sink":        {"fsm/state", "internal/node"},
 	"internal/metrics":     {"internal/node"},
@@ -73,6 +73,7 @@ var allowedImports = map[string][]string{
 	"internal/zaplog":      {},
 	"internal/node":        {},
 	"internal/cursor":      {},
+	"internal/text":        {},
 
 	// Examples.
 	"examples/standalone": {

@@ -79,11 +79,12 @@ export class Outbox {
   /**
    * The event of a message can arrive before its receipt, and the mirror would
    * then show the message twice. So removeArrived removes the message that is
-   * being sent if m has the same sender and text.
+   * being sent if m has the same sender and text. The cluster changes a text
+   * with control characters, so for such a text the sender is enough.
    */
   removeArrived(key: string, m: Message) {
     const request = this.#sending.get(key);
-    if (m.sender === this.#options.user && m.text === request?.text)
+    if (request && m.sender === this.#options.user && (m.text === request.text || /[^\P{Cc}\n\t]/u.test(request.text)))
       this.#messages.set(key, this.#getOthers(key, request));
   }
 

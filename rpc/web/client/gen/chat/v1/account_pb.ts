@@ -1208,8 +1208,20 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  * hide rooms and accounts from lists and streams (Options.Authorizer in Go), so
  * a page can be short or empty although more pages follow.
  *
- * Strings: The cluster checks only names, reactions and the text of messages
- * for control characters. Clients must escape all strings for display.
+ * Strings: Users paste characters that they cannot see, so the cluster cleans
+ * what they write before it checks the size.
+ *
+ *   - Texts are messages, and the reasons and resolutions of reports. The line
+ *     ends of all systems become line feeds. Escape sequences of terminals, and
+ *     control characters other than line feed and tab, are removed.
+ *   - Labels are display names, topics, the labels of sessions, and the names
+ *     and media types of attachments. They are cleaned like texts, and become
+ *     one line without spaces at its ends. Controls of the direction, and
+ *     invisible characters that neither a script nor an emoji needs, are
+ *     removed. A label without a visible character is empty.
+ *
+ * URIs and custom data are stored unchanged, and a text can override the
+ * direction. Clients must escape all strings for display.
  *
  * Rates: By default, an account can send 250 messages at once and then 50 per
  * second, with at most 256 KiB per second. Other changes that users see count

@@ -350,8 +350,8 @@ export type SendRequest = Message$1<"chat.v1.SendRequest"> & {
   target?: Target | undefined;
 
   /**
-   * 1 to 16,384 bytes of UTF-8, without control characters except line feed and
-   * tab. It may be empty if there are attachments or data.
+   * 1 to 16,384 bytes of UTF-8, after the cleaning that AccountService
+   * describes. It may be empty if there are attachments or data.
    *
    * @generated from field: string text = 3;
    */
@@ -368,8 +368,8 @@ export type SendRequest = Message$1<"chat.v1.SendRequest"> & {
   /**
    * The names of the users whom the message mentions, at most 50. The cluster
    * does not extract them from the text. It drops the names of users who do not
-   * exist, cannot read the room or block the caller. A malformed name is
-   * INVALID.
+   * exist, cannot read the room or block the caller, and strings that cannot be
+   * a name.
    *
    * @generated from field: repeated string mentions = 5;
    */
@@ -837,10 +837,11 @@ export type ReactRequest = Message$1<"chat.v1.ReactRequest"> & {
   seq: bigint;
 
   /**
-   * An emoji, or another text such as ":shipit:". 1 to 32 bytes. One emoji can
-   * have several encodings, so the cluster normalizes the key: it converts the
-   * key to NFC, and removes variation selectors, spaces and control characters.
-   * A key that is then empty is INVALID.
+   * An emoji, or another text such as ":shipit:". 1 to 32 bytes, not counting
+   * variation selectors. All encodings of an emoji are one reaction: the
+   * cluster cleans the key like a label, removes its spaces, converts it to
+   * NFC, and makes each emoji fully qualified (UTS 51). Responses have this
+   * form. A key without a visible character is INVALID.
    *
    * @generated from field: string key = 4;
    */

@@ -1,0 +1,47 @@
+package text
+
+import (
+	"strings"
+	"unicode"
+
+	"go.mau.fi/util/variationselector"
+	"golang.org/x/text/unicode/norm"
+)
+
+// These characters combine others to one emoji (UTS 51).
+const (
+	zeroWidthJoiner = '\u200d'
+	keycap          = '\u20e3'     // follows a digit, # or *
+	blackFlag       = '\U0001f3f4' // with tags, the flag of a region such as Wales
+	firstTag        = '\U000e0020'
+	cancelTag       = '\U000e007f' // the last tag of a flag
+)
+
+func isTag(r rune) bool { return firstTag <= r && r <= cancelTag }
+
+// mayBeEmoji reports whether a character can be a part of an emoji with
+// joiners. Phones have newer emoji than the tables of Go, so unassigned
+// characters count too.
+func mayBeEmoji(r rune) bool {
+	return r > unicode.MaxASCII && unicode.In(r, unicode.S, unicode.Cn) && !isInvisible(r) && !isBlank(r)
+}
+
+// CleanReaction returns the key of a reaction, which is empty if s has no
+// visible character.
+//
+// Keyboards encode the same emoji with and without variation selectors, and all
+// these forms must count as one reaction. Without its selector, however, an
+// emoji such as the heart is drawn as a black sign. So the key is a label (see
+// [CleanLabel]) without spaces, in NFC, in which each emoji is fully qualified
+// (UTS 51).
+func CleanReaction(s string) string {
+	s = strings.Map(func(r rune) rune {
+		if isBlank(r) || unicode.Is(unicode.Variation_Selector, r) {
+			return -1
+		}
+		return r
+	}, CleanText(s))
+	// NFC can change what CleanLabel keeps, and a removal can allow a further
+	// composition.
+	return variationselector.FullyQualify(norm.NFC.String(CleanLabel(norm.NFC.String(s))))
+}

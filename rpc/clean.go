@@ -1,0 +1,73 @@
+package rpc
+
+import (
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/text"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+)
+
+// cleanRequest cleans the labels, texts and reactions of a request in place.
+// Every field that a user writes for other users to read belongs here.
+//
+// A filter of the host program could be evaded with characters that are removed
+// after its check. So a request is cleaned before the host program or a handler
+// sees it. The result depends only on the request, and a retry thus leads to
+// the same command.
+func cleanRequest(req any) {
+	switch r := req.(type) {
+	case *chatpb.SendRequest:
+		if r != nil { // see newSendCommand
+			cleanContent(&r.Text, r.Attachments)
+		}
+	case *chatpb.UpdateMessageRequest:
+		cleanContent(&r.Text, r.Attachments)
+	case *chatpb.ReactRequest:
+		if len(r.Key) <= maxInputBytes {
+			r.Key = text.CleanReaction(r.Key)
+		}
+	case *chatpb.ReportMessageRequest:
+		r.Reason = text.CleanText(r.Reason)
+	case *chatpb.CreateRoomRequest:
+		cleanLabels(&r.DisplayName, &r.Topic)
+	case *chatpb.UpdateRoomRequest:
+		cleanLabels(r.DisplayName, r.Topic)
+	case *chatpb.CreateGuestRequest:
+		cleanLabels(&r.DisplayName)
+	case *chatpb.UpdateAccountRequest:
+		cleanLabels(r.DisplayName)
+	case *chatpb.UpdateSessionRequest:
+		cleanLabels(r.Label)
+	case *adminpb.CreateTokenRequest:
+		cleanLabels(&r.Label)
+	case *adminpb.ResolveReportRequest:
+		r.Resolution = text.CleanText(r.Resolution)
+	}
+}
+
+// cleanContent cleans the text and the attachments of a message.
+func cleanContent(body *string, attachments []*chatpb.Attachment) {
+	*body = text.CleanText(*body)
+	if len(attachments) > state.MaxAttachments {
+		return // the handler refuses the message
+	}
+	for _, a := range attachments {
+		if a != nil {
+			cleanLabels(&a.Name, &a.MediaType)
+		}
+	}
+}
+
+// maxRawLabelBytes limits the work of cleaning a label. A longer label stays as
+// it is, and its handler refuses it for its size.
+const maxRawLabelBytes = 2 * state.MaxTopic
+
+// cleanLabels cleans fields of one line. It skips nil, which is an optional
+// field that is not set.
+func cleanLabels(labels ...*string) {
+	for _, label := range labels {
+		if label != nil && len(*label) <= maxRawLabelBytes {
+			*label = text.CleanLabel(*label)
+		}
+	}
+}

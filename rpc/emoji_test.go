@@ -1,0 +1,71 @@
+package rpc
+
+import (
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/text"
+	"example.com/chat/rpc/chatpb"
+)
+
+// emojiForm is one encoding of an emoji.
+type emojiForm struct{ form, fullyQualified string }
+
+// readEmojiForms returns the lines of Unicode's emoji-test.txt. It skips the
+// test if the file is missing, unless CHAT_UNICODE has the value required.
+func readEmojiForms(t *testing.T) (forms []emojiForm) {
+	t.Helper()
+	data, err := os.ReadFile("/usr/share/unicode/emoji/emoji-test.txt")
+	if err != nil && os.Getenv("CHAT_UNICODE") != "required" {
+		t.Skip("needs the Debian package unicode-data")
+	}
+	var fullyQualified string // precedes the other forms of its emoji
+	for line := range strings.Lines(string(data)) {
+		codes, status, ok := strings.Cut(line, "; ")
+		if !ok || strings.HasPrefix(line, "#") {
+			continue
+		}
+		form := ""
+		for code := range strings.FieldsSeq(codes) {
+			r, _ := strconv.ParseInt(code, 16, 32)
+			form += string(rune(r))
+		}
+		if strings.HasPrefix(status, "fully-qualified") || strings.HasPrefix(status, "component") {
+			fullyQualified = form
+		}
+		forms = append(forms, emojiForm{form, fullyQualified})
+	}
+	if len(forms) < 4000 {
+		t.Fatalf("emoji-test.txt has %d emoji: %v", len(forms), err)
+	}
+	return forms
+}
+
+// TestReact_AllEmoji: each emoji works as a reaction in each of its forms, and
+// comes back fully qualified. Labels keep it unchanged.
+func TestReact_AllEmoji(t *testing.T) {
+	heavy.Only(t)
+	forms, h := readEmojiForms(t), newTestHost(t, zap.NewNop())
+	alice := h.newUser("alice")
+	room, ctx := h.createLobby(alice), alice.withToken(t.Context())
+	messages := chatpb.NewMessageServiceClient(h.conn)
+	var seq uint64
+	for i, e := range forms {
+		if i == 0 || e.fullyQualified != forms[i-1].fullyQualified {
+			seq = h.mustPropose(alice.Actor, &state.SendMessage{Target: state.ToRoom(room), Text: e.form}).Seq
+		}
+		resp, err := messages.React(ctx, &chatpb.ReactRequest{RoomId: formatRoomID(room), Seq: seq, Key: e.form})
+		if got := resp.GetMessage().GetReactions(); len(got) != 1 || got[0].Key != e.fullyQualified || got[0].Count != 1 {
+			t.Errorf("%+q: got %v, %v, want %+q", e.form, got, err, e.fullyQualified)
+		}
+		if got := text.CleanLabel(e.form); got != e.form {
+			t.Errorf("the label %+q has become %+q", e.form, got)
+		}
+	}
+}
