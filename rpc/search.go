@@ -12,6 +12,7 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/search"
+	"example.com/chat/internal/text"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -20,7 +21,7 @@ const (
 
 	// searchCacheBytes is the size of the cache for search filters. It holds
 	// the filters of about six million messages.
-	searchCacheBytes = 32 << 20
+	searchCacheBytes = 64 << 20
 )
 
 func (s messageService) SearchMessages(
@@ -71,9 +72,9 @@ func parseQuery(r *chatpb.SearchMessagesRequest) (q search.Query, sender string,
 	if err := checkSize("words", r.Words, maxInputBytes); err != nil {
 		return q, "", err
 	}
-	switch q.Terms = search.ParseTerms(r.Words); {
+	switch q.Terms = text.ParseTerms(r.Words); {
 	case len(q.Terms) == 0 && strings.TrimSpace(r.Words) != "":
-		return q, "", grpcerr.Invalid("words", "must contain a letter, a digit or an emoji")
+		return q, "", grpcerr.Invalid("words", "must contain a letter, a digit, a symbol or an emoji")
 	case len(q.Terms) > maxSearchTerms:
 		return q, "", grpcerr.Invalid("words", "has %d terms, at most %d are allowed", len(q.Terms), maxSearchTerms)
 	case r.Sender != "":

@@ -9,7 +9,7 @@ const pageSize = 30;
 const maxExcerpt = 200; // characters of a result
 const unspaced = /[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Thai}\p{sc=Laoo}\p{sc=Khmr}\p{sc=Mymr}\p{So}]/u.source;
 
-/** word matches a word as SearchMessagesRequest.words defines it. */
+/** word matches a whole word. The node also finds parts of words and other spellings, which get no mark. */
 const word = new RegExp(`${unspaced}|(?:(?!${unspaced})[\\p{L}\\p{N}\\p{M}])+`, "gu");
 
 // On a phone, the jump to a result closes the panel. So the page remembers the
@@ -41,7 +41,7 @@ export function showSearch(app, words = lastWords) {
     lastWords = input.value.trim();
     list.replaceChildren();
     more.hidden = true;
-    if (!lastWords) return setText(note, "Type whole words and press Enter. Quotes find a phrase.");
+    if (!lastWords) return setText(note, "Type words and press Enter. Quotes find a phrase.");
     const { signal } = running;
     load(
       app.chat.search(

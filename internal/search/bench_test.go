@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"example.com/chat/internal/text"
 )
 
 var textFile = flag.String("texts", "", "file with one message on each line, instead of random words")
@@ -34,7 +36,7 @@ func TestFilter_FalsePositives(t *testing.T) {
 	texts, seed := readTexts(8*blockSize), maphash.MakeSeed()
 	var bytes, tries, positives float64
 	for block := range slices.Chunk(texts, blockSize) {
-		f := newFilter(0, appendHashes(nil, seed, appendWords(nil, strings.Join(block, " "))))
+		f := newFilter(0, appendHashes(nil, seed, text.AppendWords(nil, strings.Join(block, " "), false)))
 		bytes += float64(len(f.bits) + filterOverhead)
 		for range 5000 {
 			if tries++; f.mayContain([]uint64{rand.Uint64()}) {

@@ -1,11 +1,11 @@
 package search
 
 import (
-	"bytes"
 	"hash/maphash"
 	"slices"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/text"
 )
 
 const (
@@ -13,16 +13,16 @@ const (
 	// fewer than minBlockSize messages is read without a filter.
 	blockSize, minBlockSize = 256, 16
 
-	// bitsPerWord and probes give a filter 0.3 % false positives.
-	bitsPerWord, probes = 12, 8
+	// bitsPerKey and probes give a filter 0.3 % false positives.
+	bitsPerKey, probes = 12, 8
 
 	// maxFilterCost limits the work to build one filter. If the messages of a
 	// block are too long for this limit, every search reads the block.
 	maxFilterCost = pageBudget / 2
 )
 
-// filter is a Bloom filter of the words and senders in a block of messages. A
-// filter is never modified after it is built.
+// filter is a Bloom filter of the senders in a block of messages, and of the
+// [text.Keys] of their words. A filter is never modified after it is built.
 type filter struct {
 	last uint64 // number of the last message that it covers
 	bits []byte // nil if the block may contain everything
@@ -63,7 +63,7 @@ func (s *pageSearch) readFilter(room, first, last uint64) filter {
 	minBudget := s.budget - maxFilterCost
 	s.view.MessageRecords(room, first, last, func(_ uint64, m *state.MessageRecord, bytes int) bool {
 		s.budget -= filterCostFactor * messageCost(bytes)
-		hashes = appendHashes(hashes, s.cache.seed, s.foldMessage(m))
+		hashes = appendHashes(hashes, s.cache.seed, s.foldMessage(m, false))
 		hashes = append(hashes, maphash.Comparable(s.cache.seed, m.Sender))
 		return s.budget > minBudget
 	})
@@ -74,8 +74,8 @@ func (s *pageSearch) readFilter(room, first, last uint64) filter {
 }
 
 func appendHashes(hashes []uint64, seed maphash.Seed, words []byte) []uint64 {
-	for word := range bytes.FieldsSeq(words) {
-		hashes = append(hashes, maphash.Bytes(seed, word))
+	for key := range text.Keys(words) {
+		hashes = append(hashes, maphash.Bytes(seed, key))
 	}
 	return hashes
 }
@@ -85,7 +85,7 @@ func appendHashes(hashes []uint64, seed maphash.Seed, words []byte) []uint64 {
 func newFilter(last uint64, hashes []uint64) filter {
 	slices.Sort(hashes)
 	hashes = slices.Compact(hashes)
-	f := filter{last, make([]byte, 8+len(hashes)*bitsPerWord/8)}
+	f := filter{last, make([]byte, 8+len(hashes)*bitsPerKey/8)}
 	for _, hash := range hashes {
 		for probe := range uint32(probes) {
 			i, mask := f.locateBit(hash, probe)

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/text"
 )
 
 // testState is a state with three users, who are members of one room. The log
@@ -82,7 +83,7 @@ func (s *testState) openView() *state.View {
 
 // newQuery returns a query of bob.
 func (s *testState) newQuery(words string) Query {
-	return Query{Account: s.users[1].Account, Terms: ParseTerms(words), EndMS: math.MaxInt64}
+	return Query{Account: s.users[1].Account, Terms: text.ParseTerms(words), EndMS: math.MaxInt64}
 }
 
 type messageID struct{ room, seq uint64 }

@@ -14,6 +14,7 @@ import (
 	"sort"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/text"
 )
 
 // A search counts its work in units. One unit is the work to compare one short
@@ -67,7 +68,7 @@ type Query struct {
 
 	// Terms must all occur in the text of a message or in the names of its
 	// attachments.
-	Terms []Term
+	Terms []text.Term
 
 	// Sender is the account that has sent the messages. 0 means all senders.
 	Sender uint64
@@ -119,7 +120,7 @@ func ReadPage(
 	}
 	s := &pageSearch{Query: q, view: v, cache: cache, from: from.Key, yield: yield}
 	for _, term := range q.Terms {
-		s.hashes = appendHashes(s.hashes, cache.seed, term)
+		s.hashes = appendHashes(s.hashes, cache.seed, term.Words)
 	}
 	if q.Sender != 0 {
 		s.hashes = append(s.hashes, maphash.Comparable(cache.seed, q.Sender))

@@ -93,7 +93,7 @@ func (c *randomChat) scanAll(v *state.View, q Query, words, sender string) []mes
 			continue
 		}
 		must(v.Messages(q.Account, id, 1, room.LastSeq, state.AllMessages, false, math.MaxInt, func(m state.Message) bool {
-			lacksWord := slices.ContainsFunc(strings.Fields(words), func(w string) bool { return !slices.Contains(strings.Fields(m.Text), w) })
+			lacksWord := slices.ContainsFunc(strings.Fields(words), func(w string) bool { return !strings.Contains(" "+m.Text, " "+w) })
 			if lacksWord || m.DeleteTimeMS != 0 || cmp.Or(sender, m.Sender) != m.Sender || m.TimeMS < q.StartMS || m.TimeMS >= q.EndMS {
 				return true
 			}
@@ -206,30 +206,24 @@ func TestSearch_HiddenHistory(t *testing.T) {
 	}
 }
 
+// TestSearch_Words: the filters hide no kind of term, and the names of
+// attachments count. Package text tests which terms a text has.
 func TestSearch_Words(t *testing.T) {
-	for _, tt := range []struct {
-		words, text string
-		want        bool
-	}{
-		{"friday LUNCH", "Lunch, on Friday?", true},
-		{"lunch monday", "Lunch, on Friday?", false},
-		{"day", "Friday", false},
-		{`"on friday" lunch`, "Lunch, on Friday?", true},
-		{`“lunch friday”`, "Lunch, on Friday?", false},
-		{"example.com", "https://example.com/a", true},
-		{"don't", "Don’t", true},
-		{"STRASSE οδος", "Straße ΟΔΟΣ", true},
-		{"café", "cafe\u0301", true},
-		{"cafe", "café", false},
-		{"東京", "明日東京へ", true},
-		{"東京", "京都の東", false},
-		{"❤", "thanks❤\ufe0f", true},
-		{"see plan", "see", true},
-		{`"see plan"`, "see", false},
+	s, cache := newTestState(t), NewCache(1<<20)
+	s.apply(s.users[0], &state.SendMessage{
+		Target:      state.ToRoom(s.lobby),
+		Text:        "The deployment of C++ in Łódź, 부산에서 الفاتورة ユーザーID ↔️ see",
+		Attachments: []*state.Attachment{{Uri: "https://example.com/1", Name: "plan#2.pdf"}},
+	})
+	s.send(s.lobby, blockSize, "filler c")
+	v := s.openView()
+	for words, want := range map[string]int{
+		"de": 1, "depl": 1, "deploy*": 1, "deployment": 1, "deployments": 0, `"deploy"`: 0, "ploy": 0,
+		"lodz c++": 1, "lodz c#": 0, "부산": 1, "فاتورة": 1, "ユーザー": 1, "↔": 1,
+		"see plan": 1, "plan#2": 1, `"see plan"`: 0, `"see plan#2"`: 0,
 	} {
-		s := pageSearch{Query: Query{Terms: ParseTerms(tt.words), EndMS: 1}}
-		if got := s.matches(&state.MessageRecord{Text: tt.text, Attachments: []*state.Attachment{{Name: "plan.pdf"}}}); got != tt.want {
-			t.Errorf("%s in %q: got %v", tt.words, tt.text, got)
+		if got := readAllPages(v, cache, s.newQuery(words), 0).found; len(got) != want {
+			t.Errorf("%s: got %v, want %d results", words, got, want)
 		}
 	}
 }

@@ -31,8 +31,9 @@ type SearchQuery struct {
 // thread are sorted at the place of their root message. An error ends the
 // sequence.
 //
-// Search compares whole words, and ignores case and punctuation. Words in
-// double quotes must follow each other. words has at most 256 bytes and at most
+// The beginning of a word is enough. Search ignores case, accents and
+// punctuation, but not symbols, as in C++. Words in double quotes must be whole
+// and follow each other. words has at most 256 bytes and at most
 // 16 words or quotations. If it is empty, all messages match.
 //
 // Search omits deleted messages, and the messages that [Client.History] omits.

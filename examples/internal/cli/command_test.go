@@ -100,7 +100,7 @@ func TestCommands(t *testing.T) {
 			{bob, "/save 2 --remove", "no longer saved: 2\n"},
 			{bob, "/saved", "no saved messages"},
 			{bob, "/search THERE hello in:alice", "alice:1 "},
-			{bob, "/search hello from:bob --all", "no messages; the search compares whole words"},
+			{bob, "/search hello from:bob --all", "no messages; the search compares the beginnings of words"},
 			{bob, "/attachments", "no messages"},
 			{bob, "/delete 1 --everybody", "does not allow this"},
 			{bob, "/delete 1", "hidden for you only: 1\n"},

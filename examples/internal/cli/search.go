@@ -33,7 +33,7 @@ func searchMessages(ctx context.Context, s *session, in arguments) error {
 		s.out.printMessage(m, s.room(ctx, m.RoomID), s.user, viewAll, nil)
 	}
 	if len(found) == 0 {
-		s.out.hint("no messages; the search compares whole words")
+		s.out.hint("no messages; the search compares the beginnings of words")
 	}
 	return nil
 }

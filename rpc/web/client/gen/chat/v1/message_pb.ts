@@ -611,12 +611,20 @@ export type SearchMessagesRequest = Message$1<"chat.v1.SearchMessagesRequest"> &
    * occur in the text or in the name of an attachment. If there is no term, all
    * messages match. Punctuation alone is INVALID.
    *
-   * The search compares whole words and ignores case, but not accents: `cafe`
-   * finds "Cafe!", but neither "cafes" nor "café". A word consists of letters
-   * and digits. Each emoji is a word, and so is each character of scripts
-   * without spaces, such as Chinese, Japanese and Thai. The words of one term
-   * must follow each other, as in `example.com` and `東京`. A term in double
-   * quotes can contain spaces.
+   * The search ignores case, accents, optional vowel marks, the width of
+   * characters and invisible characters: `lodz` finds "Łódź". Marks that make
+   * another letter count, as in й and ぎ.
+   *
+   * A term finds the words that begin with it: `deploy` and `deploy*` find
+   * "deployment". In Arabic, Hebrew, Korean and scripts without spaces, such as
+   * Chinese, Japanese and Thai, it may also begin inside a word. Each emoji is
+   * one word, with or without U+FE0F. The words of one term must follow each
+   * other, as in `example.com`. A term in double quotes can contain spaces, and
+   * finds only whole words, except in Korean and scripts without spaces.
+   *
+   * Punctuation only separates words. But a term with a symbol, such as `C++`
+   * and `5%`, or with a sign at its edge, such as `.NET` and `-5`, must occur
+   * with all its signs.
    *
    * @generated from field: string words = 2;
    */
