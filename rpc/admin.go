@@ -125,11 +125,14 @@ func (s adminService) SetRole(ctx context.Context, r *adminpb.SetRoleRequest) (*
 	if role < state.RoleBanned || role > state.RoleOwner || role == state.RoleInvited {
 		return nil, grpcerr.Invalid("role", "is not BANNED, NONE, READER, MEMBER, MODERATOR or OWNER")
 	}
+	if err := checkEndBan(r.EndBan, r.Role); err != nil {
+		return nil, err
+	}
 	name, err := s.resolveUser(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	err = s.proposeChange(ctx, r, &state.AdminSetRole{Room: room, Name: name, Role: role})
+	err = s.proposeChange(ctx, r, &state.AdminSetRole{Room: room, Name: name, Role: role, EndBan: r.EndBan})
 	return &adminpb.SetRoleResponse{}, explainInvalid(err, "the user owns the room; make another user the owner first")
 }
 

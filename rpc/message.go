@@ -321,7 +321,10 @@ func (s messageService) React(ctx context.Context, r *chatpb.ReactRequest) (*cha
 	if err := checkReaction(r.Key); err != nil {
 		return nil, err
 	}
-	command := &state.React{Room: id, Seq: r.Seq, Key: r.Key, Remove: r.Remove}
+	if r.Everybody && !r.Remove {
+		return nil, grpcerr.Invalid("everybody", "needs remove")
+	}
+	command := &state.React{Room: id, Seq: r.Seq, Key: r.Key, Remove: r.Remove, Everybody: r.Everybody}
 	if _, err := s.proposeCommand(ctx, r.OperationId, command); err != nil {
 		return nil, err
 	}

@@ -145,8 +145,24 @@ func (s roomService) SetRole(ctx context.Context, r *chatpb.SetRoleRequest) (*ch
 	if r.Role < chatpb.MemberRole_MEMBER_ROLE_BANNED || r.Role > chatpb.MemberRole_MEMBER_ROLE_OWNER {
 		return nil, grpcerr.Invalid("role", "is %v", r.Role)
 	}
-	_, err = s.proposeCommand(ctx, r.OperationId, &state.SetRole{Room: id, Name: name, Role: state.Role(r.Role)})
+	if err := checkEndBan(r.EndBan, r.Role); err != nil {
+		return nil, err
+	}
+	command := &state.SetRole{Room: id, Name: name, Role: state.Role(r.Role), EndBan: r.EndBan}
+	_, err = s.proposeCommand(ctx, r.OperationId, command)
+	//nolint:errorlint // A wrapped error has an explanation already.
+	if err == chaterr.ErrNotAllowed && r.EndBan {
+		err = fmt.Errorf("%w: ending this ban needs a higher rank; ask the owner or an operator", err)
+	}
 	return &chatpb.SetRoleResponse{}, err
+}
+
+// checkEndBan validates the field end_ban of a request that sets a role.
+func checkEndBan(endBan bool, role chatpb.MemberRole) error {
+	if endBan && role != chatpb.MemberRole_MEMBER_ROLE_NONE {
+		return grpcerr.Invalid("end_ban", "needs the role NONE")
+	}
+	return nil
 }
 
 func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*chatpb.JoinRoomResponse, error) {
@@ -163,7 +179,7 @@ func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*
 	_, err = s.proposeCommand(ctx, r.OperationId, &state.JoinRoom{Room: id})
 	//nolint:errorlint // A wrapped error has an explanation already.
 	if err == chaterr.ErrNotAllowed {
-		err = fmt.Errorf("%w: you are banned, or need an invitation from a current member; ask a moderator", err)
+		err = fmt.Errorf("%w: you are banned, or need an invitation; ask a moderator", err)
 	}
 	if err != nil {
 		return nil, err
@@ -303,9 +319,6 @@ func (s roomService) ListMembers(
 		}
 		if room.Kind == state.Thread {
 			return chaterr.ErrNoSuchRoom
-		}
-		if room.Role == state.RoleInvited && room.Members == 0 { // the inviter has left
-			return nil
 		}
 		caller, _, _ := v.Account(callerFromContext(ctx).Account) // Members returns the error
 		next, err := v.Members(id, afterID, state.Role(r.Role), maxExaminedRecords, func(m state.Member) bool {

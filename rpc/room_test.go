@@ -109,16 +109,15 @@ func TestRoom_RemovedInviter(t *testing.T) {
 	h.mustPropose(eve.Actor, &state.SetRole{Room: room, Name: "second", Role: state.RoleInvited})
 	h.mustPropose(alice.Actor, &state.SetRole{Room: room, Name: "eve", Role: state.RoleBanned})
 	ctx, rooms := second.withToken(t.Context()), chatpb.NewRoomServiceClient(h.conn)
-	if resp, err := rooms.ListRooms(ctx, &chatpb.ListRoomsRequest{}); err != nil || len(resp.Rooms) != 1 || hasSecret(resp) {
-		t.Errorf("got %v, %v, want the invitation without the topic", resp, err)
+	if resp, err := rooms.ListRooms(ctx, &chatpb.ListRoomsRequest{}); err != nil || len(resp.Rooms) != 0 {
+		t.Errorf("got %v, %v, want no invitation", resp, err)
 	}
 	if resp, err := chatpb.NewAccountServiceClient(h.conn).ExportAccount(ctx, &chatpb.ExportAccountRequest{}); err != nil || hasSecret(resp) {
 		t.Errorf("got %v, %v, want an export without the display name", resp, err)
 	}
 	owner := &chatpb.ListMembersRequest{RoomId: formatRoomID(room), Role: chatpb.MemberRole_MEMBER_ROLE_OWNER}
-	if resp, err := rooms.ListMembers(ctx, owner); err != nil || len(resp.Members) > 0 {
-		t.Errorf("got %v, %v, want no members", resp, err)
-	}
+	_, err := rooms.ListMembers(ctx, owner)
+	wantStatus(t, "ListMembers", err, codes.NotFound, "NO_SUCH_ROOM")
 }
 
 // TestListMembers_Invited: an invited user sees the owner of a room, but the

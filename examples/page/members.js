@@ -87,7 +87,7 @@ export class MemberList {
     const isOwner = room.role === OWNER;
     if (isDirect(room) || name === this.app.me || !(isOwner || (room.role === MODERATOR && role < MODERATOR)))
       return [];
-    const set = (label, to, danger) => ({ label, danger, run: () => this.#setRole(name, to) });
+    const set = (label, to, danger) => ({ label, danger, run: () => this.#setRole(name, to, role === BANNED) });
     if (role === BANNED) return [set("End the ban", NONE)];
     if (role === INVITED) return [set("Withdraw the invitation", NONE)];
     return [
@@ -100,10 +100,10 @@ export class MemberList {
     ].filter(Boolean);
   }
 
-  async #setRole(user, role) {
+  async #setRole(user, role, endBan) {
     setText(this.#error, "");
     await this.app.chat.rooms
-      .setRole({ roomId: this.roomId, user, role })
+      .setRole({ roomId: this.roomId, user, role, endBan })
       .catch((err) => setText(this.#error, explain(err)));
   }
 

@@ -82,6 +82,7 @@ const (
 	Kind_KIND_ADMIN_DELETE_MESSAGES        Kind = 50
 	Kind_KIND_ADMIN_RESOLVE_REPORT         Kind = 51
 	Kind_KIND_ADMIN_UPDATE_SETTINGS        Kind = 52
+	Kind_KIND_CLEAN_REVOCATION             Kind = 53
 )
 
 // Enum value maps for Kind.
@@ -140,6 +141,7 @@ var (
 		50: "KIND_ADMIN_DELETE_MESSAGES",
 		51: "KIND_ADMIN_RESOLVE_REPORT",
 		52: "KIND_ADMIN_UPDATE_SETTINGS",
+		53: "KIND_CLEAN_REVOCATION",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -195,6 +197,7 @@ var (
 		"KIND_ADMIN_DELETE_MESSAGES":        50,
 		"KIND_ADMIN_RESOLVE_REPORT":         51,
 		"KIND_ADMIN_UPDATE_SETTINGS":        52,
+		"KIND_CLEAN_REVOCATION":             53,
 	}
 )
 
@@ -1598,8 +1601,10 @@ type SetRole struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
 	// Canonical name of the account.
-	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Role          Role   `protobuf:"varint,3,opt,name=role,proto3,enum=chat.fsm.v1.Role" json:"role,omitempty"`
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Role Role   `protobuf:"varint,3,opt,name=role,proto3,enum=chat.fsm.v1.Role" json:"role,omitempty"`
+	// Whether the command ends a ban, and does nothing else. It needs ROLE_NONE.
+	EndBan        bool `protobuf:"varint,4,opt,name=end_ban,json=endBan,proto3" json:"end_ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1653,6 +1658,13 @@ func (x *SetRole) GetRole() Role {
 		return x.Role
 	}
 	return Role_ROLE_UNSPECIFIED
+}
+
+func (x *SetRole) GetEndBan() bool {
+	if x != nil {
+		return x.EndBan
+	}
+	return false
 }
 
 // UpdateNotificationSettings replaces the settings of the caller for a room.
@@ -2032,6 +2044,62 @@ func (x *CleanAccount) GetAccount() uint64 {
 	return 0
 }
 
+// CleanRevocation removes a part of what has ended with a right in a room. The
+// leader repeats it until nothing is left.
+type CleanRevocation struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	// Banned account whose reactions are removed. With 0, the command removes the
+	// void invitations to the room.
+	Account       uint64 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CleanRevocation) Reset() {
+	*x = CleanRevocation{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CleanRevocation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CleanRevocation) ProtoMessage() {}
+
+func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CleanRevocation.ProtoReflect.Descriptor instead.
+func (*CleanRevocation) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *CleanRevocation) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *CleanRevocation) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
 // Rules contains the lowest role that each action in a room needs. An
 // unspecified role stands for the default.
 type Rules struct {
@@ -2065,7 +2133,7 @@ type Rules struct {
 
 func (x *Rules) Reset() {
 	*x = Rules{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2077,7 +2145,7 @@ func (x *Rules) String() string {
 func (*Rules) ProtoMessage() {}
 
 func (x *Rules) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2090,7 +2158,7 @@ func (x *Rules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rules.ProtoReflect.Descriptor instead.
 func (*Rules) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Rules) GetSend() Role {
@@ -2197,7 +2265,7 @@ type SendMessage struct {
 
 func (x *SendMessage) Reset() {
 	*x = SendMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2209,7 +2277,7 @@ func (x *SendMessage) String() string {
 func (*SendMessage) ProtoMessage() {}
 
 func (x *SendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2222,7 +2290,7 @@ func (x *SendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessage.ProtoReflect.Descriptor instead.
 func (*SendMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SendMessage) GetTarget() isSendMessage_Target {
@@ -2339,7 +2407,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2351,7 +2419,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2364,7 +2432,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Attachment) GetUri() string {
@@ -2428,7 +2496,7 @@ type UpdateMessage struct {
 
 func (x *UpdateMessage) Reset() {
 	*x = UpdateMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2440,7 +2508,7 @@ func (x *UpdateMessage) String() string {
 func (*UpdateMessage) ProtoMessage() {}
 
 func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2453,7 +2521,7 @@ func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessage.ProtoReflect.Descriptor instead.
 func (*UpdateMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *UpdateMessage) GetRoom() uint64 {
@@ -2526,7 +2594,7 @@ type DeleteMessages struct {
 
 func (x *DeleteMessages) Reset() {
 	*x = DeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2538,7 +2606,7 @@ func (x *DeleteMessages) String() string {
 func (*DeleteMessages) ProtoMessage() {}
 
 func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2551,7 +2619,7 @@ func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessages.ProtoReflect.Descriptor instead.
 func (*DeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DeleteMessages) GetRoom() uint64 {
@@ -2581,15 +2649,17 @@ type React struct {
 	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
 	Seq   uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	// Normalized key.
-	Key           string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	Remove        bool   `protobuf:"varint,4,opt,name=remove,proto3" json:"remove,omitempty"`
+	Key    string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	Remove bool   `protobuf:"varint,4,opt,name=remove,proto3" json:"remove,omitempty"`
+	// Whether a moderator removes the reaction of all accounts. It needs remove.
+	Everybody     bool `protobuf:"varint,5,opt,name=everybody,proto3" json:"everybody,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2601,7 +2671,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2614,7 +2684,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *React) GetRoom() uint64 {
@@ -2645,6 +2715,13 @@ func (x *React) GetRemove() bool {
 	return false
 }
 
+func (x *React) GetEverybody() bool {
+	if x != nil {
+		return x.Everybody
+	}
+	return false
+}
+
 // PinMessage pins a message for all members, or removes the pin.
 type PinMessage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2657,7 +2734,7 @@ type PinMessage struct {
 
 func (x *PinMessage) Reset() {
 	*x = PinMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2669,7 +2746,7 @@ func (x *PinMessage) String() string {
 func (*PinMessage) ProtoMessage() {}
 
 func (x *PinMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2682,7 +2759,7 @@ func (x *PinMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessage.ProtoReflect.Descriptor instead.
 func (*PinMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PinMessage) GetRoom() uint64 {
@@ -2719,7 +2796,7 @@ type SaveMessage struct {
 
 func (x *SaveMessage) Reset() {
 	*x = SaveMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2731,7 +2808,7 @@ func (x *SaveMessage) String() string {
 func (*SaveMessage) ProtoMessage() {}
 
 func (x *SaveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2744,7 +2821,7 @@ func (x *SaveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessage.ProtoReflect.Descriptor instead.
 func (*SaveMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SaveMessage) GetRoom() uint64 {
@@ -2780,7 +2857,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2792,7 +2869,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2805,7 +2882,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ReportMessage) GetRoom() uint64 {
@@ -2839,7 +2916,7 @@ type DeleteReports struct {
 
 func (x *DeleteReports) Reset() {
 	*x = DeleteReports{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2851,7 +2928,7 @@ func (x *DeleteReports) String() string {
 func (*DeleteReports) ProtoMessage() {}
 
 func (x *DeleteReports) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2864,7 +2941,7 @@ func (x *DeleteReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReports.ProtoReflect.Descriptor instead.
 func (*DeleteReports) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DeleteReports) GetReports() []uint64 {
@@ -2887,7 +2964,7 @@ type RegisterSink struct {
 
 func (x *RegisterSink) Reset() {
 	*x = RegisterSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2899,7 +2976,7 @@ func (x *RegisterSink) String() string {
 func (*RegisterSink) ProtoMessage() {}
 
 func (x *RegisterSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2912,7 +2989,7 @@ func (x *RegisterSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSink.ProtoReflect.Descriptor instead.
 func (*RegisterSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RegisterSink) GetName() string {
@@ -2942,7 +3019,7 @@ type AdvanceSink struct {
 
 func (x *AdvanceSink) Reset() {
 	*x = AdvanceSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2954,7 +3031,7 @@ func (x *AdvanceSink) String() string {
 func (*AdvanceSink) ProtoMessage() {}
 
 func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2967,7 +3044,7 @@ func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceSink.ProtoReflect.Descriptor instead.
 func (*AdvanceSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AdvanceSink) GetName() string {
@@ -3007,7 +3084,7 @@ type SkipSinkEvents struct {
 
 func (x *SkipSinkEvents) Reset() {
 	*x = SkipSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3019,7 +3096,7 @@ func (x *SkipSinkEvents) String() string {
 func (*SkipSinkEvents) ProtoMessage() {}
 
 func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3032,7 +3109,7 @@ func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipSinkEvents.ProtoReflect.Descriptor instead.
 func (*SkipSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SkipSinkEvents) GetName() string {
@@ -3072,7 +3149,7 @@ type TrimSinkEvents struct {
 
 func (x *TrimSinkEvents) Reset() {
 	*x = TrimSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3084,7 +3161,7 @@ func (x *TrimSinkEvents) String() string {
 func (*TrimSinkEvents) ProtoMessage() {}
 
 func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3097,7 +3174,7 @@ func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimSinkEvents.ProtoReflect.Descriptor instead.
 func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
 }
 
 // RecordRefusal ends an operation that the host program has refused. An earlier
@@ -3112,7 +3189,7 @@ type RecordRefusal struct {
 
 func (x *RecordRefusal) Reset() {
 	*x = RecordRefusal{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3124,7 +3201,7 @@ func (x *RecordRefusal) String() string {
 func (*RecordRefusal) ProtoMessage() {}
 
 func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3137,7 +3214,7 @@ func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRefusal.ProtoReflect.Descriptor instead.
 func (*RecordRefusal) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
 }
 
 // HideMessages hides messages from the caller. Other members still see them.
@@ -3152,7 +3229,7 @@ type HideMessages struct {
 
 func (x *HideMessages) Reset() {
 	*x = HideMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3164,7 +3241,7 @@ func (x *HideMessages) String() string {
 func (*HideMessages) ProtoMessage() {}
 
 func (x *HideMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3177,7 +3254,7 @@ func (x *HideMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessages.ProtoReflect.Descriptor instead.
 func (*HideMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *HideMessages) GetRoom() uint64 {
@@ -3206,7 +3283,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3218,7 +3295,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3231,7 +3308,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *MarkRead) GetRoom() uint64 {
@@ -3259,7 +3336,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3271,7 +3348,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3284,7 +3361,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -3303,7 +3380,7 @@ type MarkState struct {
 
 func (x *MarkState) Reset() {
 	*x = MarkState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3315,7 +3392,7 @@ func (x *MarkState) String() string {
 func (*MarkState) ProtoMessage() {}
 
 func (x *MarkState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3328,7 +3405,7 @@ func (x *MarkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkState.ProtoReflect.Descriptor instead.
 func (*MarkState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
 }
 
 // VerifyState contains the hash that most voters recorded at the last mark. A
@@ -3344,7 +3421,7 @@ type VerifyState struct {
 
 func (x *VerifyState) Reset() {
 	*x = VerifyState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3356,7 +3433,7 @@ func (x *VerifyState) String() string {
 func (*VerifyState) ProtoMessage() {}
 
 func (x *VerifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3369,7 +3446,7 @@ func (x *VerifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyState.ProtoReflect.Descriptor instead.
 func (*VerifyState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *VerifyState) GetIndex() uint64 {
@@ -3401,7 +3478,7 @@ type RemoveServers struct {
 
 func (x *RemoveServers) Reset() {
 	*x = RemoveServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3413,7 +3490,7 @@ func (x *RemoveServers) String() string {
 func (*RemoveServers) ProtoMessage() {}
 
 func (x *RemoveServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3426,7 +3503,7 @@ func (x *RemoveServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServers.ProtoReflect.Descriptor instead.
 func (*RemoveServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RemoveServers) GetServerIds() []string {
@@ -3454,7 +3531,7 @@ type KeepServers struct {
 
 func (x *KeepServers) Reset() {
 	*x = KeepServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3466,7 +3543,7 @@ func (x *KeepServers) String() string {
 func (*KeepServers) ProtoMessage() {}
 
 func (x *KeepServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3479,7 +3556,7 @@ func (x *KeepServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServers.ProtoReflect.Descriptor instead.
 func (*KeepServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *KeepServers) GetServerIds() []string {
@@ -3501,7 +3578,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3513,7 +3590,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3526,7 +3603,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -3559,7 +3636,7 @@ type RenewGuest struct {
 
 func (x *RenewGuest) Reset() {
 	*x = RenewGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3571,7 +3648,7 @@ func (x *RenewGuest) String() string {
 func (*RenewGuest) ProtoMessage() {}
 
 func (x *RenewGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3584,7 +3661,7 @@ func (x *RenewGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewGuest.ProtoReflect.Descriptor instead.
 func (*RenewGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -3598,7 +3675,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3610,7 +3687,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3623,7 +3700,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -3651,7 +3728,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3663,7 +3740,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3676,7 +3753,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -3740,7 +3817,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3752,7 +3829,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3765,7 +3842,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -3800,7 +3877,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3812,7 +3889,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3825,7 +3902,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -3848,13 +3925,14 @@ type AdminSetRole struct {
 	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Role          Role                   `protobuf:"varint,3,opt,name=role,proto3,enum=chat.fsm.v1.Role" json:"role,omitempty"`
+	EndBan        bool                   `protobuf:"varint,4,opt,name=end_ban,json=endBan,proto3" json:"end_ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3866,7 +3944,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3879,7 +3957,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -3903,6 +3981,13 @@ func (x *AdminSetRole) GetRole() Role {
 	return Role_ROLE_UNSPECIFIED
 }
 
+func (x *AdminSetRole) GetEndBan() bool {
+	if x != nil {
+		return x.EndBan
+	}
+	return false
+}
+
 // AdminDeleteRoom is DeleteRoom for any room.
 type AdminDeleteRoom struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3913,7 +3998,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3925,7 +4010,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3938,7 +4023,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -3961,7 +4046,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3973,7 +4058,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3986,7 +4071,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -4021,7 +4106,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4033,7 +4118,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4046,7 +4131,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -4073,7 +4158,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4085,7 +4170,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4098,7 +4183,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -4123,7 +4208,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4135,7 +4220,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4148,7 +4233,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -4218,7 +4303,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4230,7 +4315,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4243,7 +4328,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Result) GetReason() Reason {
@@ -4412,11 +4497,12 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\r_display_nameB\b\n" +
 	"\x06_topicB\r\n" +
 	"\v_avatar_uriB\a\n" +
-	"\x05_data\"X\n" +
+	"\x05_data\"q\n" +
 	"\aSetRole\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
-	"\x04role\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x04role\"o\n" +
+	"\x04role\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x04role\x12\x17\n" +
+	"\aend_ban\x18\x04 \x01(\bR\x06endBan\"o\n" +
 	"\x1aUpdateNotificationSettings\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12=\n" +
 	"\bsettings\x18\x02 \x01(\v2!.chat.fsm.v1.NotificationSettingsR\bsettings\"\xb6\x01\n" +
@@ -4438,7 +4524,10 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04room\x18\x02 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04seqs\x18\x03 \x03(\x04R\x04seqs\"(\n" +
 	"\fCleanAccount\x12\x18\n" +
-	"\aaccount\x18\x01 \x01(\x04R\aaccount\"\xeb\x03\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\"?\n" +
+	"\x0fCleanRevocation\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\x04R\aaccount\"\xeb\x03\n" +
 	"\x05Rules\x12%\n" +
 	"\x04send\x18\x01 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x04send\x12)\n" +
 	"\x06invite\x18\x02 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x06invite\x12)\n" +
@@ -4491,12 +4580,13 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0eDeleteMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\x12\x17\n" +
-	"\aby_host\x18\x03 \x01(\bR\x06byHost\"W\n" +
+	"\aby_host\x18\x03 \x01(\bR\x06byHost\"u\n" +
 	"\x05React\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x16\n" +
-	"\x06remove\x18\x04 \x01(\bR\x06remove\"J\n" +
+	"\x06remove\x18\x04 \x01(\bR\x06remove\x12\x1c\n" +
+	"\teverybody\x18\x05 \x01(\bR\teverybody\"J\n" +
 	"\n" +
 	"PinMessage\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
@@ -4573,11 +4663,12 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05label\x18\x03 \x01(\tR\x05label\">\n" +
 	"\x12AdminDeleteAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05erase\x18\x02 \x01(\bR\x05erase\"]\n" +
+	"\x05erase\x18\x02 \x01(\bR\x05erase\"v\n" +
 	"\fAdminSetRole\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
-	"\x04role\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x04role\"%\n" +
+	"\x04role\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x04role\x12\x17\n" +
+	"\aend_ban\x18\x04 \x01(\bR\x06endBan\"%\n" +
 	"\x0fAdminDeleteRoom\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\"q\n" +
 	"\x13AdminDeleteMessages\x12\x12\n" +
@@ -4615,7 +4706,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0eretry_delay_ms\x18\n" +
 	" \x01(\x03R\fretryDelayMs\x12\x1f\n" +
 	"\vextra_bytes\x18\v \x01(\rR\n" +
-	"extraBytes*\x9f\n" +
+	"extraBytes*\xba\n" +
 	"\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
@@ -4672,7 +4763,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x16KIND_ADMIN_DELETE_ROOM\x101\x12\x1e\n" +
 	"\x1aKIND_ADMIN_DELETE_MESSAGES\x102\x12\x1d\n" +
 	"\x19KIND_ADMIN_RESOLVE_REPORT\x103\x12\x1e\n" +
-	"\x1aKIND_ADMIN_UPDATE_SETTINGS\x104*\x91\x01\n" +
+	"\x1aKIND_ADMIN_UPDATE_SETTINGS\x104\x12\x19\n" +
+	"\x15KIND_CLEAN_REVOCATION\x105*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +
@@ -4740,7 +4832,7 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
 	(NotificationLevel)(0),             // 1: chat.fsm.v1.NotificationLevel
@@ -4772,48 +4864,49 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*CleanRoom)(nil),                  // 27: chat.fsm.v1.CleanRoom
 	(*EraseMessages)(nil),              // 28: chat.fsm.v1.EraseMessages
 	(*CleanAccount)(nil),               // 29: chat.fsm.v1.CleanAccount
-	(*Rules)(nil),                      // 30: chat.fsm.v1.Rules
-	(*SendMessage)(nil),                // 31: chat.fsm.v1.SendMessage
-	(*Attachment)(nil),                 // 32: chat.fsm.v1.Attachment
-	(*UpdateMessage)(nil),              // 33: chat.fsm.v1.UpdateMessage
-	(*DeleteMessages)(nil),             // 34: chat.fsm.v1.DeleteMessages
-	(*React)(nil),                      // 35: chat.fsm.v1.React
-	(*PinMessage)(nil),                 // 36: chat.fsm.v1.PinMessage
-	(*SaveMessage)(nil),                // 37: chat.fsm.v1.SaveMessage
-	(*ReportMessage)(nil),              // 38: chat.fsm.v1.ReportMessage
-	(*DeleteReports)(nil),              // 39: chat.fsm.v1.DeleteReports
-	(*RegisterSink)(nil),               // 40: chat.fsm.v1.RegisterSink
-	(*AdvanceSink)(nil),                // 41: chat.fsm.v1.AdvanceSink
-	(*SkipSinkEvents)(nil),             // 42: chat.fsm.v1.SkipSinkEvents
-	(*TrimSinkEvents)(nil),             // 43: chat.fsm.v1.TrimSinkEvents
-	(*RecordRefusal)(nil),              // 44: chat.fsm.v1.RecordRefusal
-	(*HideMessages)(nil),               // 45: chat.fsm.v1.HideMessages
-	(*MarkRead)(nil),                   // 46: chat.fsm.v1.MarkRead
-	(*RaiseLevel)(nil),                 // 47: chat.fsm.v1.RaiseLevel
-	(*MarkState)(nil),                  // 48: chat.fsm.v1.MarkState
-	(*VerifyState)(nil),                // 49: chat.fsm.v1.VerifyState
-	(*RemoveServers)(nil),              // 50: chat.fsm.v1.RemoveServers
-	(*KeepServers)(nil),                // 51: chat.fsm.v1.KeepServers
-	(*CreateGuest)(nil),                // 52: chat.fsm.v1.CreateGuest
-	(*RenewGuest)(nil),                 // 53: chat.fsm.v1.RenewGuest
-	(*ExpireGuest)(nil),                // 54: chat.fsm.v1.ExpireGuest
-	(*AdminUpdateAccount)(nil),         // 55: chat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 56: chat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 57: chat.fsm.v1.AdminDeleteAccount
-	(*AdminSetRole)(nil),               // 58: chat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 59: chat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 60: chat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 61: chat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 62: chat.fsm.v1.AdminUpdateSettings
-	(*Settings)(nil),                   // 63: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 64: chat.fsm.v1.Result
+	(*CleanRevocation)(nil),            // 30: chat.fsm.v1.CleanRevocation
+	(*Rules)(nil),                      // 31: chat.fsm.v1.Rules
+	(*SendMessage)(nil),                // 32: chat.fsm.v1.SendMessage
+	(*Attachment)(nil),                 // 33: chat.fsm.v1.Attachment
+	(*UpdateMessage)(nil),              // 34: chat.fsm.v1.UpdateMessage
+	(*DeleteMessages)(nil),             // 35: chat.fsm.v1.DeleteMessages
+	(*React)(nil),                      // 36: chat.fsm.v1.React
+	(*PinMessage)(nil),                 // 37: chat.fsm.v1.PinMessage
+	(*SaveMessage)(nil),                // 38: chat.fsm.v1.SaveMessage
+	(*ReportMessage)(nil),              // 39: chat.fsm.v1.ReportMessage
+	(*DeleteReports)(nil),              // 40: chat.fsm.v1.DeleteReports
+	(*RegisterSink)(nil),               // 41: chat.fsm.v1.RegisterSink
+	(*AdvanceSink)(nil),                // 42: chat.fsm.v1.AdvanceSink
+	(*SkipSinkEvents)(nil),             // 43: chat.fsm.v1.SkipSinkEvents
+	(*TrimSinkEvents)(nil),             // 44: chat.fsm.v1.TrimSinkEvents
+	(*RecordRefusal)(nil),              // 45: chat.fsm.v1.RecordRefusal
+	(*HideMessages)(nil),               // 46: chat.fsm.v1.HideMessages
+	(*MarkRead)(nil),                   // 47: chat.fsm.v1.MarkRead
+	(*RaiseLevel)(nil),                 // 48: chat.fsm.v1.RaiseLevel
+	(*MarkState)(nil),                  // 49: chat.fsm.v1.MarkState
+	(*VerifyState)(nil),                // 50: chat.fsm.v1.VerifyState
+	(*RemoveServers)(nil),              // 51: chat.fsm.v1.RemoveServers
+	(*KeepServers)(nil),                // 52: chat.fsm.v1.KeepServers
+	(*CreateGuest)(nil),                // 53: chat.fsm.v1.CreateGuest
+	(*RenewGuest)(nil),                 // 54: chat.fsm.v1.RenewGuest
+	(*ExpireGuest)(nil),                // 55: chat.fsm.v1.ExpireGuest
+	(*AdminUpdateAccount)(nil),         // 56: chat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 57: chat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 58: chat.fsm.v1.AdminDeleteAccount
+	(*AdminSetRole)(nil),               // 59: chat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 60: chat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 61: chat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 62: chat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 63: chat.fsm.v1.AdminUpdateSettings
+	(*Settings)(nil),                   // 64: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 65: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	7,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
 	0,  // 1: chat.fsm.v1.Command.kind:type_name -> chat.fsm.v1.Kind
 	2,  // 2: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
-	30, // 3: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
-	30, // 4: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
+	31, // 3: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
+	31, // 4: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
 	3,  // 5: chat.fsm.v1.SetRole.role:type_name -> chat.fsm.v1.Role
 	24, // 6: chat.fsm.v1.UpdateNotificationSettings.settings:type_name -> chat.fsm.v1.NotificationSettings
 	1,  // 7: chat.fsm.v1.NotificationSettings.level:type_name -> chat.fsm.v1.NotificationLevel
@@ -4824,11 +4917,11 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	3,  // 12: chat.fsm.v1.Rules.mention_everyone:type_name -> chat.fsm.v1.Role
 	3,  // 13: chat.fsm.v1.Rules.pin:type_name -> chat.fsm.v1.Role
 	3,  // 14: chat.fsm.v1.Rules.thread_reply:type_name -> chat.fsm.v1.Role
-	32, // 15: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
-	32, // 16: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	33, // 15: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	33, // 16: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
 	4,  // 17: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
 	3,  // 18: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	63, // 19: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	64, // 19: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
 	5,  // 20: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
 	21, // [21:21] is the sub-list for method output_type
 	21, // [21:21] is the sub-list for method input_type
@@ -4845,21 +4938,21 @@ func file_chat_fsm_v1_entry_proto_init() {
 	file_chat_fsm_v1_entry_proto_msgTypes[6].OneofWrappers = []any{}
 	file_chat_fsm_v1_entry_proto_msgTypes[10].OneofWrappers = []any{}
 	file_chat_fsm_v1_entry_proto_msgTypes[15].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[24].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[25].OneofWrappers = []any{
+	file_chat_fsm_v1_entry_proto_msgTypes[25].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[26].OneofWrappers = []any{
 		(*SendMessage_Room)(nil),
 		(*SendMessage_Name)(nil),
 	}
-	file_chat_fsm_v1_entry_proto_msgTypes[27].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[49].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[57].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[28].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[50].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[58].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   59,
+			NumMessages:   60,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

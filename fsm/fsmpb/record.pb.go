@@ -936,8 +936,13 @@ type RoomDetails struct {
 	Data        string                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
 	// Log position of the last change of the room, under which RoomEvent has its
 	// entry.
-	ChangeIndex   uint64 `protobuf:"varint,5,opt,name=change_index,json=changeIndex,proto3" json:"change_index,omitempty"`
-	ChangeNumber  uint32 `protobuf:"varint,6,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
+	ChangeIndex  uint64 `protobuf:"varint,5,opt,name=change_index,json=changeIndex,proto3" json:"change_index,omitempty"`
+	ChangeNumber uint32 `protobuf:"varint,6,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
+	// How often a change of the rules has taken the right to invite from each
+	// role, by the number of the role. It is empty before the first such change.
+	InviteLosses []int64 `protobuf:"varint,7,rep,packed,name=invite_losses,json=inviteLosses,proto3" json:"invite_losses,omitempty"`
+	// Invited account at which CleanRevocation continues.
+	NextInvited   uint64 `protobuf:"varint,8,opt,name=next_invited,json=nextInvited,proto3" json:"next_invited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1014,6 +1019,20 @@ func (x *RoomDetails) GetChangeNumber() uint32 {
 	return 0
 }
 
+func (x *RoomDetails) GetInviteLosses() []int64 {
+	if x != nil {
+		return x.InviteLosses
+	}
+	return nil
+}
+
+func (x *RoomDetails) GetNextInvited() uint64 {
+	if x != nil {
+		return x.NextInvited
+	}
+	return 0
+}
+
 // Member is the membership of an account in a room. The record remains when the
 // account leaves. Accounts that are invited or banned have such a record, too.
 // In a thread, the accounts that follow it count as its members.
@@ -1046,7 +1065,7 @@ type Member struct {
 	JoinedSeq uint64 `protobuf:"varint,12,opt,name=joined_seq,json=joinedSeq,proto3" json:"joined_seq,omitempty"`
 	// Time of the last message of the account in a room with slow mode.
 	SentTimeMs int64 `protobuf:"varint,14,opt,name=sent_time_ms,json=sentTimeMs,proto3" json:"sent_time_ms,omitempty"`
-	// Account that sent the open invitation.
+	// Account that sent the invitation, until the invitation is removed.
 	Inviter  uint64                `protobuf:"varint,15,opt,name=inviter,proto3" json:"inviter,omitempty"`
 	Settings *NotificationSettings `protobuf:"bytes,16,opt,name=settings,proto3" json:"settings,omitempty"`
 	// Log position of the last change of the settings, under which AccountEvent
@@ -1055,7 +1074,19 @@ type Member struct {
 	SettingsNumber uint32 `protobuf:"varint,18,opt,name=settings_number,json=settingsNumber,proto3" json:"settings_number,omitempty"`
 	// Number in the key of the FollowedThread record, while the account follows
 	// the thread.
-	FollowSlot    uint64 `protobuf:"varint,19,opt,name=follow_slot,json=followSlot,proto3" json:"follow_slot,omitempty"`
+	FollowSlot uint64 `protobuf:"varint,19,opt,name=follow_slot,json=followSlot,proto3" json:"follow_slot,omitempty"`
+	// Generation of the inviter at the time of the invitation. The invitation is
+	// void if the inviter has another generation now.
+	InvitationGeneration int64 `protobuf:"varint,20,opt,name=invitation_generation,json=invitationGeneration,proto3" json:"invitation_generation,omitempty"`
+	// The generation of this account as an inviter is inviter_offset plus the
+	// RoomDetails.invite_losses of inviter_role. inviter_role follows the role of
+	// the account from an invitation until the account loses the right to invite,
+	// and is otherwise unspecified.
+	InviterRole   Role  `protobuf:"varint,21,opt,name=inviter_role,json=inviterRole,proto3,enum=chat.fsm.v1.Role" json:"inviter_role,omitempty"`
+	InviterOffset int64 `protobuf:"varint,22,opt,name=inviter_offset,json=inviterOffset,proto3" json:"inviter_offset,omitempty"`
+	// Highest role that has imposed the ban or the role ROLE_READER. ROLE_NOBODY
+	// stands for an operator. Unspecified with all other roles.
+	RestrictedBy  Role `protobuf:"varint,23,opt,name=restricted_by,json=restrictedBy,proto3,enum=chat.fsm.v1.Role" json:"restricted_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1216,6 +1247,34 @@ func (x *Member) GetFollowSlot() uint64 {
 	return 0
 }
 
+func (x *Member) GetInvitationGeneration() int64 {
+	if x != nil {
+		return x.InvitationGeneration
+	}
+	return 0
+}
+
+func (x *Member) GetInviterRole() Role {
+	if x != nil {
+		return x.InviterRole
+	}
+	return Role_ROLE_UNSPECIFIED
+}
+
+func (x *Member) GetInviterOffset() int64 {
+	if x != nil {
+		return x.InviterOffset
+	}
+	return 0
+}
+
+func (x *Member) GetRestrictedBy() Role {
+	if x != nil {
+		return x.RestrictedBy
+	}
+	return Role_ROLE_UNSPECIFIED
+}
+
 // Message is a message in a room. Its key contains the room and the number of
 // the message.
 type Message struct {
@@ -1250,8 +1309,10 @@ type Message struct {
 	Thread            uint64 `protobuf:"varint,20,opt,name=thread,proto3" json:"thread,omitempty"`
 	ThreadReplies     uint64 `protobuf:"varint,21,opt,name=thread_replies,json=threadReplies,proto3" json:"thread_replies,omitempty"`
 	ThreadReplyTimeMs int64  `protobuf:"varint,22,opt,name=thread_reply_time_ms,json=threadReplyTimeMs,proto3" json:"thread_reply_time_ms,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// How often a moderator has removed a reaction of all accounts.
+	ReactionGeneration uint64 `protobuf:"varint,23,opt,name=reaction_generation,json=reactionGeneration,proto3" json:"reaction_generation,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
@@ -1438,11 +1499,20 @@ func (x *Message) GetThreadReplyTimeMs() int64 {
 	return 0
 }
 
+func (x *Message) GetReactionGeneration() uint64 {
+	if x != nil {
+		return x.ReactionGeneration
+	}
+	return 0
+}
+
 // Reaction counts the accounts with the same reaction to a message.
 type Reaction struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Count         uint64                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Count uint64                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	// Message.reaction_generation when the first of the accounts reacted.
+	Generation    uint64 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1491,10 +1561,21 @@ func (x *Reaction) GetCount() uint64 {
 	return 0
 }
 
+func (x *Reaction) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
 // Reactions contains the reactions of one account to one message.
 type Reactions struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Keys          []string               `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A key counts only if the message has a Reaction with this key whose
+	// generation is not higher than that of this record.
+	Keys []string `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	// Message.reaction_generation when the record was written.
+	Generation    uint64 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1534,6 +1615,13 @@ func (x *Reactions) GetKeys() []string {
 		return x.Keys
 	}
 	return nil
+}
+
+func (x *Reactions) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
 }
 
 // RoomEvent is the last change of an object in a room. Its key contains the
@@ -2693,7 +2781,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05rules\x18\f \x01(\v2\x12.chat.fsm.v1.RulesR\x05rules\x12\x16\n" +
 	"\x06parent\x18\r \x01(\x04R\x06parent\x12\x19\n" +
 	"\broot_seq\x18\x0e \x01(\x04R\arootSeq\x12$\n" +
-	"\x0edelete_time_ms\x18\x10 \x01(\x03R\fdeleteTimeMs\"\xc1\x01\n" +
+	"\x0edelete_time_ms\x18\x10 \x01(\x03R\fdeleteTimeMs\"\x89\x02\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -2701,7 +2789,9 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"avatar_uri\x18\x03 \x01(\tR\tavatarUri\x12\x12\n" +
 	"\x04data\x18\x04 \x01(\tR\x04data\x12!\n" +
 	"\fchange_index\x18\x05 \x01(\x04R\vchangeIndex\x12#\n" +
-	"\rchange_number\x18\x06 \x01(\rR\fchangeNumber\"\xd9\x04\n" +
+	"\rchange_number\x18\x06 \x01(\rR\fchangeNumber\x12#\n" +
+	"\rinvite_losses\x18\a \x03(\x03R\finviteLosses\x12!\n" +
+	"\fnext_invited\x18\b \x01(\x04R\vnextInvited\"\xa3\x06\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -2727,7 +2817,11 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0esettings_index\x18\x11 \x01(\x04R\rsettingsIndex\x12'\n" +
 	"\x0fsettings_number\x18\x12 \x01(\rR\x0esettingsNumber\x12\x1f\n" +
 	"\vfollow_slot\x18\x13 \x01(\x04R\n" +
-	"followSlot\"\xd8\x05\n" +
+	"followSlot\x123\n" +
+	"\x15invitation_generation\x18\x14 \x01(\x03R\x14invitationGeneration\x124\n" +
+	"\finviter_role\x18\x15 \x01(\x0e2\x11.chat.fsm.v1.RoleR\vinviterRole\x12%\n" +
+	"\x0einviter_offset\x18\x16 \x01(\x03R\rinviterOffset\x126\n" +
+	"\rrestricted_by\x18\x17 \x01(\x0e2\x11.chat.fsm.v1.RoleR\frestrictedBy\"\x89\x06\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -2751,12 +2845,19 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\breactors\x18\x13 \x03(\x04R\breactors\x12\x16\n" +
 	"\x06thread\x18\x14 \x01(\x04R\x06thread\x12%\n" +
 	"\x0ethread_replies\x18\x15 \x01(\x04R\rthreadReplies\x12/\n" +
-	"\x14thread_reply_time_ms\x18\x16 \x01(\x03R\x11threadReplyTimeMs\"2\n" +
+	"\x14thread_reply_time_ms\x18\x16 \x01(\x03R\x11threadReplyTimeMs\x12/\n" +
+	"\x13reaction_generation\x18\x17 \x01(\x04R\x12reactionGeneration\"R\n" +
 	"\bReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\"\x1f\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\x04R\n" +
+	"generation\"?\n" +
 	"\tReactions\x12\x12\n" +
-	"\x04keys\x18\x01 \x03(\tR\x04keys\"z\n" +
+	"\x04keys\x18\x01 \x03(\tR\x04keys\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\x04R\n" +
+	"generation\"z\n" +
 	"\tRoomEvent\x12\x1a\n" +
 	"\amessage\x18\x01 \x01(\x04H\x00R\amessage\x12\x18\n" +
 	"\x06member\x18\x02 \x01(\x04H\x00R\x06member\x12\x14\n" +
@@ -2902,21 +3003,23 @@ var file_chat_fsm_v1_record_proto_depIdxs = []int32{
 	30, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
 	31, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
 	32, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
-	33, // 7: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
-	11, // 8: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
-	25, // 9: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
-	18, // 10: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
-	20, // 11: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
-	0,  // 12: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
-	34, // 13: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
-	23, // 14: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
-	26, // 15: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
-	10, // 16: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
-	17, // [17:17] is the sub-list for method output_type
-	17, // [17:17] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	31, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
+	31, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
+	33, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	11, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
+	25, // 11: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
+	18, // 12: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
+	20, // 13: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
+	0,  // 14: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
+	34, // 15: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
+	23, // 16: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
+	26, // 17: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
+	10, // 18: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_chat_fsm_v1_record_proto_init() }

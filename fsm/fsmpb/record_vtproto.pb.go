@@ -329,6 +329,34 @@ func (m *Member) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RestrictedBy != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RestrictedBy))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb8
+	}
+	if m.InviterOffset != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.InviterOffset))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb0
+	}
+	if m.InviterRole != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.InviterRole))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xa8
+	}
+	if m.InvitationGeneration != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.InvitationGeneration))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xa0
+	}
 	if m.FollowSlot != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FollowSlot))
 		i--
@@ -474,6 +502,13 @@ func (m *Message) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.ReactionGeneration != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReactionGeneration))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb8
 	}
 	if m.ThreadReplyTimeMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ThreadReplyTimeMs))
@@ -689,6 +724,11 @@ func (m *Reaction) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Generation != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Generation))
+		i--
+		dAtA[i] = 0x18
 	}
 	if m.Count != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Count))
@@ -1047,6 +1087,18 @@ func (m *Member) SizeVT() (n int) {
 	if m.FollowSlot != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.FollowSlot))
 	}
+	if m.InvitationGeneration != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.InvitationGeneration))
+	}
+	if m.InviterRole != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.InviterRole))
+	}
+	if m.InviterOffset != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.InviterOffset))
+	}
+	if m.RestrictedBy != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RestrictedBy))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1139,6 +1191,9 @@ func (m *Message) SizeVT() (n int) {
 	if m.ThreadReplyTimeMs != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ThreadReplyTimeMs))
 	}
+	if m.ReactionGeneration != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReactionGeneration))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1155,6 +1210,9 @@ func (m *Reaction) SizeVT() (n int) {
 	}
 	if m.Count != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Count))
+	}
+	if m.Generation != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Generation))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -2423,6 +2481,82 @@ func (m *Member) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 20:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field InvitationGeneration", wireType)
+			}
+			m.InvitationGeneration = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.InvitationGeneration |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 21:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field InviterRole", wireType)
+			}
+			m.InviterRole = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.InviterRole |= Role(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 22:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field InviterOffset", wireType)
+			}
+			m.InviterOffset = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.InviterOffset |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 23:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RestrictedBy", wireType)
+			}
+			m.RestrictedBy = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RestrictedBy |= Role(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -3064,6 +3198,25 @@ func (m *Message) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 23:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReactionGeneration", wireType)
+			}
+			m.ReactionGeneration = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ReactionGeneration |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -3162,6 +3315,25 @@ func (m *Reaction) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Count |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 3:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Generation", wireType)
+			}
+			m.Generation = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Generation |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

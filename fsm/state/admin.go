@@ -40,6 +40,9 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 		a.PasswordHash = cmp.Or(c.PasswordHash, noPassword)
 		a.PasswordVersion++
 	}
+	if c.GetDisabled() {
+		t.voidAllInvitations(account)
+	}
 	setIfPresent(&a.Operator, c.Operator)
 	setIfPresent(&a.Disabled, c.Disabled)
 	return t.recordAccount(account, a, t.profile(account))
@@ -86,9 +89,11 @@ func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 	}
 	m := t.member(account, c.Room)
 	switch old := roleOf(rec, account, m); {
-	case c.Role < RoleBanned || c.Role > RoleOwner || c.Role == RoleInvited,
+	case c.Role < RoleBanned || c.Role > RoleOwner || c.Role == RoleInvited, c.EndBan && c.Role != RoleNone,
 		old == RoleOwner && c.Role >= RoleReader && c.Role < RoleOwner:
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	case isOutdatedRemoval(old, c.Role, c.EndBan):
+		return &Result{Room: c.Room}
 	case old < RoleReader && c.Role >= RoleReader:
 		if !t.incrementRoomCount(account) {
 			return newRefusal(fsmpb.Reason_REASON_LIMIT)
@@ -99,9 +104,12 @@ func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 		m = t.member(account, c.Room)
 	}
 	if roleOf(rec, account, m) == c.Role {
+		if isRestriction(c.Role) {
+			t.confirmRestriction(c.Room, account, m, roleOperator)
+		}
 		return &Result{Room: c.Room}
 	}
-	return t.changeRole(c.Room, rec, account, cmp.Or(m, &fsmpb.Member{Left: true}), c.Role)
+	return t.changeRole(c.Room, rec, account, cmp.Or(m, &fsmpb.Member{Left: true}), c.Role, roleOperator)
 }
 
 // findNamedRoom returns a public or private room, or a refusal.

@@ -142,9 +142,7 @@ func (e *exportPage) addRoom() (done bool) {
 		if rec.Kind == DirectRoom {
 			r.Peer = e.accountName(directPeer(rec, e.owner))
 		} else if isVisible(parent, parentMember) {
-			if r.Name = rec.Name; !e.hasLostInviter(r.ID, m) {
-				r.DisplayName = e.details(r.ID).DisplayName
-			}
+			r.Name, r.DisplayName = rec.Name, e.details(r.ID).DisplayName
 		}
 		e.add(r)
 	}

@@ -27,9 +27,15 @@ const (
 	listErasedAccounts // deleted accounts that still have data
 	listRetention      // rooms whose rules have a retention time
 	listGuests         // the time of the last use and the account of each guest
+	listRevocations    // the room and the account of each unfinished revocation
+
+	// listReacted belongs to an account, and has the messages to which it has
+	// reacted. See reactedKey.
+	listReacted
 )
 
-// listKeys returns the entries of a message in all lists except listSaved.
+// listKeys returns the entries of a message in all lists except listSaved and
+// listReacted.
 func listKeys(room, seq uint64, m *fsmpb.Message) (keys [][]byte) {
 	if m.PinTimeMs != 0 {
 		keys = append(keys, key(keyList, room, listPinned, seq))

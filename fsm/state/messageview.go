@@ -225,7 +225,7 @@ func (r *reader) ownReactions(account, room, seq uint64, m *fsmpb.Message) []str
 	if len(m.Reactions) > 0 {
 		r.get(key(keyReactions, room, seq, account), &own)
 	}
-	return own.Keys
+	return currentReactions(m, &own)
 }
 
 // Reactions calls f for each account that has reacted to a message and whose ID
@@ -235,12 +235,16 @@ func (r *reader) ownReactions(account, room, seq uint64, m *fsmpb.Message) []str
 func (v *View) Reactions(
 	room, seq, above uint64, limit int, f func(name string, keys []string) bool,
 ) (next uint64, err error) {
-	prefix := key(keyReactions, room, seq)
+	prefix, m := key(keyReactions, room, seq), v.message(room, seq)
 	lower, upper := append(key(keyReactions, room, seq, above), 0), prefixEnd(prefix)
 	more := v.scanLimited(lower, upper, limit, func(k, value []byte) bool {
 		next = keyNumber(k, 2)
 		var own fsmpb.Reactions
-		return v.decode(k, value, &own) && f(v.accountName(next), own.Keys)
+		if !v.decode(k, value, &own) {
+			return false
+		}
+		keys := currentReactions(m, &own)
+		return len(keys) == 0 || f(v.accountName(next), keys)
 	})
 	if !more {
 		next = 0

@@ -59,17 +59,20 @@ type modelRoom struct {
 	first       uint64     // number of the first message that was not removed
 	parent      *modelRoom // of a thread, whose followers are members with RoleMember
 	rootSeq     uint64
+	joins       int
 	accounts    map[uint64]*modelAccount // of the model
 }
 
 type modelMember struct {
-	role     Role
-	inviter  uint64
-	silenced bool // it was a reader when it left
-	read     uint64
-	hidden   map[uint64]bool
-	level    NotificationLevel
-	marked   bool // as unread
+	role         Role
+	inviter      uint64
+	silenced     bool // it was a reader when it left
+	joined       int  // number of its last join among those of the room
+	restrictedBy Role
+	read         uint64
+	hidden       map[uint64]bool
+	level        NotificationLevel
+	marked       bool // as unread
 }
 
 func (r *modelRoom) role(account uint64) Role {
@@ -89,11 +92,20 @@ func (r *modelRoom) setRole(account uint64, role Role) {
 	old := m.role
 	m.role = role
 	m.silenced = role == RoleNone && (m.silenced || old == RoleReader)
+	if role != RoleBanned && role != RoleReader && !m.silenced {
+		m.restrictedBy = 0
+	}
+	if old < RoleReader && role >= RoleReader {
+		r.joins++
+		m.joined = r.joins
+	}
 	if old != RoleOwner || role == RoleModerator {
 		return
 	}
 	rank := func(a uint64) Role {
 		switch role, account := r.members[a].role, r.accounts[a]; {
+		case r.members[a].restrictedBy == roleOperator:
+			return RoleNone
 		case role < RoleReader, !account.disabled && (role == RoleModerator && account.kind != Guest || account.kind == Person):
 			return role
 		case account.kind == Guest:
@@ -104,7 +116,7 @@ func (r *modelRoom) setRole(account uint64, role Role) {
 	}
 	var next uint64
 	for a := range r.members {
-		if rank(a) >= RoleReader && (next == 0 || rank(a) > rank(next) || rank(a) == rank(next) && a < next) {
+		if rank(a) >= RoleReader && (next == 0 || rank(a) > rank(next) || rank(a) == rank(next) && r.members[a].joined < r.members[next].joined) {
 			next = a
 		}
 	}
@@ -122,11 +134,33 @@ func (r *modelRoom) becomesOwner(account uint64) bool {
 			return false
 		}
 	}
-	return r.accounts[account].kind != Guest
+	return r.accounts[account].kind != Guest && (r.members[account] == nil || r.members[account].restrictedBy != roleOperator)
 }
 
-func (r *modelRoom) hasValidInvitation(account uint64) bool {
-	return r.role(account) == RoleInvited && r.role(r.members[account].inviter) >= RoleReader
+// restrict records who has banned an account or made it a reader. It ignores
+// other roles.
+func (r *modelRoom) restrict(account uint64, rank Role) {
+	if role := r.role(account); role == RoleBanned || role == RoleReader {
+		r.members[account].restrictedBy = max(r.members[account].restrictedBy, rank)
+	}
+}
+
+// endRights removes the invitations of all who may not invite, and the
+// reactions of all who are banned.
+func (m *model) endRights() {
+	for _, room := range m.rooms {
+		for account, member := range room.members {
+			if member.role == RoleInvited &&
+				(room.role(member.inviter) < cmp.Or(room.rules.GetInvite(), RoleMember) || m.accounts[member.inviter].disabled) {
+				room.setRole(account, RoleNone)
+			}
+		}
+		for _, msg := range room.messages {
+			for key, accounts := range msg.reactions {
+				msg.reactions[key] = slices.DeleteFunc(accounts, func(a uint64) bool { return room.role(a) == RoleBanned })
+			}
+		}
+	}
 }
 
 func (r *modelRoom) memberCount() (n int) {
@@ -203,6 +237,7 @@ func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *R
 	if r.Reason = m.applyPayload(actor, payload, r); r.Reason != fsmpb.Reason_REASON_UNSPECIFIED {
 		return newRefusal(r.Reason)
 	}
+	m.endRights()
 	m.done[string(operationID)] = r
 	if _, ok := payload.(*RecordRefusal); ok {
 		m.done[string(operationID)] = newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
@@ -227,7 +262,7 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 	case *RevokeSession, *ChangePassword, *DeleteAccount, *UpdateAccount, *BlockAccount, *UpdateSession:
 		r.Account = actor.Account
 		return m.changeAccount(actor, payload)
-	case *RecordRefusal, *RenewGuest, *ExpireGuest:
+	case *RecordRefusal, *RenewGuest, *ExpireGuest, *CleanRevocation:
 		return 0
 	case *RemoveServers:
 		return m.markServers(p.ServerIds, func(id string) { m.removed = append(m.removed, id+" "+p.Operator) })
@@ -460,7 +495,7 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 	case *JoinRoom:
 		isOpen := room.kind == PublicRoom && (m.accounts[account].kind != Guest || room.rules.GetGuestsAllowed())
 		switch {
-		case role == RoleBanned, role <= RoleInvited && !isOpen && !room.hasValidInvitation(account):
+		case role == RoleBanned, role == RoleNone && !isOpen:
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		case role <= RoleInvited:
 			role = RoleMember
@@ -624,6 +659,13 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 	if msg.deleted {
 		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 	}
+	if p, ok := payload.(*React); ok && p.Everybody {
+		if role < RoleModerator {
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		}
+		delete(msg.reactions, p.Key)
+		return 0
+	}
 	switch payload.(type) {
 	case *React, *PinMessage, *UpdateMessage:
 		if m.isBlockedByPeer(room, account) {
@@ -682,12 +724,15 @@ func (m *model) setRole(room *modelRoom, actor uint64, p *SetRole) fsmpb.Reason 
 	}
 	mine, old := room.role(actor), room.role(account)
 	wasSilenced := room.members[account] != nil && room.members[account].silenced
-	if p.Role == RoleInvited && old == RoleInvited && !room.hasValidInvitation(account) {
+	if p.Role == RoleInvited && old == RoleInvited && mine > room.role(room.members[account].inviter) {
 		old = RoleNone
 	}
 	allowed := false
 	switch {
 	case old == p.Role || p.Role == RoleInvited && old > RoleInvited:
+		if old == p.Role && mine >= RoleModerator {
+			room.restrict(account, mine)
+		}
 		return 0
 	case old < RoleReader && p.Role >= RoleReader: // it has to accept an invitation
 	case old < RoleReader && wasSilenced && mine < RoleModerator:
@@ -703,6 +748,13 @@ func (m *model) setRole(room *modelRoom, actor uint64, p *SetRole) fsmpb.Reason 
 	if !allowed {
 		return fsmpb.Reason_REASON_NOT_ALLOWED
 	}
+	if p.Role == RoleNone && p.EndBan != (old == RoleBanned) {
+		return 0
+	}
+	lifts := old == RoleBanned || p.Role == RoleInvited || p.Role > RoleReader
+	if member := room.members[account]; member != nil && lifts && mine < member.restrictedBy {
+		return fsmpb.Reason_REASON_NOT_ALLOWED
+	}
 	if (p.Role == RoleInvited || room.members[account] == nil) && !m.acceptsContact(account, actor) {
 		return fsmpb.Reason_REASON_NOT_ACCEPTED
 	}
@@ -711,6 +763,7 @@ func (m *model) setRole(room *modelRoom, actor uint64, p *SetRole) fsmpb.Reason 
 	}
 	room.setRole(account, p.Role)
 	room.members[account].inviter = actor
+	room.restrict(account, mine)
 	return 0
 }
 
@@ -892,5 +945,61 @@ func TestModel(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestModel_Rights is TestModel for one room in which roles, rules and
+// reactions change all the time. The commands of TestModel seldom form such
+// long chains.
+func TestModel_Rights(t *testing.T) {
+	for seed := range heavy.Choose[uint64](4, 20) {
+		h, m, g := newHarness(t), newModel(), statetest.NewGenerator(seed)
+		apply := func(actor Actor, payload proto.Message) *Result {
+			op := h.newULID()
+			got, want := proto.CloneOf(h.apply(actor, op, payload)), m.apply(actor, op, payload)
+			if got.Index, got.Number, got.TimeMs = 0, 0, 0; !proto.Equal(got, want) {
+				t.Fatalf("seed %d, %T %v by %v: got %v, want %v", seed, payload, payload, actor, got, want)
+			}
+			return got
+		}
+		users := make([]Actor, 6)
+		login := func(i int) {
+			c := &CreateSession{Account: users[i].Account, TokenHash: tokenHash(fmt.Sprint(h.index)), PasswordVersion: 1}
+			users[i].Session = apply(Actor{}, c).Session
+		}
+		for i := range users {
+			users[i].Account = apply(Actor{}, &RegisterAccount{Name: fmt.Sprint("user", i), PasswordHash: "hash"}).Account
+			login(i)
+		}
+		room := apply(users[0], &CreateRoom{Name: "room"}).Room
+		apply(users[0], &SendMessage{Target: ToRoom(room), Text: "x"})
+		for range 1000 {
+			i := g.IntN(len(users))
+			actor, name, role := users[g.IntN(len(users))], fmt.Sprint("user", i), RoleBanned+Role(g.IntN(7))
+			endBan := role == RoleNone && g.IntN(3) > 0
+			switch n := g.IntN(40); {
+			case n == 0:
+				apply(Actor{}, &AdminUpdateAccount{Name: name, Disabled: new(true), EndSessions: true})
+				apply(Actor{}, &AdminUpdateAccount{Name: name, Disabled: new(false)})
+				login(i)
+			case n < 4:
+				apply(Actor{}, &AdminSetRole{Room: room, Name: name, Role: role, EndBan: endBan})
+			case n < 10:
+				apply(actor, &UpdateRoom{Room: room, Rules: &Rules{Invite: RoleReader + Role(g.IntN(5))}})
+			case n < 12:
+				apply(actor, &JoinRoom{Room: room})
+			case n < 13:
+				apply(actor, &LeaveRoom{Room: room})
+			case n < 19:
+				apply(actor, &React{Room: room, Seq: 1, Key: fmt.Sprint("key", g.IntN(3)), Remove: n < 15, Everybody: n == 13})
+			case n < 28:
+				apply(actor, &SetRole{Room: room, Name: name, Role: RoleInvited})
+			default:
+				apply(actor, &SetRole{Room: room, Name: name, Role: role, EndBan: endBan})
+			}
+			if g.IntN(10) == 0 {
+				m.checkViews(h)
+			}
+		}
 	}
 }

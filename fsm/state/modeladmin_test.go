@@ -109,7 +109,10 @@ func (m *model) manageRoom(room *modelRoom, payload proto.Message) fsmpb.Reason 
 	switch {
 	case role == RoleInvited || role > RoleOwner || old == RoleOwner && role >= RoleReader && role != RoleOwner:
 		return fsmpb.Reason_REASON_INVALID
+	case role == RoleNone && p.EndBan != (old == RoleBanned):
+		return 0
 	case role == old:
+		room.restrict(account, roleOperator)
 		return 0
 	case role >= RoleReader && old < RoleReader && room.becomesOwner(account):
 		role = RoleOwner
@@ -118,7 +121,8 @@ func (m *model) manageRoom(room *modelRoom, payload proto.Message) fsmpb.Reason 
 			member.role = min(member.role, RoleModerator)
 		}
 	}
-	if room.setRole(account, role); old < RoleReader {
+	room.setRole(account, role)
+	if room.restrict(account, roleOperator); old < RoleReader {
 		room.members[account].read = uint64(len(room.messages))
 	}
 	return 0

@@ -144,23 +144,6 @@ func TestJoinRoom_HiddenHistory(t *testing.T) {
 	h.mustApply(alice, &UpdateRoom{Room: room, Rules: &Rules{}})
 }
 
-// TestJoinRoom_RemovedInviter: a removed member cannot return to a private room
-// with a second account.
-func TestJoinRoom_RemovedInviter(t *testing.T) {
-	for _, role := range []Role{RoleBanned, RoleNone} {
-		h := newHarness(t)
-		alice, eve, second := h.addUser("alice"), h.addUser("eve"), h.addUser("second")
-		room := h.mustApply(alice, &CreateRoom{Name: "private", Kind: PrivateRoom}).Room
-		h.mustApply(alice, &SetRole{Room: room, Name: "eve", Role: RoleInvited})
-		h.mustApply(eve, &JoinRoom{Room: room})
-		h.mustApply(eve, &SetRole{Room: room, Name: "second", Role: RoleInvited})
-		h.mustApply(alice, &SetRole{Room: room, Name: "eve", Role: role})
-		h.checkRefused(second, nil, &JoinRoom{Room: room}, chaterr.ErrNotAllowed)
-		h.mustApply(alice, &SetRole{Room: room, Name: "second", Role: RoleInvited})
-		h.mustApply(second, &JoinRoom{Room: room})
-	}
-}
-
 // TestMarkRead_EmptyRoom: the last number of an empty room is 0, and clears the
 // mark like any other.
 func TestMarkRead_EmptyRoom(t *testing.T) {

@@ -16,9 +16,9 @@ const (
 	// removed.
 	cleanupInterval = time.Minute
 
-	// cleanupTurn is the time that one pass may spend on deleted rooms, and
-	// again on erased accounts. Without a limit, an account with millions of
-	// threads would delay the expiry of all messages.
+	// cleanupTurn is the time that one pass may spend on each of revocations,
+	// deleted rooms and erased accounts. Without a limit, an account with
+	// millions of threads would delay the expiry of all messages.
 	cleanupTurn = cleanupInterval / 2
 
 	// pageSize is the number of rooms, threads or messages that one read of the
@@ -36,8 +36,8 @@ type cleanupReplica interface {
 	ProposeInternal(context.Context, proto.Message) (*state.Result, error)
 }
 
-// Cleanup removes expired messages, reports and guests, and the data of deleted
-// rooms and of erased accounts.
+// Cleanup removes expired messages, reports and guests, the data of deleted
+// rooms and of erased accounts, and what has ended with a right in a room.
 //
 // One command that removes millions of records would delay all other commands.
 // The leader therefore finds the data in its own state, and removes it with
@@ -78,6 +78,9 @@ func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error 
 	if err := c.replica.Linearizable(ctx); err != nil {
 		return err
 	}
+	if err := c.finishRevocations(ctx); err != nil {
+		return err
+	}
 	if err := c.removeDeletedData(ctx, progress.erased); err != nil {
 		return err
 	}
@@ -99,6 +102,24 @@ func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error 
 		return err
 	}
 	progress.lastFullTrim = now
+	return nil
+}
+
+// finishRevocations removes void invitations and the reactions of banned users
+// for one cleanupTurn. The revocations take turns, so that a large room does
+// not delay the others.
+func (c *Cleanup) finishRevocations(ctx context.Context) error {
+	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
+		commands, err := readState(c, (*state.View).Revocations)
+		if err != nil || len(commands) == 0 {
+			return err
+		}
+		for _, command := range commands {
+			if err := c.propose(ctx, command); err != nil {
+				return err
+			}
+		}
+	}
 	return nil
 }
 

@@ -47,7 +47,8 @@ func (c *randomChat) change() {
 	case n < 42:
 		payload = &state.BlockAccount{Name: name, Remove: c.IntN(3) > 0}
 	case n < 48:
-		user, payload = c.users[0], &state.SetRole{Room: room, Name: "carol", Role: []state.Role{state.RoleBanned, state.RoleNone}[c.IntN(2)]}
+		role := []state.Role{state.RoleBanned, state.RoleNone}[c.IntN(2)]
+		user, payload = c.users[0], &state.SetRole{Room: room, Name: "carol", Role: role, EndBan: role == state.RoleNone}
 	case n < 75:
 		payload = &state.JoinRoom{Room: room}
 	case n < 79:

@@ -1067,7 +1067,11 @@ type SetRoleRequest struct {
 	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	User        string                 `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
 	// BANNED, NONE, READER, MEMBER, MODERATOR or OWNER.
-	Role          chatpb.MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	Role chatpb.MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	// End a ban, and have no effect on a user who is not banned. role must be
+	// NONE. The caller's list of members may be outdated, so a removal never ends
+	// a ban, and the end of a ban never removes a member.
+	EndBan        bool `protobuf:"varint,5,opt,name=end_ban,json=endBan,proto3" json:"end_ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1128,6 +1132,13 @@ func (x *SetRoleRequest) GetRole() chatpb.MemberRole {
 		return x.Role
 	}
 	return chatpb.MemberRole(0)
+}
+
+func (x *SetRoleRequest) GetEndBan() bool {
+	if x != nil {
+		return x.EndBan
+	}
+	return false
 }
 
 type SetRoleResponse struct {
@@ -2050,12 +2061,13 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x04role\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\"h\n" +
 	"\x13ListMembersResponse\x12)\n" +
 	"\amembers\x18\x01 \x03(\v2\x0f.chat.v1.MemberR\amembers\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x89\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xa2\x01\n" +
 	"\x0eSetRoleRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12'\n" +
-	"\x04role\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\"\x11\n" +
+	"\x04role\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\x12\x17\n" +
+	"\aend_ban\x18\x05 \x01(\bR\x06endBan\"\x11\n" +
 	"\x0fSetRoleResponse\"O\n" +
 	"\x11DeleteRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +

@@ -140,9 +140,12 @@ type AdminServiceClient interface {
 	// becomes a moderator. A private room is deleted when its last member is
 	// removed.
 	//
+	// Only an operator can lift a ban or the role READER that an operator has
+	// set. Adding a banned user ends the ban, but NONE does so only with end_ban.
+	//
 	// If the room has no owner, a user who is added becomes the owner, whatever
-	// role is requested. This does not apply to a guest, or to a room with a
-	// hidden history.
+	// role is requested. This does not apply to a guest, to a user whom an
+	// operator has restricted there, or to a room with a hidden history.
 	//
 	// Reasons:
 	//
@@ -469,9 +472,12 @@ type AdminServiceServer interface {
 	// becomes a moderator. A private room is deleted when its last member is
 	// removed.
 	//
+	// Only an operator can lift a ban or the role READER that an operator has
+	// set. Adding a banned user ends the ban, but NONE does so only with end_ban.
+	//
 	// If the room has no owner, a user who is added becomes the owner, whatever
-	// role is requested. This does not apply to a guest, or to a room with a
-	// hidden history.
+	// role is requested. This does not apply to a guest, to a user whom an
+	// operator has restricted there, or to a room with a hidden history.
 	//
 	// Reasons:
 	//

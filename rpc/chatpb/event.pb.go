@@ -1102,8 +1102,8 @@ func (*Event_EventsSkipped) isEvent_Kind() {}
 type MessageChanged struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The current state of the message, without own_reactions. Keep the stored
-	// own_reactions, unless user_reactions names the caller or the message is
-	// deleted.
+	// own_reactions that the message still has, unless user_reactions names the
+	// caller.
 	Message *Message `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
 	// The current reactions of one user. Normally, this is the user who has just
 	// added or removed a reaction. An event that the client has missed and

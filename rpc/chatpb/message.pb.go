@@ -1634,8 +1634,11 @@ type ReactRequest struct {
 	// cluster cleans the key like a label, removes its spaces, converts it to
 	// NFC, and makes each emoji fully qualified (UTS 51). Responses have this
 	// form. A key without a visible character is INVALID.
-	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
-	Remove        bool   `protobuf:"varint,5,opt,name=remove,proto3" json:"remove,omitempty"`
+	Key    string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	Remove bool   `protobuf:"varint,5,opt,name=remove,proto3" json:"remove,omitempty"`
+	// With remove: remove the reaction of all users, which frees its place. Users
+	// can add it again afterwards.
+	Everybody     bool `protobuf:"varint,6,opt,name=everybody,proto3" json:"everybody,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1701,6 +1704,13 @@ func (x *ReactRequest) GetKey() string {
 func (x *ReactRequest) GetRemove() bool {
 	if x != nil {
 		return x.Remove
+	}
+	return false
+}
+
+func (x *ReactRequest) GetEverybody() bool {
+	if x != nil {
+		return x.Everybody
 	}
 	return false
 }
@@ -2692,13 +2702,14 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
 	"\x04seqs\x18\x03 \x03(\x04R\x04seqs\"\x18\n" +
-	"\x16DeleteMessagesResponse\"\x86\x01\n" +
+	"\x16DeleteMessagesResponse\"\xa4\x01\n" +
 	"\fReactRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x16\n" +
-	"\x06remove\x18\x05 \x01(\bR\x06remove\";\n" +
+	"\x06remove\x18\x05 \x01(\bR\x06remove\x12\x1c\n" +
+	"\teverybody\x18\x06 \x01(\bR\teverybody\";\n" +
 	"\rReactResponse\x12*\n" +
 	"\amessage\x18\x01 \x01(\v2\x10.chat.v1.MessageR\amessage\"}\n" +
 	"\x14ListReactionsRequest\x12\x17\n" +

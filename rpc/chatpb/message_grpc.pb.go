@@ -142,6 +142,7 @@ type MessageServiceClient interface {
 	// Adding the same reaction again has no effect.
 	//
 	// Callers: members of the room, unless Rules.react names another role.
+	// Moderators and the owner can always remove a reaction for everybody.
 	//
 	// Reasons:
 	//
@@ -493,6 +494,7 @@ type MessageServiceServer interface {
 	// Adding the same reaction again has no effect.
 	//
 	// Callers: members of the room, unless Rules.react names another role.
+	// Moderators and the owner can always remove a reaction for everybody.
 	//
 	// Reasons:
 	//

@@ -182,7 +182,7 @@ const (
 	// Can change the room, and the roles of users below MODERATOR.
 	MemberRole_MEMBER_ROLE_MODERATOR MemberRole = 6
 	// Can change the rules and all roles. A room has one owner. The exceptions
-	// are direct rooms, and rooms in which only guests or nobody remained when
+	// are direct rooms, and rooms that nobody could inherit when
 	// the owner left. JoinRoom describes how the latter get a new owner.
 	MemberRole_MEMBER_ROLE_OWNER MemberRole = 7
 	// Only for Rules, where it forbids an action for everybody. The owner can
@@ -298,9 +298,7 @@ type Room struct {
 	// Not set in events, if the room has no message, and if the last 100 messages
 	// or 128 KiB are all hidden or from blocked users.
 	LastMessage *Message `protobuf:"bytes,22,opt,name=last_message,json=lastMessage,proto3" json:"last_message,omitempty"`
-	// The user who sent the open invitation. Only set if role is INVITED. If the
-	// inviter has left a private room, the invitation gives no access: the room
-	// then has only its ID, kind, name and creation time, and lists no members.
+	// The user who sent the open invitation. Only set if role is INVITED.
 	Inviter string `protobuf:"bytes,23,opt,name=inviter,proto3" json:"inviter,omitempty"`
 	// The message to which a thread belongs.
 	ThreadRoot *MessageId `protobuf:"bytes,16,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
@@ -1206,11 +1204,15 @@ func (x *UpdateRoomResponse) GetRoom() *Room {
 }
 
 type SetRoleRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	OperationId   string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
-	RoomId        string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
-	User          string                 `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
-	Role          MemberRole             `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	User        string                 `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
+	Role        MemberRole             `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	// End a ban, and have no effect on a user who is not banned. role must be
+	// NONE. The caller's list of members may be outdated, so a removal never ends
+	// a ban, and the end of a ban never removes a member.
+	EndBan        bool `protobuf:"varint,5,opt,name=end_ban,json=endBan,proto3" json:"end_ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1271,6 +1273,13 @@ func (x *SetRoleRequest) GetRole() MemberRole {
 		return x.Role
 	}
 	return MemberRole_MEMBER_ROLE_UNSPECIFIED
+}
+
+func (x *SetRoleRequest) GetEndBan() bool {
+	if x != nil {
+		return x.EndBan
+	}
+	return false
 }
 
 type SetRoleResponse struct {
@@ -2348,12 +2357,13 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"\x05_dataB\x0f\n" +
 	"\r_display_name\"7\n" +
 	"\x12UpdateRoomResponse\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"\x89\x01\n" +
+	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"\xa2\x01\n" +
 	"\x0eSetRoleRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12'\n" +
-	"\x04role\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\"\x11\n" +
+	"\x04role\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\x12\x17\n" +
+	"\aend_ban\x18\x05 \x01(\bR\x06endBan\"\x11\n" +
 	"\x0fSetRoleResponse\"O\n" +
 	"\x11DeleteRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +

@@ -106,7 +106,8 @@ type RoomServiceClient interface {
 	// invitation to a room. It has no effect if the caller is already a member.
 	//
 	// If the room has no owner, the caller becomes the owner, with two
-	// exceptions. A guest never becomes the owner. And nobody does if the room
+	// exceptions. A guest never becomes the owner, nor does a user whom an
+	// operator has made a READER. And nobody does if the room
 	// has messages and Rules.hide_history, because the owner could reveal these
 	// messages. Only an operator can give such a room an owner.
 	//
@@ -119,9 +120,10 @@ type RoomServiceClient interface {
 	//
 	// Reasons:
 	//
-	//   - NO_SUCH_ROOM (NOT_FOUND).
-	//   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and if the caller
-	//     needs an invitation and has none from a current member.
+	//   - NO_SUCH_ROOM (NOT_FOUND) also for a private room whose invitation has
+	//     ended; see SetRole.
+	//   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
+	//     needs an invitation and has none.
 	//   - LIMIT as for CreateRoom.
 	//
 	// Retry: safe.
@@ -129,11 +131,12 @@ type RoomServiceClient interface {
 	// LeaveRoom ends the membership of the caller in a room, or declines an
 	// invitation. Afterwards, the caller receives no events of the room.
 	//
-	// If the owner leaves, the moderator with the oldest account becomes the
-	// owner. If the room has no moderator, the member with the oldest account
-	// does. Readers, disabled accounts, and bots that are not moderators are
-	// chosen only if nobody else is left. A guest never inherits a room. A
-	// private room is deleted when its last member leaves.
+	// If the owner leaves, the moderator who has been in the room longest becomes
+	// the owner, counted from the last join. If the room has no moderator, the
+	// member who has been there longest does. Readers, disabled accounts, and
+	// bots that are not moderators are chosen only if nobody else is left. A
+	// guest never inherits a room, nor does a user whom an operator has made a
+	// READER. A private room is deleted when its last member leaves.
 	//
 	// Callers: users.
 	//
@@ -150,9 +153,13 @@ type RoomServiceClient interface {
 	//   - INVITED invites a user who is not a member. The user accepts with
 	//     JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
 	//     Members with the role in Rules.invite may invite, but guests may not.
-	//   - NONE removes a member, withdraws an invitation or ends a ban. An
-	//     inviter below MODERATOR cannot withdraw an invitation.
-	//   - BANNED removes a user, who then cannot join or be invited.
+	//   - NONE removes a member or withdraws an invitation, and has no effect on
+	//     a banned user. With end_ban, it ends a ban instead. An inviter below
+	//     MODERATOR cannot withdraw an invitation.
+	//   - BANNED removes a user, who then cannot join or be invited. It also
+	//     removes the user's reactions in the room and its threads: from 100
+	//     messages at once, and from the others about a minute later, unless the
+	//     ban has ended by then.
 	//   - READER, MEMBER and MODERATOR change the permissions of a member. A
 	//     READER who leaves and joins again is still a READER. Only moderators
 	//     can invite such a user, who then joins as a MEMBER.
@@ -163,8 +170,20 @@ type RoomServiceClient interface {
 	// even to BANNED. The owner is the exception: the owner can leave with NONE,
 	// but must name another owner before taking any other role.
 	//
-	// An invitation gives access only while the inviter is a member. If the
-	// inviter leaves, another member can repeat the invitation. A user has at
+	// A ban and the role READER are restrictions, which only the rank that has
+	// imposed them or a higher rank can lift. The ranks are moderator, owner and
+	// operator. Repeating a restriction raises its rank to that of the caller,
+	// and the ban of a READER keeps the higher of both ranks.
+	//
+	// An invitation ends for good when its inviter loses the right to invite: the
+	// inviter leaves, is removed, banned, disabled or deleted, or no longer has
+	// the role in Rules.invite. From then on, no method shows or accepts the
+	// invitation. The invited user and the members receive member_changed with
+	// NONE, up to about a minute later if more than 100 invitations are open.
+	// Roles and pins stay when the user who has set them loses this right.
+	//
+	// If a user with a higher role than the inviter repeats an invitation, this
+	// user becomes the inviter. A user has at
 	// most 100 open invitations. At this limit, a new invitation replaces the
 	// oldest invitation from the inviter who has the most, so that nobody can
 	// displace the invitations of others.
@@ -176,7 +195,8 @@ type RoomServiceClient interface {
 	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
 	//     (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
 	//   - NOT_ALLOWED (PERMISSION_DENIED) also if the new role is READER or
-	//     higher and the user is not a member.
+	//     higher and the user is not a member, and if a higher rank has imposed
+	//     the restriction that the call would lift.
 	//   - NOT_ACCEPTED (PERMISSION_DENIED) if the user blocks the caller or
 	//     accepts no new contacts. This applies to an invitation, and to the ban
 	//     of a user who never had a role in the room.
@@ -434,7 +454,8 @@ type RoomServiceServer interface {
 	// invitation to a room. It has no effect if the caller is already a member.
 	//
 	// If the room has no owner, the caller becomes the owner, with two
-	// exceptions. A guest never becomes the owner. And nobody does if the room
+	// exceptions. A guest never becomes the owner, nor does a user whom an
+	// operator has made a READER. And nobody does if the room
 	// has messages and Rules.hide_history, because the owner could reveal these
 	// messages. Only an operator can give such a room an owner.
 	//
@@ -447,9 +468,10 @@ type RoomServiceServer interface {
 	//
 	// Reasons:
 	//
-	//   - NO_SUCH_ROOM (NOT_FOUND).
-	//   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and if the caller
-	//     needs an invitation and has none from a current member.
+	//   - NO_SUCH_ROOM (NOT_FOUND) also for a private room whose invitation has
+	//     ended; see SetRole.
+	//   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
+	//     needs an invitation and has none.
 	//   - LIMIT as for CreateRoom.
 	//
 	// Retry: safe.
@@ -457,11 +479,12 @@ type RoomServiceServer interface {
 	// LeaveRoom ends the membership of the caller in a room, or declines an
 	// invitation. Afterwards, the caller receives no events of the room.
 	//
-	// If the owner leaves, the moderator with the oldest account becomes the
-	// owner. If the room has no moderator, the member with the oldest account
-	// does. Readers, disabled accounts, and bots that are not moderators are
-	// chosen only if nobody else is left. A guest never inherits a room. A
-	// private room is deleted when its last member leaves.
+	// If the owner leaves, the moderator who has been in the room longest becomes
+	// the owner, counted from the last join. If the room has no moderator, the
+	// member who has been there longest does. Readers, disabled accounts, and
+	// bots that are not moderators are chosen only if nobody else is left. A
+	// guest never inherits a room, nor does a user whom an operator has made a
+	// READER. A private room is deleted when its last member leaves.
 	//
 	// Callers: users.
 	//
@@ -478,9 +501,13 @@ type RoomServiceServer interface {
 	//   - INVITED invites a user who is not a member. The user accepts with
 	//     JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
 	//     Members with the role in Rules.invite may invite, but guests may not.
-	//   - NONE removes a member, withdraws an invitation or ends a ban. An
-	//     inviter below MODERATOR cannot withdraw an invitation.
-	//   - BANNED removes a user, who then cannot join or be invited.
+	//   - NONE removes a member or withdraws an invitation, and has no effect on
+	//     a banned user. With end_ban, it ends a ban instead. An inviter below
+	//     MODERATOR cannot withdraw an invitation.
+	//   - BANNED removes a user, who then cannot join or be invited. It also
+	//     removes the user's reactions in the room and its threads: from 100
+	//     messages at once, and from the others about a minute later, unless the
+	//     ban has ended by then.
 	//   - READER, MEMBER and MODERATOR change the permissions of a member. A
 	//     READER who leaves and joins again is still a READER. Only moderators
 	//     can invite such a user, who then joins as a MEMBER.
@@ -491,8 +518,20 @@ type RoomServiceServer interface {
 	// even to BANNED. The owner is the exception: the owner can leave with NONE,
 	// but must name another owner before taking any other role.
 	//
-	// An invitation gives access only while the inviter is a member. If the
-	// inviter leaves, another member can repeat the invitation. A user has at
+	// A ban and the role READER are restrictions, which only the rank that has
+	// imposed them or a higher rank can lift. The ranks are moderator, owner and
+	// operator. Repeating a restriction raises its rank to that of the caller,
+	// and the ban of a READER keeps the higher of both ranks.
+	//
+	// An invitation ends for good when its inviter loses the right to invite: the
+	// inviter leaves, is removed, banned, disabled or deleted, or no longer has
+	// the role in Rules.invite. From then on, no method shows or accepts the
+	// invitation. The invited user and the members receive member_changed with
+	// NONE, up to about a minute later if more than 100 invitations are open.
+	// Roles and pins stay when the user who has set them loses this right.
+	//
+	// If a user with a higher role than the inviter repeats an invitation, this
+	// user becomes the inviter. A user has at
 	// most 100 open invitations. At this limit, a new invitation replaces the
 	// oldest invitation from the inviter who has the most, so that nobody can
 	// displace the invitations of others.
@@ -504,7 +543,8 @@ type RoomServiceServer interface {
 	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
 	//     (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
 	//   - NOT_ALLOWED (PERMISSION_DENIED) also if the new role is READER or
-	//     higher and the user is not a member.
+	//     higher and the user is not a member, and if a higher rank has imposed
+	//     the restriction that the call would lift.
 	//   - NOT_ACCEPTED (PERMISSION_DENIED) if the user blocks the caller or
 	//     accepts no new contacts. This applies to an invitation, and to the ban
 	//     of a user who never had a role in the room.

@@ -429,8 +429,8 @@ func (r *mirroredRoom) addMessage(m Message, user string) {
 }
 
 // replaceMessage replaces a message if the mirror holds it. Events lack the
-// user's own reactions, so replaceMessage keeps them, unless reactions has new
-// values for this user.
+// user's own reactions, so replaceMessage keeps those that no moderator has
+// removed, unless reactions has new values for this user.
 func (r *mirroredRoom) replaceMessage(m Message, reactions UserReactions, user string) {
 	i, ok := r.find(m.Seq)
 	if !ok {
@@ -438,8 +438,12 @@ func (r *mirroredRoom) replaceMessage(m Message, reactions UserReactions, user s
 	}
 	if reactions.User == user {
 		m.OwnReactions = reactions.Keys
-	} else if len(m.Reactions) > 0 {
-		m.OwnReactions = r.messages[i].OwnReactions
+	} else {
+		for _, key := range r.messages[i].OwnReactions {
+			if slices.ContainsFunc(m.Reactions, func(r Reaction) bool { return r.Key == key }) {
+				m.OwnReactions = append(m.OwnReactions, key)
+			}
+		}
 	}
 	r.messages[i] = m
 }

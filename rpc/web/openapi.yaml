@@ -961,6 +961,7 @@ paths:
         Adding the same reaction again has no effect.
       description: |-
         Callers: members of the room, unless Rules.react names another role.
+        Moderators and the owner can always remove a reaction for everybody.
 
         Reasons:
 
@@ -1379,7 +1380,8 @@ paths:
         invitation to a room. It has no effect if the caller is already a member.
       description: |-
         If the room has no owner, the caller becomes the owner, with two
-        exceptions. A guest never becomes the owner. And nobody does if the room
+        exceptions. A guest never becomes the owner, nor does a user whom an
+        operator has made a READER. And nobody does if the room
         has messages and Rules.hide_history, because the owner could reveal these
         messages. Only an operator can give such a room an owner.
 
@@ -1392,9 +1394,10 @@ paths:
 
         Reasons:
 
-          - NO_SUCH_ROOM (NOT_FOUND).
-          - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and if the caller
-            needs an invitation and has none from a current member.
+          - NO_SUCH_ROOM (NOT_FOUND) also for a private room whose invitation has
+            ended; see SetRole.
+          - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
+            needs an invitation and has none.
           - LIMIT as for CreateRoom.
 
         Retry: safe.
@@ -1422,11 +1425,12 @@ paths:
         LeaveRoom ends the membership of the caller in a room, or declines an
         invitation. Afterwards, the caller receives no events of the room.
       description: |-
-        If the owner leaves, the moderator with the oldest account becomes the
-        owner. If the room has no moderator, the member with the oldest account
-        does. Readers, disabled accounts, and bots that are not moderators are
-        chosen only if nobody else is left. A guest never inherits a room. A
-        private room is deleted when its last member leaves.
+        If the owner leaves, the moderator who has been in the room longest becomes
+        the owner, counted from the last join. If the room has no moderator, the
+        member who has been there longest does. Readers, disabled accounts, and
+        bots that are not moderators are chosen only if nobody else is left. A
+        guest never inherits a room, nor does a user whom an operator has made a
+        READER. A private room is deleted when its last member leaves.
 
         Callers: users.
 
@@ -1462,9 +1466,13 @@ paths:
         - INVITED invites a user who is not a member. The user accepts with
             JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
             Members with the role in Rules.invite may invite, but guests may not.
-          - NONE removes a member, withdraws an invitation or ends a ban. An
-            inviter below MODERATOR cannot withdraw an invitation.
-          - BANNED removes a user, who then cannot join or be invited.
+          - NONE removes a member or withdraws an invitation, and has no effect on
+            a banned user. With end_ban, it ends a ban instead. An inviter below
+            MODERATOR cannot withdraw an invitation.
+          - BANNED removes a user, who then cannot join or be invited. It also
+            removes the user's reactions in the room and its threads: from 100
+            messages at once, and from the others about a minute later, unless the
+            ban has ended by then.
           - READER, MEMBER and MODERATOR change the permissions of a member. A
             READER who leaves and joins again is still a READER. Only moderators
             can invite such a user, who then joins as a MEMBER.
@@ -1475,8 +1483,20 @@ paths:
         even to BANNED. The owner is the exception: the owner can leave with NONE,
         but must name another owner before taking any other role.
 
-        An invitation gives access only while the inviter is a member. If the
-        inviter leaves, another member can repeat the invitation. A user has at
+        A ban and the role READER are restrictions, which only the rank that has
+        imposed them or a higher rank can lift. The ranks are moderator, owner and
+        operator. Repeating a restriction raises its rank to that of the caller,
+        and the ban of a READER keeps the higher of both ranks.
+
+        An invitation ends for good when its inviter loses the right to invite: the
+        inviter leaves, is removed, banned, disabled or deleted, or no longer has
+        the role in Rules.invite. From then on, no method shows or accepts the
+        invitation. The invited user and the members receive member_changed with
+        NONE, up to about a minute later if more than 100 invitations are open.
+        Roles and pins stay when the user who has set them loses this right.
+
+        If a user with a higher role than the inviter repeats an invitation, this
+        user becomes the inviter. A user has at
         most 100 open invitations. At this limit, a new invitation replaces the
         oldest invitation from the inviter who has the most, so that nobody can
         displace the invitations of others.
@@ -1488,7 +1508,8 @@ paths:
           - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
             (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
           - NOT_ALLOWED (PERMISSION_DENIED) also if the new role is READER or
-            higher and the user is not a member.
+            higher and the user is not a member, and if a higher rank has imposed
+            the restriction that the call would lift.
           - NOT_ACCEPTED (PERMISSION_DENIED) if the user blocks the caller or
             accepts no new contacts. This applies to an invitation, and to the ban
             of a user who never had a role in the room.
@@ -2462,7 +2483,7 @@ definitions:
        - MEMBER_ROLE_MEMBER: Can send messages and invite users.
        - MEMBER_ROLE_MODERATOR: Can change the room, and the roles of users below MODERATOR.
        - MEMBER_ROLE_OWNER: Can change the rules and all roles. A room has one owner. The exceptions
-      are direct rooms, and rooms in which only guests or nobody remained when
+      are direct rooms, and rooms that nobody could inherit when
       the owner left. JoinRoom describes how the latter get a new owner.
        - MEMBER_ROLE_NOBODY: Only for Rules, where it forbids an action for everybody. The owner can
       still always update the room.
@@ -2733,6 +2754,11 @@ definitions:
           form. A key without a visible character is INVALID.
       remove:
         type: boolean
+      everybody:
+        type: boolean
+        description: |-
+          With remove: remove the reaction of all users, which frees its place. Users
+          can add it again afterwards.
   ReactResponse:
     type: object
     properties:
@@ -2917,10 +2943,7 @@ definitions:
           or 128 KiB are all hidden or from blocked users.
       inviter:
         type: string
-        description: |-
-          The user who sent the open invitation. Only set if role is INVITED. If the
-          inviter has left a private room, the invitation gives no access: the room
-          then has only its ID, kind, name and creation time, and lists no members.
+        description: The user who sent the open invitation. Only set if role is INVITED.
       threadRoot:
         $ref: '#/definitions/MessageId'
         description: The message to which a thread belongs.
@@ -3241,6 +3264,12 @@ definitions:
         type: string
       role:
         $ref: '#/definitions/MemberRole'
+      endBan:
+        type: boolean
+        description: |-
+          End a ban, and have no effect on a user who is not banned. role must be
+          NONE. The caller's list of members may be outdated, so a removal never ends
+          a ban, and the end of a ban never removes a member.
   SetRoleResponse:
     type: object
   Settings:

@@ -129,6 +129,13 @@ func reactToMessage(ctx context.Context, s *session, in arguments) error {
 	})
 }
 
+func clearReaction(ctx context.Context, s *session, in arguments) error {
+	return s.changeMessage(ctx, in, "cleared", public, func(room string, seq uint64) error {
+		_, err := s.client.ClearReaction(ctx, room, seq, in.args[1])
+		return err
+	})
+}
+
 func pinMessage(ctx context.Context, s *session, in arguments) error {
 	pin := s.client.Pin
 	if in.flag {

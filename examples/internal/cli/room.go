@@ -328,7 +328,7 @@ func endBan(ctx context.Context, s *session, in arguments) error {
 	if !banned {
 		return usagef("%s is not banned from %s; /members shows the bans", user, placeName(r))
 	}
-	if err := s.client.Remove(ctx, r.ID, user); err != nil {
+	if err := s.client.Unban(ctx, r.ID, user); err != nil {
 		return err
 	}
 	object := map[string]any{"room": r.Name, "user": user, "role": client.RoleNone.String()}
@@ -336,9 +336,9 @@ func endBan(ctx context.Context, s *session, in arguments) error {
 	return nil
 }
 
-// findBan returns a room, and whether a user is banned from it. Setting
-// RoleNone ends both a membership and a ban. The commands remove and unban
-// therefore check first, so that neither does the work of the other by mistake.
+// findBan returns a room, and whether a user is banned from it. A removal of a
+// banned user and the end of a missing ban succeed without an effect, so
+// commands check first.
 func (s *session) findBan(ctx context.Context, room, user string) (r client.Room, banned bool, err error) {
 	if r, err = s.findRoom(ctx, room); err != nil {
 		return r, false, err

@@ -61,6 +61,7 @@ var adminCommands = []adminCommand{
 	{"list-rooms", "[PATTERN] [--user NAME]", "list public and private rooms, or the rooms of a user", listRooms},
 	{"list-members", "ROOM [--role ROLE]", "list the members of a room", listRoomMembers},
 	{"set-role", "ROOM NAME ROLE [--yes]", "add, remove or ban a member, or change the role", setRole},
+	{"end-ban", "ROOM NAME", "let a banned user join a room again", endBan},
 	{"delete-room", "ROOM [--yes]", "delete a room with its messages", deleteRoom},
 	{"delete-messages", "MESSAGE... [--erase] [--yes]", "delete messages of one room for everybody", deleteMessages},
 	{"list-reports", "[--resolved]", "list the open reports of the last 30 days", listReports},

@@ -98,6 +98,16 @@ func setRole(ctx context.Context, c *call) error {
 	return c.printDone(c.cluster.SetRole(ctx, &adminpb.SetRoleRequest{RoomId: room, User: user, Role: role}))
 }
 
+func endBan(ctx context.Context, c *call) error {
+	room, err := findRoomID(ctx, c, c.arguments[0])
+	if err != nil {
+		return err
+	}
+	return c.printDone(c.cluster.SetRole(ctx, &adminpb.SetRoleRequest{
+		RoomId: room, User: c.arguments[1], Role: chatpb.MemberRole_MEMBER_ROLE_NONE, EndBan: true,
+	}))
+}
+
 // confirmLastMember requires --yes if the removal of a user deletes a room.
 func confirmLastMember(ctx context.Context, c *call, room, user string) error {
 	rooms, err := requestRooms(ctx, c, &adminpb.ListRoomsRequest{User: user})

@@ -31,7 +31,8 @@ const roleField = {
 export const roleTag = (role) => roleNames[role] && tag(roleNames[role], role === BANNED ? "bad" : "");
 
 export function membersSection({ admin }, { room }) {
-  const setRole = ({ user, role }) => admin.setRole({ roomId: room.id, user, role: +role }).then(members.reload);
+  const setRole = ({ user, role, endBan }) =>
+    admin.setRole({ roomId: room.id, user, role: +role, endBan }).then(members.reload);
   const filter = selectField("Role", filters, () => members.restart());
   const members = createPagedList({
     read: (page, options) => admin.listMembers({ ...page, roomId: room.id, role: +filter.value }, options),
@@ -53,7 +54,9 @@ function memberItems(room, { name: user, role }, setRole) {
     label: `${action}…`,
     danger: dialog.danger,
     run: () =>
-      ask({ title: `${action}: ${user}`, action, ...dialog }, (values) => setRole({ user, role: newRole, ...values })),
+      ask({ title: `${action}: ${user}`, action, ...dialog }, (values) =>
+        setRole({ user, role: newRole, endBan: role === BANNED, ...values }),
+      ),
   });
   if (role === BANNED) return [item("End the ban", {}, NONE)];
   if (role === INVITED) return [item("Withdraw the invitation", {}, NONE)];

@@ -133,10 +133,20 @@ func (g *Generator) adminPayload() proto.Message {
 			GuestsAllowed: new(g.IntN(4) > 0), RegistrationClosed: sometimes(),
 		}}
 	default:
-		return &fsmpb.AdminSetRole{
-			Room: cmp.Or(pick(g, g.publicRooms)*g.Uint64N(2), room), Name: name, Role: 1 + fsmpb.Role(g.IntN(8)),
-		}
+		role, endBan := g.role()
+		room = cmp.Or(pick(g, g.publicRooms)*g.Uint64N(2), room)
+		return &fsmpb.AdminSetRole{Room: room, Name: name, Role: role, EndBan: endBan}
 	}
+}
+
+// role returns the fields of a command that sets a role, which is sometimes
+// invalid.
+func (g *Generator) role() (role fsmpb.Role, endBan bool) {
+	role = 1 + fsmpb.Role(g.IntN(9))
+	if role > fsmpb.Role_ROLE_NOBODY {
+		return fsmpb.Role_ROLE_NONE, true
+	}
+	return role, false
 }
 
 func (g *Generator) tokenHash() []byte {
@@ -170,7 +180,7 @@ func (g *Generator) cleanupPayload() proto.Message {
 	if g.IntN(3) == 0 {
 		room = pick(g, g.threads)
 	}
-	switch g.IntN(6) {
+	switch g.IntN(7) {
 	case 0, 1:
 		return &fsmpb.CleanRoom{Room: room}
 	case 2:
@@ -179,6 +189,8 @@ func (g *Generator) cleanupPayload() proto.Message {
 		return &fsmpb.EraseMessages{Account: account, Room: pick(g, g.rooms[account]), Seqs: []uint64{1, 2, 3, 4, 5, 6}}
 	case 4:
 		return &fsmpb.ExpireGuest{Account: pick(g, g.Accounts)}
+	case 5:
+		return &fsmpb.CleanRevocation{Room: room, Account: account}
 	default:
 		return &fsmpb.CleanAccount{Account: account}
 	}
@@ -226,7 +238,8 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 18, 19, 20:
 		return &fsmpb.SendMessage{Target: &fsmpb.SendMessage_Name{Name: g.userName()}, Text: text}
 	case 21, 22, 23, 24, 25, 26, 27, 28:
-		return &fsmpb.SetRole{Room: room, Name: g.userName(), Role: 1 + fsmpb.Role(g.IntN(8))}
+		role, endBan := g.role()
+		return &fsmpb.SetRole{Room: room, Name: g.userName(), Role: role, EndBan: endBan}
 	case 29, 30:
 		return &fsmpb.UpdateRoom{Room: room, Topic: &text}
 	case 31:
@@ -247,7 +260,8 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 37, 38, 39:
 		return &fsmpb.DeleteMessages{Room: room, Seqs: []uint64{seq()}}
 	case 40, 41, 42, 43, 44:
-		return &fsmpb.React{Room: room, Seq: seq(), Key: fmt.Sprint("key", g.IntN(3)), Remove: g.IntN(4) == 0}
+		n := g.IntN(8)
+		return &fsmpb.React{Room: room, Seq: seq(), Key: fmt.Sprint("key", g.IntN(3)), Remove: n < 2, Everybody: n == 0}
 	case 45, 46:
 		return &fsmpb.PinMessage{Room: room, Seq: seq(), Remove: g.IntN(3) == 0}
 	case 47:

@@ -478,7 +478,8 @@ export class Mirror {
     if (!r) return;
     const thread = this.get(threadKey(m));
     const old = r.messages.find((o) => o.seq === m.seq);
-    const kept = (m.reactions.length && (old ?? thread?.root)?.ownReactions) || [];
+    // A moderator may have removed a reaction of this user.
+    const kept = (old ?? thread?.root)?.ownReactions.filter((key) => m.reactions.some((r) => r.key === key)) ?? [];
     m = { ...m, ownReactions: reactions?.user === this.user ? reactions.keys : kept };
     if (old) this.#store.update(r.key, { messages: insertMessages(r.messages, [m]) });
     else if (r.quoted.has(m.seq)) this.#store.update(r.key, { quoted: new Map(r.quoted).set(m.seq, m) });

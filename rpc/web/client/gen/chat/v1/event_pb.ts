@@ -575,8 +575,8 @@ export const EventSchema: GenMessage<Event> = /*@__PURE__*/
 export type MessageChanged = Message<"chat.v1.MessageChanged"> & {
   /**
    * The current state of the message, without own_reactions. Keep the stored
-   * own_reactions, unless user_reactions names the caller or the message is
-   * deleted.
+   * own_reactions that the message still has, unless user_reactions names the
+   * caller.
    *
    * @generated from field: chat.v1.Message message = 1;
    */

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/v1/room.proto.
  */
 export const file_chat_v1_room: GenFile = /*@__PURE__*/
-  fileDesc("ChJjaGF0L3YxL3Jvb20ucHJvdG8SB2NoYXQudjEiywQKBFJvb20SCgoCaWQYASABKAkSHwoEa2luZBgCIAEoDjIRLmNoYXQudjEuUm9vbUtpbmQSDAoEbmFtZRgDIAEoCRIMCgRwZWVyGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdtZW1iZXJzGAYgASgEEhAKCGxhc3Rfc2VxGAcgASgEEhAKCHJlYWRfc2VxGAggASgEEg4KBnVucmVhZBgJIAEoBBINCgV0b3BpYxgKIAEoCRISCgphdmF0YXJfdXJpGAsgASgJEgwKBGRhdGEYDCABKAkSHQoFcnVsZXMYDiABKAsyDi5jaGF0LnYxLlJ1bGVzEhEKCWZpcnN0X3NlcRgPIAEoBBIvCgtkZWxldGVfdGltZRgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoEcm9sZRgSIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIXCg91bnJlYWRfbWVudGlvbnMYEyABKAQSFAoMZGlzcGxheV9uYW1lGBUgASgJEiYKDGxhc3RfbWVzc2FnZRgWIAEoCzIQLmNoYXQudjEuTWVzc2FnZRIPCgdpbnZpdGVyGBcgASgJEicKC3RocmVhZF9yb290GBAgASgLMhIuY2hhdC52MS5NZXNzYWdlSWQSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGBQgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyKdAQoUTm90aWZpY2F0aW9uU2V0dGluZ3MSKQoFbGV2ZWwYASABKA4yGi5jaGF0LnYxLk5vdGlmaWNhdGlvbkxldmVsEjEKDW11dGVfZW5kX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhUKDW1hcmtlZF91bnJlYWQYAyABKAgSEAoIZmF2b3JpdGUYBCABKAgingMKBVJ1bGVzEiEKBHNlbmQYASABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSIwoGaW52aXRlGAIgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEiMKBnVwZGF0ZRgDIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIiCgVyZWFjdBgEIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRItChBtZW50aW9uX2V2ZXJ5b25lGAUgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEiAKA3BpbhgGIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIsCglzbG93X21vZGUYByABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFAoMaGlkZV9oaXN0b3J5GAggASgIEiwKCXJldGVudGlvbhgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIpCgx0aHJlYWRfcmVwbHkYCiABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSFgoOZ3Vlc3RzX2FsbG93ZWQYCyABKAgiOwoVT3BlbkRpcmVjdFJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJIjUKFk9wZW5EaXJlY3RSb29tUmVzcG9uc2USGwoEcm9vbRgBIAEoCzINLmNoYXQudjEuUm9vbSK+AQoRQ3JlYXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBG5hbWUYAiABKAkSHwoEa2luZBgDIAEoDjIRLmNoYXQudjEuUm9vbUtpbmQSDQoFdG9waWMYBCABKAkSEgoKYXZhdGFyX3VyaRgFIAEoCRIMCgRkYXRhGAYgASgJEh0KBXJ1bGVzGAcgASgLMg4uY2hhdC52MS5SdWxlcxIUCgxkaXNwbGF5X25hbWUYCCABKAkiMQoSQ3JlYXRlUm9vbVJlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20iIQoOR2V0Um9vbVJlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCSIuCg9HZXRSb29tUmVzcG9uc2USGwoEcm9vbRgBIAEoCzINLmNoYXQudjEuUm9vbSKDAgoRVXBkYXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSEQoEbmFtZRgDIAEoCUgAiAEBEhIKBXRvcGljGAQgASgJSAGIAQESFwoKYXZhdGFyX3VyaRgFIAEoCUgCiAEBEhEKBGRhdGEYBiABKAlIA4gBARIdCgVydWxlcxgHIAEoCzIOLmNoYXQudjEuUnVsZXMSGQoMZGlzcGxheV9uYW1lGAggASgJSASIAQFCBwoFX25hbWVCCAoGX3RvcGljQg0KC19hdmF0YXJfdXJpQgcKBV9kYXRhQg8KDV9kaXNwbGF5X25hbWUiMQoSVXBkYXRlUm9vbVJlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20iaAoOU2V0Um9sZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEdXNlchgDIAEoCRIhCgRyb2xlGAQgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlIhEKD1NldFJvbGVSZXNwb25zZSI6ChFEZWxldGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCSIUChJEZWxldGVSb29tUmVzcG9uc2UiUgoPSm9pblJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIRCgdyb29tX2lkGAIgASgJSAASDgoEbmFtZRgDIAEoCUgAQgYKBHJvb20iLwoQSm9pblJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIjkKEExlYXZlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkiEwoRTGVhdmVSb29tUmVzcG9uc2UiOQoQTGlzdFJvb21zUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCSJKChFMaXN0Um9vbXNSZXNwb25zZRIcCgVyb29tcxgBIAMoCzINLmNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiTAoSU2VhcmNoUm9vbXNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkiTAoTU2VhcmNoUm9vbXNSZXNwb25zZRIcCgVyb29tcxgBIAMoCzINLmNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkibwoSTGlzdE1lbWJlcnNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSIQoEcm9sZRgEIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZSJQChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiAKB21lbWJlcnMYASADKAsyDy5jaGF0LnYxLk1lbWJlchIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiYwoSTGlzdFRocmVhZHNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSFQoNb25seV9mb2xsb3dlZBgEIAEoCCJOChNMaXN0VGhyZWFkc1Jlc3BvbnNlEh4KB3RocmVhZHMYASADKAsyDS5jaGF0LnYxLlJvb20SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIogBCiFVcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGAMgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyJBCiJVcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1Jlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20iSwoGTWVtYmVyEgwKBG5hbWUYASABKAkSEAoIcmVhZF9zZXEYAiABKAQSIQoEcm9sZRgDIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZSqRAQoRTm90aWZpY2F0aW9uTGV2ZWwSIgoeTk9USUZJQ0FUSU9OX0xFVkVMX1VOU1BFQ0lGSUVEEAASGgoWTk9USUZJQ0FUSU9OX0xFVkVMX0FMTBABEh8KG05PVElGSUNBVElPTl9MRVZFTF9NRU5USU9OUxACEhsKF05PVElGSUNBVElPTl9MRVZFTF9OT05FEAMqfgoIUm9vbUtpbmQSGQoVUk9PTV9LSU5EX1VOU1BFQ0lGSUVEEAASFAoQUk9PTV9LSU5EX0RJUkVDVBABEhQKEFJPT01fS0lORF9QVUJMSUMQAhIVChFST09NX0tJTkRfUFJJVkFURRADEhQKEFJPT01fS0lORF9USFJFQUQQBCrqAQoKTWVtYmVyUm9sZRIbChdNRU1CRVJfUk9MRV9VTlNQRUNJRklFRBAAEhYKEk1FTUJFUl9ST0xFX0JBTk5FRBABEhQKEE1FTUJFUl9ST0xFX05PTkUQAhIXChNNRU1CRVJfUk9MRV9JTlZJVEVEEAMSFgoSTUVNQkVSX1JPTEVfUkVBREVSEAQSFgoSTUVNQkVSX1JPTEVfTUVNQkVSEAUSGQoVTUVNQkVSX1JPTEVfTU9ERVJBVE9SEAYSFQoRTUVNQkVSX1JPTEVfT1dORVIQBxIWChJNRU1CRVJfUk9MRV9OT0JPRFkQCDLPBwoLUm9vbVNlcnZpY2USUQoOT3BlbkRpcmVjdFJvb20SHi5jaGF0LnYxLk9wZW5EaXJlY3RSb29tUmVxdWVzdBofLmNoYXQudjEuT3BlbkRpcmVjdFJvb21SZXNwb25zZRJFCgpDcmVhdGVSb29tEhouY2hhdC52MS5DcmVhdGVSb29tUmVxdWVzdBobLmNoYXQudjEuQ3JlYXRlUm9vbVJlc3BvbnNlEjwKB0dldFJvb20SFy5jaGF0LnYxLkdldFJvb21SZXF1ZXN0GhguY2hhdC52MS5HZXRSb29tUmVzcG9uc2USRQoKVXBkYXRlUm9vbRIaLmNoYXQudjEuVXBkYXRlUm9vbVJlcXVlc3QaGy5jaGF0LnYxLlVwZGF0ZVJvb21SZXNwb25zZRJFCgpEZWxldGVSb29tEhouY2hhdC52MS5EZWxldGVSb29tUmVxdWVzdBobLmNoYXQudjEuRGVsZXRlUm9vbVJlc3BvbnNlEj8KCEpvaW5Sb29tEhguY2hhdC52MS5Kb2luUm9vbVJlcXVlc3QaGS5jaGF0LnYxLkpvaW5Sb29tUmVzcG9uc2USQgoJTGVhdmVSb29tEhkuY2hhdC52MS5MZWF2ZVJvb21SZXF1ZXN0GhouY2hhdC52MS5MZWF2ZVJvb21SZXNwb25zZRI8CgdTZXRSb2xlEhcuY2hhdC52MS5TZXRSb2xlUmVxdWVzdBoYLmNoYXQudjEuU2V0Um9sZVJlc3BvbnNlEkIKCUxpc3RSb29tcxIZLmNoYXQudjEuTGlzdFJvb21zUmVxdWVzdBoaLmNoYXQudjEuTGlzdFJvb21zUmVzcG9uc2USSAoLU2VhcmNoUm9vbXMSGy5jaGF0LnYxLlNlYXJjaFJvb21zUmVxdWVzdBocLmNoYXQudjEuU2VhcmNoUm9vbXNSZXNwb25zZRJICgtMaXN0TWVtYmVycxIbLmNoYXQudjEuTGlzdE1lbWJlcnNSZXF1ZXN0GhwuY2hhdC52MS5MaXN0TWVtYmVyc1Jlc3BvbnNlEkgKC0xpc3RUaHJlYWRzEhsuY2hhdC52MS5MaXN0VGhyZWFkc1JlcXVlc3QaHC5jaGF0LnYxLkxpc3RUaHJlYWRzUmVzcG9uc2USdQoaVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3MSKi5jaGF0LnYxLlVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzUmVxdWVzdBorLmNoYXQudjEuVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXNwb25zZUIkWiJleGFtcGxlLmNvbS9jaGF0L3JwYy9jaGF0cGI7Y2hhdHBiYgZwcm90bzM", [file_chat_v1_message, file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChJjaGF0L3YxL3Jvb20ucHJvdG8SB2NoYXQudjEiywQKBFJvb20SCgoCaWQYASABKAkSHwoEa2luZBgCIAEoDjIRLmNoYXQudjEuUm9vbUtpbmQSDAoEbmFtZRgDIAEoCRIMCgRwZWVyGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdtZW1iZXJzGAYgASgEEhAKCGxhc3Rfc2VxGAcgASgEEhAKCHJlYWRfc2VxGAggASgEEg4KBnVucmVhZBgJIAEoBBINCgV0b3BpYxgKIAEoCRISCgphdmF0YXJfdXJpGAsgASgJEgwKBGRhdGEYDCABKAkSHQoFcnVsZXMYDiABKAsyDi5jaGF0LnYxLlJ1bGVzEhEKCWZpcnN0X3NlcRgPIAEoBBIvCgtkZWxldGVfdGltZRgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoEcm9sZRgSIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIXCg91bnJlYWRfbWVudGlvbnMYEyABKAQSFAoMZGlzcGxheV9uYW1lGBUgASgJEiYKDGxhc3RfbWVzc2FnZRgWIAEoCzIQLmNoYXQudjEuTWVzc2FnZRIPCgdpbnZpdGVyGBcgASgJEicKC3RocmVhZF9yb290GBAgASgLMhIuY2hhdC52MS5NZXNzYWdlSWQSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGBQgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyKdAQoUTm90aWZpY2F0aW9uU2V0dGluZ3MSKQoFbGV2ZWwYASABKA4yGi5jaGF0LnYxLk5vdGlmaWNhdGlvbkxldmVsEjEKDW11dGVfZW5kX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhUKDW1hcmtlZF91bnJlYWQYAyABKAgSEAoIZmF2b3JpdGUYBCABKAgingMKBVJ1bGVzEiEKBHNlbmQYASABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSIwoGaW52aXRlGAIgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEiMKBnVwZGF0ZRgDIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIiCgVyZWFjdBgEIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRItChBtZW50aW9uX2V2ZXJ5b25lGAUgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEiAKA3BpbhgGIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIsCglzbG93X21vZGUYByABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFAoMaGlkZV9oaXN0b3J5GAggASgIEiwKCXJldGVudGlvbhgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIpCgx0aHJlYWRfcmVwbHkYCiABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSFgoOZ3Vlc3RzX2FsbG93ZWQYCyABKAgiOwoVT3BlbkRpcmVjdFJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJIjUKFk9wZW5EaXJlY3RSb29tUmVzcG9uc2USGwoEcm9vbRgBIAEoCzINLmNoYXQudjEuUm9vbSK+AQoRQ3JlYXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBG5hbWUYAiABKAkSHwoEa2luZBgDIAEoDjIRLmNoYXQudjEuUm9vbUtpbmQSDQoFdG9waWMYBCABKAkSEgoKYXZhdGFyX3VyaRgFIAEoCRIMCgRkYXRhGAYgASgJEh0KBXJ1bGVzGAcgASgLMg4uY2hhdC52MS5SdWxlcxIUCgxkaXNwbGF5X25hbWUYCCABKAkiMQoSQ3JlYXRlUm9vbVJlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20iIQoOR2V0Um9vbVJlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCSIuCg9HZXRSb29tUmVzcG9uc2USGwoEcm9vbRgBIAEoCzINLmNoYXQudjEuUm9vbSKDAgoRVXBkYXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSEQoEbmFtZRgDIAEoCUgAiAEBEhIKBXRvcGljGAQgASgJSAGIAQESFwoKYXZhdGFyX3VyaRgFIAEoCUgCiAEBEhEKBGRhdGEYBiABKAlIA4gBARIdCgVydWxlcxgHIAEoCzIOLmNoYXQudjEuUnVsZXMSGQoMZGlzcGxheV9uYW1lGAggASgJSASIAQFCBwoFX25hbWVCCAoGX3RvcGljQg0KC19hdmF0YXJfdXJpQgcKBV9kYXRhQg8KDV9kaXNwbGF5X25hbWUiMQoSVXBkYXRlUm9vbVJlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20ieQoOU2V0Um9sZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEdXNlchgDIAEoCRIhCgRyb2xlGAQgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEg8KB2VuZF9iYW4YBSABKAgiEQoPU2V0Um9sZVJlc3BvbnNlIjoKEURlbGV0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJIhQKEkRlbGV0ZVJvb21SZXNwb25zZSJSCg9Kb2luUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhEKB3Jvb21faWQYAiABKAlIABIOCgRuYW1lGAMgASgJSABCBgoEcm9vbSIvChBKb2luUm9vbVJlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20iOQoQTGVhdmVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCSITChFMZWF2ZVJvb21SZXNwb25zZSI5ChBMaXN0Um9vbXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIkoKEUxpc3RSb29tc1Jlc3BvbnNlEhwKBXJvb21zGAEgAygLMg0uY2hhdC52MS5Sb29tEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJMChJTZWFyY2hSb29tc1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCSJMChNTZWFyY2hSb29tc1Jlc3BvbnNlEhwKBXJvb21zGAEgAygLMg0uY2hhdC52MS5Sb29tEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJvChJMaXN0TWVtYmVyc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIhCgRyb2xlGAQgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlIlAKE0xpc3RNZW1iZXJzUmVzcG9uc2USIAoHbWVtYmVycxgBIAMoCzIPLmNoYXQudjEuTWVtYmVyEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJjChJMaXN0VGhyZWFkc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIVCg1vbmx5X2ZvbGxvd2VkGAQgASgIIk4KE0xpc3RUaHJlYWRzUmVzcG9uc2USHgoHdGhyZWFkcxgBIAMoCzINLmNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiiAEKIVVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRI8ChVub3RpZmljYXRpb25fc2V0dGluZ3MYAyABKAsyHS5jaGF0LnYxLk5vdGlmaWNhdGlvblNldHRpbmdzIkEKIlVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzUmVzcG9uc2USGwoEcm9vbRgBIAEoCzINLmNoYXQudjEuUm9vbSJLCgZNZW1iZXISDAoEbmFtZRgBIAEoCRIQCghyZWFkX3NlcRgCIAEoBBIhCgRyb2xlGAMgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlKpEBChFOb3RpZmljYXRpb25MZXZlbBIiCh5OT1RJRklDQVRJT05fTEVWRUxfVU5TUEVDSUZJRUQQABIaChZOT1RJRklDQVRJT05fTEVWRUxfQUxMEAESHwobTk9USUZJQ0FUSU9OX0xFVkVMX01FTlRJT05TEAISGwoXTk9USUZJQ0FUSU9OX0xFVkVMX05PTkUQAyp+CghSb29tS2luZBIZChVST09NX0tJTkRfVU5TUEVDSUZJRUQQABIUChBST09NX0tJTkRfRElSRUNUEAESFAoQUk9PTV9LSU5EX1BVQkxJQxACEhUKEVJPT01fS0lORF9QUklWQVRFEAMSFAoQUk9PTV9LSU5EX1RIUkVBRBAEKuoBCgpNZW1iZXJSb2xlEhsKF01FTUJFUl9ST0xFX1VOU1BFQ0lGSUVEEAASFgoSTUVNQkVSX1JPTEVfQkFOTkVEEAESFAoQTUVNQkVSX1JPTEVfTk9ORRACEhcKE01FTUJFUl9ST0xFX0lOVklURUQQAxIWChJNRU1CRVJfUk9MRV9SRUFERVIQBBIWChJNRU1CRVJfUk9MRV9NRU1CRVIQBRIZChVNRU1CRVJfUk9MRV9NT0RFUkFUT1IQBhIVChFNRU1CRVJfUk9MRV9PV05FUhAHEhYKEk1FTUJFUl9ST0xFX05PQk9EWRAIMs8HCgtSb29tU2VydmljZRJRCg5PcGVuRGlyZWN0Um9vbRIeLmNoYXQudjEuT3BlbkRpcmVjdFJvb21SZXF1ZXN0Gh8uY2hhdC52MS5PcGVuRGlyZWN0Um9vbVJlc3BvbnNlEkUKCkNyZWF0ZVJvb20SGi5jaGF0LnYxLkNyZWF0ZVJvb21SZXF1ZXN0GhsuY2hhdC52MS5DcmVhdGVSb29tUmVzcG9uc2USPAoHR2V0Um9vbRIXLmNoYXQudjEuR2V0Um9vbVJlcXVlc3QaGC5jaGF0LnYxLkdldFJvb21SZXNwb25zZRJFCgpVcGRhdGVSb29tEhouY2hhdC52MS5VcGRhdGVSb29tUmVxdWVzdBobLmNoYXQudjEuVXBkYXRlUm9vbVJlc3BvbnNlEkUKCkRlbGV0ZVJvb20SGi5jaGF0LnYxLkRlbGV0ZVJvb21SZXF1ZXN0GhsuY2hhdC52MS5EZWxldGVSb29tUmVzcG9uc2USPwoISm9pblJvb20SGC5jaGF0LnYxLkpvaW5Sb29tUmVxdWVzdBoZLmNoYXQudjEuSm9pblJvb21SZXNwb25zZRJCCglMZWF2ZVJvb20SGS5jaGF0LnYxLkxlYXZlUm9vbVJlcXVlc3QaGi5jaGF0LnYxLkxlYXZlUm9vbVJlc3BvbnNlEjwKB1NldFJvbGUSFy5jaGF0LnYxLlNldFJvbGVSZXF1ZXN0GhguY2hhdC52MS5TZXRSb2xlUmVzcG9uc2USQgoJTGlzdFJvb21zEhkuY2hhdC52MS5MaXN0Um9vbXNSZXF1ZXN0GhouY2hhdC52MS5MaXN0Um9vbXNSZXNwb25zZRJICgtTZWFyY2hSb29tcxIbLmNoYXQudjEuU2VhcmNoUm9vbXNSZXF1ZXN0GhwuY2hhdC52MS5TZWFyY2hSb29tc1Jlc3BvbnNlEkgKC0xpc3RNZW1iZXJzEhsuY2hhdC52MS5MaXN0TWVtYmVyc1JlcXVlc3QaHC5jaGF0LnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USSAoLTGlzdFRocmVhZHMSGy5jaGF0LnYxLkxpc3RUaHJlYWRzUmVxdWVzdBocLmNoYXQudjEuTGlzdFRocmVhZHNSZXNwb25zZRJ1ChpVcGRhdGVOb3RpZmljYXRpb25TZXR0aW5ncxIqLmNoYXQudjEuVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXF1ZXN0GisuY2hhdC52MS5VcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1Jlc3BvbnNlQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw", [file_chat_v1_message, file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * Room is a conversation.
@@ -166,9 +166,7 @@ export type Room = Message<"chat.v1.Room"> & {
   lastMessage?: Message$1 | undefined;
 
   /**
-   * The user who sent the open invitation. Only set if role is INVITED. If the
-   * inviter has left a private room, the invitation gives no access: the room
-   * then has only its ID, kind, name and creation time, and lists no members.
+   * The user who sent the open invitation. Only set if role is INVITED.
    *
    * @generated from field: string inviter = 23;
    */
@@ -600,6 +598,15 @@ export type SetRoleRequest = Message<"chat.v1.SetRoleRequest"> & {
    * @generated from field: chat.v1.MemberRole role = 4;
    */
   role: MemberRole;
+
+  /**
+   * End a ban, and have no effect on a user who is not banned. role must be
+   * NONE. The caller's list of members may be outdated, so a removal never ends
+   * a ban, and the end of a ban never removes a member.
+   *
+   * @generated from field: bool end_ban = 5;
+   */
+  endBan: boolean;
 };
 
 /**
@@ -1214,7 +1221,7 @@ export enum MemberRole {
 
   /**
    * Can change the rules and all roles. A room has one owner. The exceptions
-   * are direct rooms, and rooms in which only guests or nobody remained when
+   * are direct rooms, and rooms that nobody could inherit when
    * the owner left. JoinRoom describes how the latter get a new owner.
    *
    * @generated from enum value: MEMBER_ROLE_OWNER = 7;
@@ -1349,7 +1356,8 @@ export const RoomService: GenService<{
    * invitation to a room. It has no effect if the caller is already a member.
    *
    * If the room has no owner, the caller becomes the owner, with two
-   * exceptions. A guest never becomes the owner. And nobody does if the room
+   * exceptions. A guest never becomes the owner, nor does a user whom an
+   * operator has made a READER. And nobody does if the room
    * has messages and Rules.hide_history, because the owner could reveal these
    * messages. Only an operator can give such a room an owner.
    *
@@ -1362,9 +1370,10 @@ export const RoomService: GenService<{
    *
    * Reasons:
    *
-   *   - NO_SUCH_ROOM (NOT_FOUND).
-   *   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and if the caller
-   *     needs an invitation and has none from a current member.
+   *   - NO_SUCH_ROOM (NOT_FOUND) also for a private room whose invitation has
+   *     ended; see SetRole.
+   *   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
+   *     needs an invitation and has none.
    *   - LIMIT as for CreateRoom.
    *
    * Retry: safe.
@@ -1380,11 +1389,12 @@ export const RoomService: GenService<{
    * LeaveRoom ends the membership of the caller in a room, or declines an
    * invitation. Afterwards, the caller receives no events of the room.
    *
-   * If the owner leaves, the moderator with the oldest account becomes the
-   * owner. If the room has no moderator, the member with the oldest account
-   * does. Readers, disabled accounts, and bots that are not moderators are
-   * chosen only if nobody else is left. A guest never inherits a room. A
-   * private room is deleted when its last member leaves.
+   * If the owner leaves, the moderator who has been in the room longest becomes
+   * the owner, counted from the last join. If the room has no moderator, the
+   * member who has been there longest does. Readers, disabled accounts, and
+   * bots that are not moderators are chosen only if nobody else is left. A
+   * guest never inherits a room, nor does a user whom an operator has made a
+   * READER. A private room is deleted when its last member leaves.
    *
    * Callers: users.
    *
@@ -1409,9 +1419,13 @@ export const RoomService: GenService<{
    *   - INVITED invites a user who is not a member. The user accepts with
    *     JoinRoom, or declines with LeaveRoom. Inviting a member has no effect.
    *     Members with the role in Rules.invite may invite, but guests may not.
-   *   - NONE removes a member, withdraws an invitation or ends a ban. An
-   *     inviter below MODERATOR cannot withdraw an invitation.
-   *   - BANNED removes a user, who then cannot join or be invited.
+   *   - NONE removes a member or withdraws an invitation, and has no effect on
+   *     a banned user. With end_ban, it ends a ban instead. An inviter below
+   *     MODERATOR cannot withdraw an invitation.
+   *   - BANNED removes a user, who then cannot join or be invited. It also
+   *     removes the user's reactions in the room and its threads: from 100
+   *     messages at once, and from the others about a minute later, unless the
+   *     ban has ended by then.
    *   - READER, MEMBER and MODERATOR change the permissions of a member. A
    *     READER who leaves and joins again is still a READER. Only moderators
    *     can invite such a user, who then joins as a MEMBER.
@@ -1422,8 +1436,20 @@ export const RoomService: GenService<{
    * even to BANNED. The owner is the exception: the owner can leave with NONE,
    * but must name another owner before taking any other role.
    *
-   * An invitation gives access only while the inviter is a member. If the
-   * inviter leaves, another member can repeat the invitation. A user has at
+   * A ban and the role READER are restrictions, which only the rank that has
+   * imposed them or a higher rank can lift. The ranks are moderator, owner and
+   * operator. Repeating a restriction raises its rank to that of the caller,
+   * and the ban of a READER keeps the higher of both ranks.
+   *
+   * An invitation ends for good when its inviter loses the right to invite: the
+   * inviter leaves, is removed, banned, disabled or deleted, or no longer has
+   * the role in Rules.invite. From then on, no method shows or accepts the
+   * invitation. The invited user and the members receive member_changed with
+   * NONE, up to about a minute later if more than 100 invitations are open.
+   * Roles and pins stay when the user who has set them loses this right.
+   *
+   * If a user with a higher role than the inviter repeats an invitation, this
+   * user becomes the inviter. A user has at
    * most 100 open invitations. At this limit, a new invitation replaces the
    * oldest invitation from the inviter who has the most, so that nobody can
    * displace the invitations of others.
@@ -1435,7 +1461,8 @@ export const RoomService: GenService<{
    *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NO_SUCH_USER
    *     (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
    *   - NOT_ALLOWED (PERMISSION_DENIED) also if the new role is READER or
-   *     higher and the user is not a member.
+   *     higher and the user is not a member, and if a higher rank has imposed
+   *     the restriction that the call would lift.
    *   - NOT_ACCEPTED (PERMISSION_DENIED) if the user blocks the caller or
    *     accepts no new contacts. This applies to an invitation, and to the ban
    *     of a user who never had a role in the room.
