@@ -25,14 +25,11 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	if err := s.requireSecureTransport(ctx); err != nil {
 		return nil, err
 	}
-	name, err := canonicalNewName(r.Name)
+	name, skeleton, err := s.canonicalAccountName(r.Name)
 	if err != nil {
 		return nil, err
 	}
-	if s.isReservedName(name) {
-		return nil, chaterr.ErrNameTaken
-	}
-	if err := cmp.Or(checkImitation(name), checkPassword("password", r.Password)); err != nil {
+	if err := cmp.Or(checkScripts(name), checkPassword("password", r.Password)); err != nil {
 		return nil, err
 	}
 	if err := s.requireOpenRegistration(ctx, r.OperationId); err != nil {
@@ -45,7 +42,9 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	var result *state.Result
 	hash, err := s.hashPassword(ctx, r.Password)
 	if err == nil {
-		result, err = s.proposeCommand(ctx, r.OperationId, &state.RegisterAccount{Name: name, PasswordHash: hash})
+		result, err = s.proposeCommand(ctx, r.OperationId, &state.RegisterAccount{
+			Name: name, Skeleton: skeleton, PasswordHash: hash,
+		})
 	}
 	// A call that has created no account does not count against the rate.
 	if err != nil && !errors.Is(err, chaterr.ErrUnknownOutcome) || result.GetDuplicate() {
@@ -55,7 +54,7 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 		err = s.checkRetriedPassword(ctx, result, r.Password)
 	}
 	if err != nil {
-		return nil, err
+		return nil, explainTakenAccountName(err)
 	}
 	return &chatpb.RegisterResponse{Account: &chatpb.Account{
 		Name: name, CreateTime: toTimestamp(result.TimeMs), Kind: chatpb.AccountKind_ACCOUNT_KIND_PERSON,

@@ -3,7 +3,9 @@ package rpc
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -11,6 +13,7 @@ import (
 	"example.com/chat/internal/auth"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/text"
 	"example.com/chat/rpc/adminpb"
 )
 
@@ -45,16 +48,24 @@ func toManagedAccount(a state.Account) *adminpb.ManagedAccount {
 func (s adminService) CreateAccount(
 	ctx context.Context, r *adminpb.CreateAccountRequest,
 ) (*adminpb.CreateAccountResponse, error) {
-	name, err := canonicalNewName(r.Name)
+	// An ID of the host program is not refused because it looks like another
+	// name. A reserved name itself would still let the account pose as somebody
+	// else.
+	name, err := canonicalName("name", r.Name)
+	skeleton, hostUser := text.Skeleton(name), s.options.Authenticator != nil || s.isReservedName(name)
+	if !hostUser || slices.Contains(reservedNames, name) {
+		name, skeleton, err = s.canonicalAccountName(r.Name)
+	}
 	if err != nil {
 		return nil, err
 	}
 	logged := proto.CloneOf(r)
 	logged.Password = hidePassword(r.Password)
 	a, err := s.changeAccount(ctx, logged, r.Password, &state.AdminUpdateAccount{
-		Name: name, Create: true, Kind: state.AccountKind(r.Kind), Operator: &r.Operator,
+		Name: name, Skeleton: skeleton, HostUser: hostUser,
+		Create: true, Kind: state.AccountKind(r.Kind), Operator: &r.Operator,
 	})
-	return &adminpb.CreateAccountResponse{Account: a}, err
+	return &adminpb.CreateAccountResponse{Account: a}, explainTakenAccountName(err)
 }
 
 func (s adminService) UpdateAccount(
@@ -170,6 +181,20 @@ func (s adminService) DeleteAccount(
 	}
 	change := &state.AdminDeleteAccount{Name: name, Erase: r.Erase}
 	return &adminpb.DeleteAccountResponse{}, s.proposeChange(ctx, r, change)
+}
+
+func (s adminService) ReleaseName(
+	ctx context.Context, r *adminpb.ReleaseNameRequest,
+) (*adminpb.ReleaseNameResponse, error) {
+	name, err := canonicalName("name", r.Name)
+	if err != nil {
+		return nil, err
+	}
+	err = s.proposeChange(ctx, r, &state.AdminReleaseName{Skeleton: text.Skeleton(name)})
+	if errors.Is(err, chaterr.ErrNoSuchUser) {
+		err = fmt.Errorf("%w: no deleted account holds this name; check its spelling", err)
+	}
+	return &adminpb.ReleaseNameResponse{}, err
 }
 
 // resolveUser returns the canonical name of the user whom a change names. If

@@ -11,6 +11,7 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/text"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -39,7 +40,7 @@ func (s accountService) CreateGuest(
 	name, token := guestPrefix+strings.ToLower(rand.Text()[:10]), auth.NewToken()
 	hash, _ := auth.HashToken(token)
 	result, err := s.proposeCommand(ctx, "", &state.CreateGuest{
-		Name: name, DisplayName: r.DisplayName, TokenHash: hash,
+		Name: name, Skeleton: text.Skeleton(name), DisplayName: r.DisplayName, TokenHash: hash,
 	})
 	if err != nil {
 		if !errors.Is(err, chaterr.ErrUnknownOutcome) {

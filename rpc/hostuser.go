@@ -14,6 +14,7 @@ import (
 	"example.com/chat/internal/auth"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/text"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
@@ -240,7 +241,9 @@ func (s *Service) ensureHostAccount(ctx context.Context, name string, authentica
 			return a, fmt.Errorf("%w: %q", chaterr.ErrNoSuchUser, name)
 		}
 	}
-	_, err = s.proposeCommand(ctx, "", &state.RegisterAccount{Name: name, PasswordHash: auth.NoPassword})
+	_, err = s.proposeCommand(ctx, "", &state.RegisterAccount{
+		Name: name, Skeleton: text.Skeleton(name), PasswordHash: auth.NoPassword,
+	})
 	// Another node or a user may have registered the name in the meantime.
 	if errors.Is(err, chaterr.ErrNameTaken) {
 		err = s.waitLinearizable(ctx)

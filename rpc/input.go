@@ -2,10 +2,8 @@ package rpc
 
 import (
 	"encoding/base64"
-	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/oklog/ulid/v2"
@@ -34,10 +32,6 @@ const (
 	maxInputBytes = 256
 )
 
-// reservedNames are names that no new account or room may have, because they
-// could be mistaken for an administrator or for a group of users.
-var reservedNames = []string{"admin", "administrator", "root", "system", "chat", "everyone", "all", "here"}
-
 // canonicalName returns the canonical form of a name (RFC 8265,
 // UsernameCaseMapped). For an invalid name, it returns an empty string and an
 // error that names the field of the request.
@@ -60,47 +54,6 @@ func canonicalName(field, name string) (string, error) {
 		return "", grpcerr.Invalid(field, "has %d bytes, at most %d are allowed", len(folded), state.MaxName)
 	}
 	return folded, nil
-}
-
-// isReservedName reports whether the host program has reserved a canonical
-// name.
-func (s *Service) isReservedName(name string) bool {
-	return slices.ContainsFunc(s.options.ReservedNames, func(reserved string) bool {
-		folded, err := canonicalName("name", reserved)
-		return err == nil && folded == name
-	})
-}
-
-// canonicalNewName is canonicalName for the name of a new account or room. It
-// also refuses the names in reservedNames.
-func canonicalNewName(name string) (string, error) {
-	folded, err := canonicalName("name", name)
-	if err == nil && slices.Contains(reservedNames, folded) {
-		return "", grpcerr.Invalid("name", "%q is reserved", folded)
-	}
-	return folded, err
-}
-
-// guestPrefix begins the names of guests.
-const guestPrefix = "guest-"
-
-// checkImitation refuses a canonical name with which a user could pose as
-// somebody else: a name that begins like the name of a guest, or that mixes
-// Latin, Cyrillic and Greek letters, many of which look alike.
-func checkImitation(name string) error {
-	if strings.HasPrefix(name, guestPrefix) {
-		return grpcerr.Invalid("name", "begins with %q, which is reserved for guests; choose another name", guestPrefix)
-	}
-	scripts := 0
-	for _, script := range []*unicode.RangeTable{unicode.Latin, unicode.Cyrillic, unicode.Greek} {
-		if strings.ContainsFunc(name, func(r rune) bool { return unicode.Is(script, r) }) {
-			scripts++
-		}
-	}
-	if scripts > 1 {
-		return grpcerr.Invalid("name", "mixes Latin, Cyrillic or Greek letters; use only one of these scripts")
-	}
-	return nil
 }
 
 // checkPassword validates a new password, before it is hashed.

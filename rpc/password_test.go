@@ -196,12 +196,12 @@ func TestPasswords_NeedTLS(t *testing.T) {
 // name of a guest.
 func TestRegister_Imitation(t *testing.T) {
 	accounts := chatpb.NewAccountServiceClient(newTestHost(t, zap.NewNop()).conn)
-	for _, name := range []string{"\u0430dmin", "b\u03bfb", "Guest-abc"} {
+	for _, name := range []string{"\u0430dmin", "b\u03bfb", "Guest-abc", "\u0261uest-abc"} {
 		_, err := accounts.Register(t.Context(), &chatpb.RegisterRequest{Name: name, Password: testPassword})
 		wantStatus(t, name, err, codes.InvalidArgument, "INVALID")
 	}
 	for _, name := range []string{"алиса-2", "yuki雪", "guest"} {
-		if err := checkImitation(name); err != nil {
+		if err := checkScripts(name); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

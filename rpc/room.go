@@ -38,12 +38,13 @@ func (s roomService) OpenDirectRoom(
 }
 
 func (s roomService) CreateRoom(ctx context.Context, r *chatpb.CreateRoomRequest) (*chatpb.CreateRoomResponse, error) {
-	name, err := canonicalNewName(r.Name)
+	name, skeleton, err := canonicalNewName(r.Name)
 	if err != nil {
 		return nil, err
 	}
 	command := &state.CreateRoom{
 		Name:        name,
+		Skeleton:    skeleton,
 		Kind:        state.RoomKind(r.Kind),
 		Rules:       toStateRules(r.Rules),
 		DisplayName: r.DisplayName,
@@ -59,7 +60,7 @@ func (s roomService) CreateRoom(ctx context.Context, r *chatpb.CreateRoomRequest
 	}
 	result, err := s.proposeCommand(ctx, r.OperationId, command)
 	if err != nil {
-		return nil, err
+		return nil, explainTakenRoomName(err)
 	}
 	room, err := s.readChangedRoom(ctx, result.Room)
 	return &chatpb.CreateRoomResponse{Room: room}, err
@@ -107,18 +108,18 @@ func (s roomService) UpdateRoom(ctx context.Context, r *chatpb.UpdateRoomRequest
 		Data:        r.Data,
 	}
 	if r.Name != nil {
-		name, err := canonicalNewName(*r.Name)
+		name, skeleton, err := canonicalNewName(*r.Name)
 		if err != nil {
 			return nil, err
 		}
-		command.Name = &name
+		command.Name, command.Skeleton = &name, skeleton
 	}
 	err = checkRoomFields(command.Rules, r.GetDisplayName(), r.GetTopic(), r.GetAvatarUri(), r.GetData())
 	if err != nil {
 		return nil, err
 	}
 	if _, err := s.proposeCommand(ctx, r.OperationId, command); err != nil {
-		return nil, err
+		return nil, explainTakenRoomName(err)
 	}
 	room, err := s.readChangedRoom(ctx, id)
 	return &chatpb.UpdateRoomResponse{Room: room}, err

@@ -6,7 +6,7 @@ export const texts = {
   BAD_CREDENTIALS: "The name or the password is wrong.",
   DIRECT_ROOM: "This is not possible in a direct room.",
   LIMIT: "The limit is reached. Remove something first.",
-  NAME_TAKEN: "This name is taken. Choose another one.",
+  NAME_TAKEN: "This name is taken, or looks like one that is. Choose another one.",
   NOT_ACCEPTED: "This user does not accept messages or invitations from you.",
   NOT_ALLOWED: "You may not do this in this room.",
   NOT_MEMBER: "You are no longer a member of this room.",

@@ -83,6 +83,8 @@ const (
 	Kind_KIND_ADMIN_RESOLVE_REPORT         Kind = 51
 	Kind_KIND_ADMIN_UPDATE_SETTINGS        Kind = 52
 	Kind_KIND_CLEAN_REVOCATION             Kind = 53
+	Kind_KIND_ADMIN_RELEASE_NAME           Kind = 54
+	Kind_KIND_EXPIRE_NAMES                 Kind = 55
 )
 
 // Enum value maps for Kind.
@@ -142,6 +144,8 @@ var (
 		51: "KIND_ADMIN_RESOLVE_REPORT",
 		52: "KIND_ADMIN_UPDATE_SETTINGS",
 		53: "KIND_CLEAN_REVOCATION",
+		54: "KIND_ADMIN_RELEASE_NAME",
+		55: "KIND_EXPIRE_NAMES",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -198,6 +202,8 @@ var (
 		"KIND_ADMIN_RESOLVE_REPORT":         51,
 		"KIND_ADMIN_UPDATE_SETTINGS":        52,
 		"KIND_CLEAN_REVOCATION":             53,
+		"KIND_ADMIN_RELEASE_NAME":           54,
+		"KIND_EXPIRE_NAMES":                 55,
 	}
 )
 
@@ -789,13 +795,18 @@ func (x *FormCluster) GetClusterId() string {
 	return ""
 }
 
-// RegisterAccount creates an account. Its name must be free.
+// RegisterAccount creates an account. Its name must be free. So must its
+// skeleton, unless the account has no password and thus is that of a user of
+// the host program.
 type RegisterAccount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name in canonical form.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Hash of the password as a PHC string. The log never contains passwords.
-	PasswordHash  string `protobuf:"bytes,2,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
+	PasswordHash string `protobuf:"bytes,2,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
+	// Skeleton of the name (UTS 39), which is equal for names that look alike.
+	// Empty means that the name is its own skeleton.
+	Skeleton      string `protobuf:"bytes,3,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -840,6 +851,13 @@ func (x *RegisterAccount) GetName() string {
 func (x *RegisterAccount) GetPasswordHash() string {
 	if x != nil {
 		return x.PasswordHash
+	}
+	return ""
+}
+
+func (x *RegisterAccount) GetSkeleton() string {
+	if x != nil {
+		return x.Skeleton
 	}
 	return ""
 }
@@ -900,7 +918,7 @@ func (x *ChangePassword) GetPasswordVersion() uint64 {
 	return 0
 }
 
-// DeleteAccount deletes the caller's account: it frees the name, ends all
+// DeleteAccount deletes the caller's account: it holds back the name, ends all
 // sessions, and leaves all rooms except direct rooms.
 type DeleteAccount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1315,17 +1333,19 @@ func (x *OpenDirectRoom) GetName() string {
 }
 
 // CreateRoom creates a room with the caller as its owner. The name of a public
-// room must be free.
+// room and its skeleton must be free.
 type CreateRoom struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Public if unspecified.
-	Kind          RoomKind `protobuf:"varint,2,opt,name=kind,proto3,enum=chat.fsm.v1.RoomKind" json:"kind,omitempty"`
-	Rules         *Rules   `protobuf:"bytes,3,opt,name=rules,proto3" json:"rules,omitempty"`
-	DisplayName   string   `protobuf:"bytes,4,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	Topic         string   `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
-	AvatarUri     string   `protobuf:"bytes,6,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
-	Data          string   `protobuf:"bytes,7,opt,name=data,proto3" json:"data,omitempty"`
+	Kind        RoomKind `protobuf:"varint,2,opt,name=kind,proto3,enum=chat.fsm.v1.RoomKind" json:"kind,omitempty"`
+	Rules       *Rules   `protobuf:"bytes,3,opt,name=rules,proto3" json:"rules,omitempty"`
+	DisplayName string   `protobuf:"bytes,4,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	Topic       string   `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
+	AvatarUri   string   `protobuf:"bytes,6,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	Data        string   `protobuf:"bytes,7,opt,name=data,proto3" json:"data,omitempty"`
+	// As in RegisterAccount.
+	Skeleton      string `protobuf:"bytes,8,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1405,6 +1425,13 @@ func (x *CreateRoom) GetAvatarUri() string {
 func (x *CreateRoom) GetData() string {
 	if x != nil {
 		return x.Data
+	}
+	return ""
+}
+
+func (x *CreateRoom) GetSkeleton() string {
+	if x != nil {
+		return x.Skeleton
 	}
 	return ""
 }
@@ -1511,7 +1538,9 @@ type UpdateRoom struct {
 	AvatarUri   *string                `protobuf:"bytes,5,opt,name=avatar_uri,json=avatarUri,proto3,oneof" json:"avatar_uri,omitempty"`
 	Data        *string                `protobuf:"bytes,6,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	// Replaces all rules.
-	Rules         *Rules `protobuf:"bytes,7,opt,name=rules,proto3" json:"rules,omitempty"`
+	Rules *Rules `protobuf:"bytes,7,opt,name=rules,proto3" json:"rules,omitempty"`
+	// Skeleton of the new name, as in RegisterAccount.
+	Skeleton      string `protobuf:"bytes,8,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1593,6 +1622,13 @@ func (x *UpdateRoom) GetRules() *Rules {
 		return x.Rules
 	}
 	return nil
+}
+
+func (x *UpdateRoom) GetSkeleton() string {
+	if x != nil {
+		return x.Skeleton
+	}
+	return ""
 }
 
 // SetRole sets the role of an account in a room: it invites, removes, bans,
@@ -3568,10 +3604,12 @@ func (x *KeepServers) GetServerIds() []string {
 
 // CreateGuest creates the account of a guest, and its session.
 type CreateGuest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	DisplayName   string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	TokenHash     []byte                 `protobuf:"bytes,3,opt,name=token_hash,json=tokenHash,proto3" json:"token_hash,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Name        string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	DisplayName string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	TokenHash   []byte                 `protobuf:"bytes,3,opt,name=token_hash,json=tokenHash,proto3" json:"token_hash,omitempty"`
+	// As in RegisterAccount.
+	Skeleton      string `protobuf:"bytes,4,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3625,6 +3663,13 @@ func (x *CreateGuest) GetTokenHash() []byte {
 		return x.TokenHash
 	}
 	return nil
+}
+
+func (x *CreateGuest) GetSkeleton() string {
+	if x != nil {
+		return x.Skeleton
+	}
+	return ""
 }
 
 // RenewGuest stores that the caller, a guest, still uses its account.
@@ -3710,25 +3755,77 @@ func (x *ExpireGuest) GetAccount() uint64 {
 	return 0
 }
 
+// ExpireNames releases the names of accounts that were deleted before a time.
+// One command releases only some hundred names, so the leader repeats it if
+// there are more.
+type ExpireNames struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	BeforeMs      int64                  `protobuf:"varint,1,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpireNames) Reset() {
+	*x = ExpireNames{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpireNames) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpireNames) ProtoMessage() {}
+
+func (x *ExpireNames) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
+func (*ExpireNames) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *ExpireNames) GetBeforeMs() int64 {
+	if x != nil {
+		return x.BeforeMs
+	}
+	return 0
+}
+
 // AdminUpdateAccount changes the fields of an account that are set in the
 // command.
 type AdminUpdateAccount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Whether the account is created first. Its name must be free.
-	Create        bool        `protobuf:"varint,2,opt,name=create,proto3" json:"create,omitempty"`
-	Kind          AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=chat.fsm.v1.AccountKind" json:"kind,omitempty"`
-	PasswordHash  string      `protobuf:"bytes,4,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
-	Operator      *bool       `protobuf:"varint,5,opt,name=operator,proto3,oneof" json:"operator,omitempty"`
-	Disabled      *bool       `protobuf:"varint,6,opt,name=disabled,proto3,oneof" json:"disabled,omitempty"`
-	EndSessions   bool        `protobuf:"varint,7,opt,name=end_sessions,json=endSessions,proto3" json:"end_sessions,omitempty"`
+	Create       bool        `protobuf:"varint,2,opt,name=create,proto3" json:"create,omitempty"`
+	Kind         AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=chat.fsm.v1.AccountKind" json:"kind,omitempty"`
+	PasswordHash string      `protobuf:"bytes,4,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
+	Operator     *bool       `protobuf:"varint,5,opt,name=operator,proto3,oneof" json:"operator,omitempty"`
+	Disabled     *bool       `protobuf:"varint,6,opt,name=disabled,proto3,oneof" json:"disabled,omitempty"`
+	EndSessions  bool        `protobuf:"varint,7,opt,name=end_sessions,json=endSessions,proto3" json:"end_sessions,omitempty"`
+	// For a new account, as in RegisterAccount.
+	Skeleton string `protobuf:"bytes,8,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
+	// Whether the new account is that of a user of the host program, whose
+	// skeleton need not be free.
+	HostUser      bool `protobuf:"varint,9,opt,name=host_user,json=hostUser,proto3" json:"host_user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3740,7 +3837,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3753,7 +3850,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -3805,6 +3902,20 @@ func (x *AdminUpdateAccount) GetEndSessions() bool {
 	return false
 }
 
+func (x *AdminUpdateAccount) GetSkeleton() string {
+	if x != nil {
+		return x.Skeleton
+	}
+	return ""
+}
+
+func (x *AdminUpdateAccount) GetHostUser() bool {
+	if x != nil {
+		return x.HostUser
+	}
+	return false
+}
+
 // AdminCreateToken creates a session for a bot.
 type AdminCreateToken struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3817,7 +3928,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3829,7 +3940,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3842,7 +3953,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -3877,7 +3988,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3889,7 +4000,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3902,7 +4013,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -3919,6 +4030,53 @@ func (x *AdminDeleteAccount) GetErase() bool {
 	return false
 }
 
+// AdminReleaseName ends the time in which the name of a deleted account is
+// taken.
+type AdminReleaseName struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in RegisterAccount.
+	Skeleton      string `protobuf:"bytes,1,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AdminReleaseName) Reset() {
+	*x = AdminReleaseName{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AdminReleaseName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AdminReleaseName) ProtoMessage() {}
+
+func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
+func (*AdminReleaseName) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *AdminReleaseName) GetSkeleton() string {
+	if x != nil {
+		return x.Skeleton
+	}
+	return ""
+}
+
 // AdminSetRole is SetRole for any room. It adds members without an invitation.
 type AdminSetRole struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3932,7 +4090,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3944,7 +4102,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3957,7 +4115,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -3998,7 +4156,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4010,7 +4168,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4023,7 +4181,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -4046,7 +4204,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4058,7 +4216,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4071,7 +4229,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -4106,7 +4264,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4118,7 +4276,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4131,7 +4289,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -4158,7 +4316,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4170,7 +4328,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4183,7 +4341,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -4208,7 +4366,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4220,7 +4378,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4233,7 +4391,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -4303,7 +4461,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4315,7 +4473,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4328,7 +4486,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Result) GetReason() Reason {
@@ -4426,10 +4584,11 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x06intent\x18\x06 \x01(\fR\x06intent\",\n" +
 	"\vFormCluster\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"J\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"f\n" +
 	"\x0fRegisterAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
-	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\"`\n" +
+	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x1a\n" +
+	"\bskeleton\x18\x03 \x01(\tR\bskeleton\"`\n" +
 	"\x0eChangePassword\x12#\n" +
 	"\rpassword_hash\x18\x01 \x01(\tR\fpasswordHash\x12)\n" +
 	"\x10password_version\x18\x02 \x01(\x04R\x0fpasswordVersion\"P\n" +
@@ -4468,7 +4627,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x06_labelB\r\n" +
 	"\v_push_token\"$\n" +
 	"\x0eOpenDirectRoom\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xe1\x01\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xfd\x01\n" +
 	"\n" +
 	"CreateRoom\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
@@ -4478,11 +4637,12 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05topic\x18\x05 \x01(\tR\x05topic\x12\x1d\n" +
 	"\n" +
 	"avatar_uri\x18\x06 \x01(\tR\tavatarUri\x12\x12\n" +
-	"\x04data\x18\a \x01(\tR\x04data\"\x1e\n" +
+	"\x04data\x18\a \x01(\tR\x04data\x12\x1a\n" +
+	"\bskeleton\x18\b \x01(\tR\bskeleton\"\x1e\n" +
 	"\bJoinRoom\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\"\x1f\n" +
 	"\tLeaveRoom\x12\x12\n" +
-	"\x04room\x18\x01 \x01(\x04R\x04room\"\x9f\x02\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\"\xbb\x02\n" +
 	"\n" +
 	"UpdateRoom\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x17\n" +
@@ -4492,7 +4652,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"avatar_uri\x18\x05 \x01(\tH\x03R\tavatarUri\x88\x01\x01\x12\x17\n" +
 	"\x04data\x18\x06 \x01(\tH\x04R\x04data\x88\x01\x01\x12(\n" +
-	"\x05rules\x18\a \x01(\v2\x12.chat.fsm.v1.RulesR\x05rulesB\a\n" +
+	"\x05rules\x18\a \x01(\v2\x12.chat.fsm.v1.RulesR\x05rules\x12\x1a\n" +
+	"\bskeleton\x18\b \x01(\tR\bskeletonB\a\n" +
 	"\x05_nameB\x0f\n" +
 	"\r_display_nameB\b\n" +
 	"\x06_topicB\r\n" +
@@ -4636,16 +4797,19 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\boperator\x18\x02 \x01(\tR\boperator\",\n" +
 	"\vKeepServers\x12\x1d\n" +
 	"\n" +
-	"server_ids\x18\x01 \x03(\tR\tserverIds\"c\n" +
+	"server_ids\x18\x01 \x03(\tR\tserverIds\"\x7f\n" +
 	"\vCreateGuest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
-	"token_hash\x18\x03 \x01(\fR\ttokenHash\"\f\n" +
+	"token_hash\x18\x03 \x01(\fR\ttokenHash\x12\x1a\n" +
+	"\bskeleton\x18\x04 \x01(\tR\bskeleton\"\f\n" +
 	"\n" +
 	"RenewGuest\"'\n" +
 	"\vExpireGuest\x12\x18\n" +
-	"\aaccount\x18\x01 \x01(\x04R\aaccount\"\x92\x02\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\"*\n" +
+	"\vExpireNames\x12\x1b\n" +
+	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"\xcb\x02\n" +
 	"\x12AdminUpdateAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06create\x18\x02 \x01(\bR\x06create\x12,\n" +
@@ -4653,7 +4817,9 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\rpassword_hash\x18\x04 \x01(\tR\fpasswordHash\x12\x1f\n" +
 	"\boperator\x18\x05 \x01(\bH\x00R\boperator\x88\x01\x01\x12\x1f\n" +
 	"\bdisabled\x18\x06 \x01(\bH\x01R\bdisabled\x88\x01\x01\x12!\n" +
-	"\fend_sessions\x18\a \x01(\bR\vendSessionsB\v\n" +
+	"\fend_sessions\x18\a \x01(\bR\vendSessions\x12\x1a\n" +
+	"\bskeleton\x18\b \x01(\tR\bskeleton\x12\x1b\n" +
+	"\thost_user\x18\t \x01(\bR\bhostUserB\v\n" +
 	"\t_operatorB\v\n" +
 	"\t_disabled\"[\n" +
 	"\x10AdminCreateToken\x12\x12\n" +
@@ -4663,7 +4829,9 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05label\x18\x03 \x01(\tR\x05label\">\n" +
 	"\x12AdminDeleteAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05erase\x18\x02 \x01(\bR\x05erase\"v\n" +
+	"\x05erase\x18\x02 \x01(\bR\x05erase\".\n" +
+	"\x10AdminReleaseName\x12\x1a\n" +
+	"\bskeleton\x18\x01 \x01(\tR\bskeleton\"v\n" +
 	"\fAdminSetRole\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
@@ -4706,7 +4874,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0eretry_delay_ms\x18\n" +
 	" \x01(\x03R\fretryDelayMs\x12\x1f\n" +
 	"\vextra_bytes\x18\v \x01(\rR\n" +
-	"extraBytes*\xba\n" +
+	"extraBytes*\xee\n" +
 	"\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
@@ -4764,7 +4932,9 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x1aKIND_ADMIN_DELETE_MESSAGES\x102\x12\x1d\n" +
 	"\x19KIND_ADMIN_RESOLVE_REPORT\x103\x12\x1e\n" +
 	"\x1aKIND_ADMIN_UPDATE_SETTINGS\x104\x12\x19\n" +
-	"\x15KIND_CLEAN_REVOCATION\x105*\x91\x01\n" +
+	"\x15KIND_CLEAN_REVOCATION\x105\x12\x1b\n" +
+	"\x17KIND_ADMIN_RELEASE_NAME\x106\x12\x15\n" +
+	"\x11KIND_EXPIRE_NAMES\x107*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +
@@ -4832,7 +5002,7 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
 	(NotificationLevel)(0),             // 1: chat.fsm.v1.NotificationLevel
@@ -4890,16 +5060,18 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*CreateGuest)(nil),                // 53: chat.fsm.v1.CreateGuest
 	(*RenewGuest)(nil),                 // 54: chat.fsm.v1.RenewGuest
 	(*ExpireGuest)(nil),                // 55: chat.fsm.v1.ExpireGuest
-	(*AdminUpdateAccount)(nil),         // 56: chat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 57: chat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 58: chat.fsm.v1.AdminDeleteAccount
-	(*AdminSetRole)(nil),               // 59: chat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 60: chat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 61: chat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 62: chat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 63: chat.fsm.v1.AdminUpdateSettings
-	(*Settings)(nil),                   // 64: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 65: chat.fsm.v1.Result
+	(*ExpireNames)(nil),                // 56: chat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 57: chat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 58: chat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 59: chat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 60: chat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 61: chat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 62: chat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 63: chat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 64: chat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 65: chat.fsm.v1.AdminUpdateSettings
+	(*Settings)(nil),                   // 66: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 67: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	7,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
@@ -4921,7 +5093,7 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	33, // 16: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
 	4,  // 17: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
 	3,  // 18: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	64, // 19: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	66, // 19: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
 	5,  // 20: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
 	21, // [21:21] is the sub-list for method output_type
 	21, // [21:21] is the sub-list for method input_type
@@ -4944,15 +5116,15 @@ func file_chat_fsm_v1_entry_proto_init() {
 		(*SendMessage_Name)(nil),
 	}
 	file_chat_fsm_v1_entry_proto_msgTypes[28].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[50].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[58].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[51].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[60].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   60,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -421,8 +421,10 @@ type Account struct {
 	Disabled          bool        `protobuf:"varint,15,opt,name=disabled,proto3" json:"disabled,omitempty"`
 	// How often another account has made this account follow a thread.
 	FollowsByOthers uint64 `protobuf:"varint,16,opt,name=follows_by_others,json=followsByOthers,proto3" json:"follows_by_others,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Key of the AccountSkeleton record of the name.
+	SkeletonHash  uint64 `protobuf:"fixed64,17,opt,name=skeleton_hash,json=skeletonHash,proto3" json:"skeleton_hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Account) Reset() {
@@ -567,6 +569,71 @@ func (x *Account) GetFollowsByOthers() uint64 {
 	return 0
 }
 
+func (x *Account) GetSkeletonHash() uint64 {
+	if x != nil {
+		return x.SkeletonHash
+	}
+	return 0
+}
+
+// AccountSkeleton says why the names that look like one name are taken. Its key
+// is a hash of their skeleton.
+type AccountSkeleton struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Number of accounts with such a name. Only users of the host program can
+	// share a skeleton.
+	Accounts uint64 `protobuf:"varint,1,opt,name=accounts,proto3" json:"accounts,omitempty"`
+	// Time at which the last such account was deleted, until the name is
+	// released.
+	DeleteTimeMs  *int64 `protobuf:"varint,2,opt,name=delete_time_ms,json=deleteTimeMs,proto3,oneof" json:"delete_time_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccountSkeleton) Reset() {
+	*x = AccountSkeleton{}
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccountSkeleton) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccountSkeleton) ProtoMessage() {}
+
+func (x *AccountSkeleton) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccountSkeleton.ProtoReflect.Descriptor instead.
+func (*AccountSkeleton) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *AccountSkeleton) GetAccounts() uint64 {
+	if x != nil {
+		return x.Accounts
+	}
+	return 0
+}
+
+func (x *AccountSkeleton) GetDeleteTimeMs() int64 {
+	if x != nil && x.DeleteTimeMs != nil {
+		return *x.DeleteTimeMs
+	}
+	return 0
+}
+
 // Profile contains the data of an account that is not needed to send a message.
 // It is a separate record, so that Account stays small.
 type Profile struct {
@@ -590,7 +657,7 @@ type Profile struct {
 
 func (x *Profile) Reset() {
 	*x = Profile{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[4]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -602,7 +669,7 @@ func (x *Profile) String() string {
 func (*Profile) ProtoMessage() {}
 
 func (x *Profile) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[4]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -615,7 +682,7 @@ func (x *Profile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Profile.ProtoReflect.Descriptor instead.
 func (*Profile) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{4}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Profile) GetDisplayName() string {
@@ -695,7 +762,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[5]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -707,7 +774,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[5]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -720,7 +787,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{5}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Session) GetAccount() uint64 {
@@ -793,7 +860,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[6]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -805,7 +872,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[6]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -818,7 +885,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{6}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Room) GetKind() RoomKind {
@@ -942,14 +1009,16 @@ type RoomDetails struct {
 	// role, by the number of the role. It is empty before the first such change.
 	InviteLosses []int64 `protobuf:"varint,7,rep,packed,name=invite_losses,json=inviteLosses,proto3" json:"invite_losses,omitempty"`
 	// Invited account at which CleanRevocation continues.
-	NextInvited   uint64 `protobuf:"varint,8,opt,name=next_invited,json=nextInvited,proto3" json:"next_invited,omitempty"`
+	NextInvited uint64 `protobuf:"varint,8,opt,name=next_invited,json=nextInvited,proto3" json:"next_invited,omitempty"`
+	// Key of the RoomSkeleton record of a public room.
+	SkeletonHash  uint64 `protobuf:"fixed64,9,opt,name=skeleton_hash,json=skeletonHash,proto3" json:"skeleton_hash,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RoomDetails) Reset() {
 	*x = RoomDetails{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[7]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -961,7 +1030,7 @@ func (x *RoomDetails) String() string {
 func (*RoomDetails) ProtoMessage() {}
 
 func (x *RoomDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[7]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -974,7 +1043,7 @@ func (x *RoomDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomDetails.ProtoReflect.Descriptor instead.
 func (*RoomDetails) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{7}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RoomDetails) GetDisplayName() string {
@@ -1029,6 +1098,13 @@ func (x *RoomDetails) GetInviteLosses() []int64 {
 func (x *RoomDetails) GetNextInvited() uint64 {
 	if x != nil {
 		return x.NextInvited
+	}
+	return 0
+}
+
+func (x *RoomDetails) GetSkeletonHash() uint64 {
+	if x != nil {
+		return x.SkeletonHash
 	}
 	return 0
 }
@@ -1093,7 +1169,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[8]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1105,7 +1181,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[8]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1118,7 +1194,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{8}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Member) GetLeft() bool {
@@ -1317,7 +1393,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1329,7 +1405,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1342,7 +1418,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{9}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -1519,7 +1595,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1531,7 +1607,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1544,7 +1620,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{10}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Reaction) GetKey() string {
@@ -1582,7 +1658,7 @@ type Reactions struct {
 
 func (x *Reactions) Reset() {
 	*x = Reactions{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1594,7 +1670,7 @@ func (x *Reactions) String() string {
 func (*Reactions) ProtoMessage() {}
 
 func (x *Reactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1607,7 +1683,7 @@ func (x *Reactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reactions.ProtoReflect.Descriptor instead.
 func (*Reactions) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{11}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Reactions) GetKeys() []string {
@@ -1641,7 +1717,7 @@ type RoomEvent struct {
 
 func (x *RoomEvent) Reset() {
 	*x = RoomEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1653,7 +1729,7 @@ func (x *RoomEvent) String() string {
 func (*RoomEvent) ProtoMessage() {}
 
 func (x *RoomEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1666,7 +1742,7 @@ func (x *RoomEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomEvent.ProtoReflect.Descriptor instead.
 func (*RoomEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RoomEvent) GetChange() isRoomEvent_Change {
@@ -1752,7 +1828,7 @@ type AccountEvent struct {
 
 func (x *AccountEvent) Reset() {
 	*x = AccountEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1764,7 +1840,7 @@ func (x *AccountEvent) String() string {
 func (*AccountEvent) ProtoMessage() {}
 
 func (x *AccountEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1777,7 +1853,7 @@ func (x *AccountEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountEvent.ProtoReflect.Descriptor instead.
 func (*AccountEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AccountEvent) GetChange() isAccountEvent_Change {
@@ -1859,7 +1935,7 @@ type Hidden struct {
 
 func (x *Hidden) Reset() {
 	*x = Hidden{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1871,7 +1947,7 @@ func (x *Hidden) String() string {
 func (*Hidden) ProtoMessage() {}
 
 func (x *Hidden) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1884,7 +1960,7 @@ func (x *Hidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hidden.ProtoReflect.Descriptor instead.
 func (*Hidden) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Hidden) GetRoom() uint64 {
@@ -1927,7 +2003,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1939,7 +2015,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1952,7 +2028,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Report) GetTimeMs() int64 {
@@ -2032,7 +2108,7 @@ type Sinks struct {
 
 func (x *Sinks) Reset() {
 	*x = Sinks{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2044,7 +2120,7 @@ func (x *Sinks) String() string {
 func (*Sinks) ProtoMessage() {}
 
 func (x *Sinks) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2057,7 +2133,7 @@ func (x *Sinks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sinks.ProtoReflect.Descriptor instead.
 func (*Sinks) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Sinks) GetSinks() []*Sink {
@@ -2099,7 +2175,7 @@ type Sink struct {
 
 func (x *Sink) Reset() {
 	*x = Sink{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2187,7 @@ func (x *Sink) String() string {
 func (*Sink) ProtoMessage() {}
 
 func (x *Sink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2200,7 @@ func (x *Sink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sink.ProtoReflect.Descriptor instead.
 func (*Sink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Sink) GetName() string {
@@ -2181,7 +2257,7 @@ type SinkEvents struct {
 
 func (x *SinkEvents) Reset() {
 	*x = SinkEvents{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2193,7 +2269,7 @@ func (x *SinkEvents) String() string {
 func (*SinkEvents) ProtoMessage() {}
 
 func (x *SinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2206,7 +2282,7 @@ func (x *SinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvents.ProtoReflect.Descriptor instead.
 func (*SinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SinkEvents) GetTimeMs() int64 {
@@ -2240,7 +2316,7 @@ type SinkEvent struct {
 
 func (x *SinkEvent) Reset() {
 	*x = SinkEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2252,7 +2328,7 @@ func (x *SinkEvent) String() string {
 func (*SinkEvent) ProtoMessage() {}
 
 func (x *SinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2265,7 +2341,7 @@ func (x *SinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvent.ProtoReflect.Descriptor instead.
 func (*SinkEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SinkEvent) GetNumber() uint32 {
@@ -2317,7 +2393,7 @@ type Operation struct {
 
 func (x *Operation) Reset() {
 	*x = Operation{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2329,7 +2405,7 @@ func (x *Operation) String() string {
 func (*Operation) ProtoMessage() {}
 
 func (x *Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2342,7 +2418,7 @@ func (x *Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Operation.ProtoReflect.Descriptor instead.
 func (*Operation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Operation) GetIntent() []byte {
@@ -2371,7 +2447,7 @@ type RemovedServers struct {
 
 func (x *RemovedServers) Reset() {
 	*x = RemovedServers{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2459,7 @@ func (x *RemovedServers) String() string {
 func (*RemovedServers) ProtoMessage() {}
 
 func (x *RemovedServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2472,7 @@ func (x *RemovedServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServers.ProtoReflect.Descriptor instead.
 func (*RemovedServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RemovedServers) GetServers() []*RemovedServer {
@@ -2420,7 +2496,7 @@ type RemovedServer struct {
 
 func (x *RemovedServer) Reset() {
 	*x = RemovedServer{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2432,7 +2508,7 @@ func (x *RemovedServer) String() string {
 func (*RemovedServer) ProtoMessage() {}
 
 func (x *RemovedServer) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2445,7 +2521,7 @@ func (x *RemovedServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServer.ProtoReflect.Descriptor instead.
 func (*RemovedServer) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RemovedServer) GetServerId() string {
@@ -2496,7 +2572,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2508,7 +2584,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2521,7 +2597,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Snapshot) GetFormat() uint32 {
@@ -2598,7 +2674,7 @@ type Report_Copy struct {
 
 func (x *Report_Copy) Reset() {
 	*x = Report_Copy{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2610,7 +2686,7 @@ func (x *Report_Copy) String() string {
 func (*Report_Copy) ProtoMessage() {}
 
 func (x *Report_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2623,7 +2699,7 @@ func (x *Report_Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report_Copy.ProtoReflect.Descriptor instead.
 func (*Report_Copy) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16, 0}
 }
 
 func (x *Report_Copy) GetSeq() uint64 {
@@ -2651,7 +2727,7 @@ type Snapshot_File struct {
 
 func (x *Snapshot_File) Reset() {
 	*x = Snapshot_File{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2663,7 +2739,7 @@ func (x *Snapshot_File) String() string {
 func (*Snapshot_File) ProtoMessage() {}
 
 func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2676,7 +2752,7 @@ func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot_File.ProtoReflect.Descriptor instead.
 func (*Snapshot_File) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24, 0}
 }
 
 func (x *Snapshot_File) GetName() string {
@@ -2725,7 +2801,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\rR\acommand\x12%\n" +
 	"\x04kind\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\x12\x12\n" +
-	"\x04hash\x18\x04 \x01(\fR\x04hash\"\xac\x04\n" +
+	"\x04hash\x18\x04 \x01(\fR\x04hash\"\xd1\x04\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12)\n" +
@@ -2743,7 +2819,12 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x04kind\x18\r \x01(\x0e2\x18.chat.fsm.v1.AccountKindR\x04kind\x12\x1a\n" +
 	"\boperator\x18\x0e \x01(\bR\boperator\x12\x1a\n" +
 	"\bdisabled\x18\x0f \x01(\bR\bdisabled\x12*\n" +
-	"\x11follows_by_others\x18\x10 \x01(\x04R\x0ffollowsByOthers\"\xa8\x02\n" +
+	"\x11follows_by_others\x18\x10 \x01(\x04R\x0ffollowsByOthers\x12#\n" +
+	"\rskeleton_hash\x18\x11 \x01(\x06R\fskeletonHash\"k\n" +
+	"\x0fAccountSkeleton\x12\x1a\n" +
+	"\baccounts\x18\x01 \x01(\x04R\baccounts\x12)\n" +
+	"\x0edelete_time_ms\x18\x02 \x01(\x03H\x00R\fdeleteTimeMs\x88\x01\x01B\x11\n" +
+	"\x0f_delete_time_ms\"\xa8\x02\n" +
 	"\aProfile\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
@@ -2781,7 +2862,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05rules\x18\f \x01(\v2\x12.chat.fsm.v1.RulesR\x05rules\x12\x16\n" +
 	"\x06parent\x18\r \x01(\x04R\x06parent\x12\x19\n" +
 	"\broot_seq\x18\x0e \x01(\x04R\arootSeq\x12$\n" +
-	"\x0edelete_time_ms\x18\x10 \x01(\x03R\fdeleteTimeMs\"\x89\x02\n" +
+	"\x0edelete_time_ms\x18\x10 \x01(\x03R\fdeleteTimeMs\"\xae\x02\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -2791,7 +2872,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\fchange_index\x18\x05 \x01(\x04R\vchangeIndex\x12#\n" +
 	"\rchange_number\x18\x06 \x01(\rR\fchangeNumber\x12#\n" +
 	"\rinvite_losses\x18\a \x03(\x03R\finviteLosses\x12!\n" +
-	"\fnext_invited\x18\b \x01(\x04R\vnextInvited\"\xa3\x06\n" +
+	"\fnext_invited\x18\b \x01(\x04R\vnextInvited\x12#\n" +
+	"\rskeleton_hash\x18\t \x01(\x06R\fskeletonHash\"\xa3\x06\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -2957,64 +3039,65 @@ func file_chat_fsm_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(SinkEventKind)(0),           // 0: chat.fsm.v1.SinkEventKind
 	(*Meta)(nil),                 // 1: chat.fsm.v1.Meta
 	(*Mark)(nil),                 // 2: chat.fsm.v1.Mark
 	(*Quarantine)(nil),           // 3: chat.fsm.v1.Quarantine
 	(*Account)(nil),              // 4: chat.fsm.v1.Account
-	(*Profile)(nil),              // 5: chat.fsm.v1.Profile
-	(*Session)(nil),              // 6: chat.fsm.v1.Session
-	(*Room)(nil),                 // 7: chat.fsm.v1.Room
-	(*RoomDetails)(nil),          // 8: chat.fsm.v1.RoomDetails
-	(*Member)(nil),               // 9: chat.fsm.v1.Member
-	(*Message)(nil),              // 10: chat.fsm.v1.Message
-	(*Reaction)(nil),             // 11: chat.fsm.v1.Reaction
-	(*Reactions)(nil),            // 12: chat.fsm.v1.Reactions
-	(*RoomEvent)(nil),            // 13: chat.fsm.v1.RoomEvent
-	(*AccountEvent)(nil),         // 14: chat.fsm.v1.AccountEvent
-	(*Hidden)(nil),               // 15: chat.fsm.v1.Hidden
-	(*Report)(nil),               // 16: chat.fsm.v1.Report
-	(*Sinks)(nil),                // 17: chat.fsm.v1.Sinks
-	(*Sink)(nil),                 // 18: chat.fsm.v1.Sink
-	(*SinkEvents)(nil),           // 19: chat.fsm.v1.SinkEvents
-	(*SinkEvent)(nil),            // 20: chat.fsm.v1.SinkEvent
-	(*Operation)(nil),            // 21: chat.fsm.v1.Operation
-	(*RemovedServers)(nil),       // 22: chat.fsm.v1.RemovedServers
-	(*RemovedServer)(nil),        // 23: chat.fsm.v1.RemovedServer
-	(*Snapshot)(nil),             // 24: chat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 25: chat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 26: chat.fsm.v1.Snapshot.File
-	(Kind)(0),                    // 27: chat.fsm.v1.Kind
-	(AccountKind)(0),             // 28: chat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 29: chat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 30: chat.fsm.v1.Rules
-	(Role)(0),                    // 31: chat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 32: chat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 33: chat.fsm.v1.Attachment
-	(*Result)(nil),               // 34: chat.fsm.v1.Result
+	(*AccountSkeleton)(nil),      // 5: chat.fsm.v1.AccountSkeleton
+	(*Profile)(nil),              // 6: chat.fsm.v1.Profile
+	(*Session)(nil),              // 7: chat.fsm.v1.Session
+	(*Room)(nil),                 // 8: chat.fsm.v1.Room
+	(*RoomDetails)(nil),          // 9: chat.fsm.v1.RoomDetails
+	(*Member)(nil),               // 10: chat.fsm.v1.Member
+	(*Message)(nil),              // 11: chat.fsm.v1.Message
+	(*Reaction)(nil),             // 12: chat.fsm.v1.Reaction
+	(*Reactions)(nil),            // 13: chat.fsm.v1.Reactions
+	(*RoomEvent)(nil),            // 14: chat.fsm.v1.RoomEvent
+	(*AccountEvent)(nil),         // 15: chat.fsm.v1.AccountEvent
+	(*Hidden)(nil),               // 16: chat.fsm.v1.Hidden
+	(*Report)(nil),               // 17: chat.fsm.v1.Report
+	(*Sinks)(nil),                // 18: chat.fsm.v1.Sinks
+	(*Sink)(nil),                 // 19: chat.fsm.v1.Sink
+	(*SinkEvents)(nil),           // 20: chat.fsm.v1.SinkEvents
+	(*SinkEvent)(nil),            // 21: chat.fsm.v1.SinkEvent
+	(*Operation)(nil),            // 22: chat.fsm.v1.Operation
+	(*RemovedServers)(nil),       // 23: chat.fsm.v1.RemovedServers
+	(*RemovedServer)(nil),        // 24: chat.fsm.v1.RemovedServer
+	(*Snapshot)(nil),             // 25: chat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 26: chat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 27: chat.fsm.v1.Snapshot.File
+	(Kind)(0),                    // 28: chat.fsm.v1.Kind
+	(AccountKind)(0),             // 29: chat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 30: chat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 31: chat.fsm.v1.Rules
+	(Role)(0),                    // 32: chat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 33: chat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 34: chat.fsm.v1.Attachment
+	(*Result)(nil),               // 35: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_record_proto_depIdxs = []int32{
 	2,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
-	27, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
-	28, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
-	29, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
-	30, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
-	31, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
-	32, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
-	31, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
-	31, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
-	33, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
-	11, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
-	25, // 11: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
-	18, // 12: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
-	20, // 13: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
+	28, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
+	29, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
+	30, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
+	31, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
+	32, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
+	33, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
+	32, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
+	32, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
+	34, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	12, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
+	26, // 11: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
+	19, // 12: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
+	21, // 13: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
 	0,  // 14: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
-	34, // 15: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
-	23, // 16: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
-	26, // 17: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
-	10, // 18: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
+	35, // 15: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
+	24, // 16: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
+	27, // 17: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
+	11, // 18: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
 	19, // [19:19] is the sub-list for method output_type
 	19, // [19:19] is the sub-list for method input_type
 	19, // [19:19] is the sub-list for extension type_name
@@ -3028,12 +3111,13 @@ func file_chat_fsm_v1_record_proto_init() {
 		return
 	}
 	file_chat_fsm_v1_entry_proto_init()
-	file_chat_fsm_v1_record_proto_msgTypes[12].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[4].OneofWrappers = []any{}
+	file_chat_fsm_v1_record_proto_msgTypes[13].OneofWrappers = []any{
 		(*RoomEvent_Message)(nil),
 		(*RoomEvent_Member)(nil),
 		(*RoomEvent_Room)(nil),
 	}
-	file_chat_fsm_v1_record_proto_msgTypes[13].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[14].OneofWrappers = []any{
 		(*AccountEvent_Settings)(nil),
 		(*AccountEvent_Account)(nil),
 		(*AccountEvent_Blocks)(nil),
@@ -3044,7 +3128,7 @@ func file_chat_fsm_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_record_proto_rawDesc), len(file_chat_fsm_v1_record_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -29,21 +29,20 @@ func (t *tx) registerAccount(c *RegisterAccount) *Result {
 	if c.PasswordHash != noPassword && t.settings().GetRegistrationClosed() {
 		return newRefusal(fsmpb.Reason_REASON_REGISTRATION_CLOSED)
 	}
-	id, _, r := t.addAccount(c.Name, c.PasswordHash)
+	id, _, r := t.addAccount(newName{c.Name, c.Skeleton, c.PasswordHash == noPassword}, c.PasswordHash)
 	return cmp.Or(r, &Result{Account: id})
 }
 
 // addAccount creates an account with a name that is not in use.
-func (t *tx) addAccount(name, passwordHash string) (id uint64, a *fsmpb.Account, refusal *Result) {
-	if !validName(name) || !validPasswordHash(passwordHash) {
+func (t *tx) addAccount(n newName, passwordHash string) (id uint64, a *fsmpb.Account, refusal *Result) {
+	if !validName(n.name) || !validPasswordHash(passwordHash) {
 		return 0, nil, newRefusal(fsmpb.Reason_REASON_INVALID)
 	}
-	if t.has(nameKey(keyName, name)) {
+	id = t.newID()
+	a = &fsmpb.Account{PasswordHash: passwordHash, PasswordVersion: 1, CreateTimeMs: t.batch.meta.TimeMs}
+	if !t.takeAccountName(id, a, n) {
 		return 0, nil, newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
 	}
-	id = t.newID()
-	a = &fsmpb.Account{Name: name, PasswordHash: passwordHash, PasswordVersion: 1, CreateTimeMs: t.batch.meta.TimeMs}
-	t.setID(nameKey(keyName, name), id)
 	t.put(key(keyAccount, id), a)
 	return id, a, nil
 }
@@ -110,7 +109,7 @@ func (t *tx) deleteAccount(c *DeleteAccount) *Result {
 	return t.removeAccount(t.account, a, c.Erase)
 }
 
-// removeAccount frees the name, ends all sessions, and ends all memberships
+// removeAccount removes the name, ends all sessions, and ends all memberships
 // except those in direct rooms. The messages of the account remain. They refer
 // to its record, which remains without personal data.
 func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result {
@@ -131,7 +130,7 @@ func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result
 		t.set(key(keyList, 0, listErasedAccounts, account), nil)
 	}
 	t.emitToSinks(Event{Kind: AccountDeleted, Name: a.Name})
-	t.remove(nameKey(keyName, a.Name))
+	t.holdAccountName(a)
 	t.put(key(keyAccount, account), &fsmpb.Account{CreateTimeMs: a.CreateTimeMs, Deleted: true})
 	return &Result{Account: account}
 }

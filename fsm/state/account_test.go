@@ -83,6 +83,7 @@ func TestDeleteAccount(t *testing.T) {
 		t.Errorf("messages are %q, want %q", texts, want)
 	}
 	// A new account with the name of a deleted one has no access to its rooms.
+	h.mustApply(Actor{}, &AdminReleaseName{Skeleton: "bob"})
 	other := h.addUser("bob")
 	if _, err := h.newView().Room(other.Account, direct); !errors.Is(err, chaterr.ErrNoSuchRoom) {
 		t.Errorf("the new bob sees the old one's room: %v", err)
@@ -137,6 +138,7 @@ func TestDeleteAccount_EraseLater(t *testing.T) {
 	room := h.mustApply(eve, &CreateRoom{Name: "lobby"}).Room
 	h.mustApply(eve, &SendMessage{Target: ToRoom(room), Text: "spam"})
 	h.mustApply(eve, &DeleteAccount{PasswordVersion: 1})
+	h.mustApply(Actor{}, &AdminReleaseName{Skeleton: "eve"})
 	next := h.addUser("eve")
 	h.mustApply(next, &JoinRoom{Room: room})
 	h.mustApply(next, &SendMessage{Target: ToRoom(room), Text: "hello"})

@@ -12,7 +12,7 @@ import (
 // adminUpdateAccount creates or changes any account.
 func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	if c.Create {
-		if _, _, r := t.addAccount(c.Name, noPassword); r != nil {
+		if _, _, r := t.addAccount(newName{c.Name, c.Skeleton, c.HostUser}, noPassword); r != nil {
 			return r
 		}
 	}

@@ -156,7 +156,7 @@ func TestBatch_Scan(t *testing.T) {
 	want.mustApply(alice, &LeaveRoom{Room: rooms[3]})
 	want.mustApply(alice, &JoinRoom{Room: rooms[3]})
 	want.mustApply(alice, &DeleteAccount{PasswordVersion: 1})
-	// the name is free again
+	want.mustApply(Actor{}, &ExpireNames{BeforeMs: want.nowMS + 1})
 	want.mustApply(Actor{}, &RegisterAccount{Name: "alice", PasswordHash: "h"})
 	for _, size := range []int{1, 3, 100} {
 		t.Run(fmt.Sprint("batches of ", size), func(t *testing.T) {

@@ -19,7 +19,7 @@ func (t *tx) createGuest(c *CreateGuest) *Result {
 	case !t.settings().GetGuestsAllowed():
 		return newRefusal(fsmpb.Reason_REASON_REGISTRATION_CLOSED)
 	}
-	account, a, r := t.addAccount(c.Name, noPassword)
+	account, a, r := t.addAccount(newName{name: c.Name, skeleton: c.Skeleton}, noPassword)
 	if r != nil {
 		return r
 	}

@@ -27,6 +27,7 @@ const (
 	listErasedAccounts // deleted accounts that still have data
 	listRetention      // rooms whose rules have a retention time
 	listGuests         // the time of the last use and the account of each guest
+	listHeldNames      // the time of the deletion and the skeleton hash of each deleted account
 	listRevocations    // the room and the account of each unfinished revocation
 
 	// listReacted belongs to an account, and has the messages to which it has

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +23,8 @@ type model struct {
 	accounts    map[uint64]*modelAccount
 	accountIDs  map[string]uint64 // by name, without deleted accounts
 	rooms       map[uint64]*modelRoom
-	publicRooms map[string]uint64    // by name
+	heldNames   map[string]int64     // the time at which the account was deleted
+	publicRooms map[string]uint64    // by skeleton
 	directRooms map[[2]uint64]uint64 // by both accounts, in ascending order
 	done        map[string]*Result   // by operation ID
 	saved       map[string]bool      // by account, room and number of the message
@@ -52,6 +54,7 @@ type modelAccount struct {
 type modelRoom struct {
 	kind        fsmpb.RoomKind
 	name, topic string
+	skeleton    string
 	rules       *fsmpb.Rules
 	deleted     bool
 	members     map[uint64]*modelMember // by account, including former members
@@ -211,7 +214,7 @@ func newModel() *model {
 	return &model{
 		accounts: map[uint64]*modelAccount{}, accountIDs: map[string]uint64{}, rooms: map[uint64]*modelRoom{},
 		publicRooms: map[string]uint64{}, directRooms: map[[2]uint64]uint64{}, done: map[string]*Result{}, saved: map[string]bool{},
-		sinks: map[string]*modelSink{},
+		sinks: map[string]*modelSink{}, heldNames: map[string]int64{},
 	}
 }
 
@@ -264,6 +267,9 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return m.changeAccount(actor, payload)
 	case *RecordRefusal, *RenewGuest, *ExpireGuest, *CleanRevocation:
 		return 0
+	case *ExpireNames:
+		maps.DeleteFunc(m.heldNames, func(_ string, deleteMS int64) bool { return deleteMS < p.BeforeMs })
+		return 0
 	case *RemoveServers:
 		return m.markServers(p.ServerIds, func(id string) { m.removed = append(m.removed, id+" "+p.Operator) })
 	case *CleanRoom:
@@ -306,13 +312,13 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 			return fsmpb.Reason_REASON_INVALID
 		case m.accounts[actor.Account].kind == Guest:
 			return fsmpb.Reason_REASON_NOT_ALLOWED
-		case kind == PublicRoom && m.publicRooms[p.Name] != 0:
+		case kind == PublicRoom && m.publicRooms[p.Skeleton] != 0:
 			return fsmpb.Reason_REASON_NAME_TAKEN
 		}
 		r.Room = m.newRoom(kind, actor.Account)
 		room := m.rooms[r.Room]
 		if room.name, room.topic = p.Name, p.Topic; kind == PublicRoom {
-			m.publicRooms[p.Name] = r.Room
+			m.publicRooms[p.Skeleton], room.skeleton = r.Room, p.Skeleton
 		}
 		room.members[actor.Account].role = RoleOwner
 		return 0
@@ -371,8 +377,12 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 	return m.changeRoom(actor.Account, payload, r)
 }
 
+func (m *model) isNameTaken(name string) bool {
+	return m.accountIDs[name] != 0 || m.heldNames[name] != 0
+}
+
 func (m *model) registerAccount(p *RegisterAccount, r *Result) fsmpb.Reason {
-	if m.accountIDs[p.Name] != 0 {
+	if m.isNameTaken(p.Name) {
 		return fsmpb.Reason_REASON_NAME_TAKEN
 	}
 	r.Account = m.newID()
@@ -427,7 +437,9 @@ func (m *model) changeAccount(actor Actor, payload proto.Message) fsmpb.Reason {
 		if p.PasswordVersion != a.passwordVersion {
 			return fsmpb.Reason_REASON_PASSWORD_CHANGED
 		}
-		delete(m.accountIDs, a.name)
+		if delete(m.accountIDs, a.name); a.kind != Guest {
+			m.heldNames[a.name] = m.nowMS
+		}
 		*a = modelAccount{deleted: true}
 		for _, room := range m.rooms {
 			if role := room.role(actor.Account); role >= RoleInvited && !room.isDirect() && room.parent == nil {
@@ -539,7 +551,7 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		if room.deleted = true; room.kind == PublicRoom {
-			delete(m.publicRooms, room.name)
+			delete(m.publicRooms, room.skeleton)
 		}
 	case *UpdateRoom:
 		switch {
@@ -552,11 +564,11 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		}
 		if p.Name != nil && *p.Name != room.name {
 			if room.kind == PublicRoom {
-				if m.publicRooms[*p.Name] != 0 {
+				if m.publicRooms[p.Skeleton] != 0 && p.Skeleton != room.skeleton {
 					return fsmpb.Reason_REASON_NAME_TAKEN
 				}
-				delete(m.publicRooms, room.name)
-				m.publicRooms[*p.Name] = r.Room
+				delete(m.publicRooms, room.skeleton)
+				m.publicRooms[p.Skeleton], room.skeleton = r.Room, p.Skeleton
 			}
 			room.name = *p.Name
 		}

@@ -34,6 +34,11 @@ func (m *model) applyAdmin(payload proto.Message, r *Result) fsmpb.Reason {
 	switch p := payload.(type) {
 	case *AdminUpdateSettings:
 		m.settings = p.Settings // the generator always sets the same fields
+	case *AdminReleaseName:
+		if m.heldNames[p.Skeleton] == 0 {
+			return fsmpb.Reason_REASON_NO_SUCH_USER
+		}
+		delete(m.heldNames, p.Skeleton)
 	case *AdminResolveReport:
 		if !slices.Contains(m.reports, p.Report) {
 			return fsmpb.Reason_REASON_NO_SUCH_REPORT
@@ -55,7 +60,7 @@ func (m *model) applyAdmin(payload proto.Message, r *Result) fsmpb.Reason {
 
 func (m *model) manageAccount(name string, payload proto.Message, r *Result) fsmpb.Reason {
 	if p, ok := payload.(*AdminUpdateAccount); ok && p.Create {
-		if p.Kind == Guest && m.accountIDs[name] == 0 {
+		if p.Kind == Guest && !m.isNameTaken(name) {
 			return fsmpb.Reason_REASON_INVALID
 		}
 		if reason := m.registerAccount(&RegisterAccount{Name: name}, r); reason != 0 {
@@ -99,7 +104,7 @@ func (m *model) manageRoom(room *modelRoom, payload proto.Message) fsmpb.Reason 
 		return fsmpb.Reason_REASON_DIRECT_ROOM
 	case !setsRole:
 		if room.deleted = true; room.kind == PublicRoom {
-			delete(m.publicRooms, room.name)
+			delete(m.publicRooms, room.skeleton)
 		}
 		return 0
 	case account == 0:

@@ -91,8 +91,9 @@ var (
 	// accounts of this kind. Ask an operator for an account.
 	ErrRegistrationClosed = errors.New("the cluster accepts no new accounts of this kind; ask an operator")
 
-	// ErrNameTaken means that another account or room has the name, or that the
-	// host program has reserved it. Choose another name.
+	// ErrNameTaken means that another account or room has the name or one that
+	// looks like it, that the host program has reserved it, or that its account
+	// was deleted recently. Choose another name.
 	ErrNameTaken = errors.New("the name is taken")
 
 	// ErrPasswordChanged means that a concurrent call has changed the password.

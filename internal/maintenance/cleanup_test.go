@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -131,6 +132,24 @@ func TestCleanup_ErasureInTurns(t *testing.T) {
 		})
 		if err != nil || got != want {
 			t.Errorf("pass %d: %d items remain, %v, want %d", pass, got, err, want)
+		}
+	}
+}
+
+// The name of a deleted account is taken for 30 days, and free afterwards.
+func TestCleanup_HeldName(t *testing.T) {
+	l, c := newFakeLeader(t)
+	l.mustApply(&state.DeleteAccount{PasswordVersion: 1})
+	for _, want := range []error{chaterr.ErrNameTaken, nil} {
+		if l.ahead = 30*24*time.Hour + time.Minute; want != nil {
+			l.ahead -= 2 * time.Minute
+		}
+		if err := c.removeExpiredData(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		_, err := l.apply(state.Actor{}, &state.RegisterAccount{Name: "alice", PasswordHash: "h"})
+		if !errors.Is(err, want) {
+			t.Errorf("after %v: got %v, want %v", l.ahead, err, want)
 		}
 	}
 }

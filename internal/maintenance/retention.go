@@ -21,9 +21,9 @@ const (
 	maxTrimsInFlight = 12
 )
 
-// removeExpiredData removes expired reports and guests, and the expired
-// messages of rooms that have a retention of their own. The state has lists of
-// all these, so the work does not depend on the size of the state.
+// removeExpiredData removes expired reports, guests and held names, and the
+// expired messages of rooms that have a retention of their own. The state has
+// lists of all these, so the work does not depend on the size of the state.
 func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 	now, err := c.replica.ExpiryTime(ctx)
 	if err != nil {
@@ -33,6 +33,9 @@ func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 		return err
 	}
 	if err := c.deleteExpiredGuests(ctx, now); err != nil {
+		return err
+	}
+	if err := c.releaseExpiredNames(ctx, now); err != nil {
 		return err
 	}
 	rooms, err := readState(c, (*state.View).RoomsWithRetention)
@@ -62,6 +65,21 @@ func (c *Cleanup) deleteExpiredGuests(ctx context.Context, now time.Time) error 
 		err = c.propose(ctx, &state.ExpireGuest{Account: accounts[i]})
 	}
 	return err
+}
+
+// releaseExpiredNames releases the names of the accounts that were deleted
+// more than [state.NameHold] ago.
+func (c *Cleanup) releaseExpiredNames(ctx context.Context, now time.Time) error {
+	before := now.Add(-state.NameHold).UnixMilli()
+	for {
+		held, err := readState(c, func(v *state.View) (bool, error) { return v.HoldsNames(before) })
+		if err != nil || !held {
+			return err
+		}
+		if err := c.propose(ctx, &state.ExpireNames{BeforeMs: before}); err != nil {
+			return err
+		}
+	}
 }
 
 // trimAllRooms removes the expired messages of all rooms.

@@ -816,6 +816,94 @@ func (*DeleteAccountResponse) Descriptor() ([]byte, []int) {
 	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{12}
 }
 
+type ReleaseNameRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	OperationId   string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleaseNameRequest) Reset() {
+	*x = ReleaseNameRequest{}
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleaseNameRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleaseNameRequest) ProtoMessage() {}
+
+func (x *ReleaseNameRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleaseNameRequest.ProtoReflect.Descriptor instead.
+func (*ReleaseNameRequest) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ReleaseNameRequest) GetOperationId() string {
+	if x != nil {
+		return x.OperationId
+	}
+	return ""
+}
+
+func (x *ReleaseNameRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ReleaseNameResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleaseNameResponse) Reset() {
+	*x = ReleaseNameResponse{}
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleaseNameResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleaseNameResponse) ProtoMessage() {}
+
+func (x *ReleaseNameResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleaseNameResponse.ProtoReflect.Descriptor instead.
+func (*ReleaseNameResponse) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{14}
+}
+
 type ListRoomsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A part of the name, in which * matches any characters. Empty for all rooms.
@@ -830,7 +918,7 @@ type ListRoomsRequest struct {
 
 func (x *ListRoomsRequest) Reset() {
 	*x = ListRoomsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -842,7 +930,7 @@ func (x *ListRoomsRequest) String() string {
 func (*ListRoomsRequest) ProtoMessage() {}
 
 func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -855,7 +943,7 @@ func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsRequest.ProtoReflect.Descriptor instead.
 func (*ListRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListRoomsRequest) GetPattern() string {
@@ -898,7 +986,7 @@ type ListRoomsResponse struct {
 
 func (x *ListRoomsResponse) Reset() {
 	*x = ListRoomsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -910,7 +998,7 @@ func (x *ListRoomsResponse) String() string {
 func (*ListRoomsResponse) ProtoMessage() {}
 
 func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -923,7 +1011,7 @@ func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsResponse.ProtoReflect.Descriptor instead.
 func (*ListRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListRoomsResponse) GetRooms() []*chatpb.Room {
@@ -953,7 +1041,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -965,7 +1053,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -978,7 +1066,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListMembersRequest) GetRoomId() string {
@@ -1019,7 +1107,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1031,7 +1119,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1044,7 +1132,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListMembersResponse) GetMembers() []*chatpb.Member {
@@ -1078,7 +1166,7 @@ type SetRoleRequest struct {
 
 func (x *SetRoleRequest) Reset() {
 	*x = SetRoleRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1090,7 +1178,7 @@ func (x *SetRoleRequest) String() string {
 func (*SetRoleRequest) ProtoMessage() {}
 
 func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1103,7 +1191,7 @@ func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SetRoleRequest) GetOperationId() string {
@@ -1149,7 +1237,7 @@ type SetRoleResponse struct {
 
 func (x *SetRoleResponse) Reset() {
 	*x = SetRoleResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1161,7 +1249,7 @@ func (x *SetRoleResponse) String() string {
 func (*SetRoleResponse) ProtoMessage() {}
 
 func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1174,7 +1262,7 @@ func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 type DeleteRoomRequest struct {
@@ -1187,7 +1275,7 @@ type DeleteRoomRequest struct {
 
 func (x *DeleteRoomRequest) Reset() {
 	*x = DeleteRoomRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1199,7 +1287,7 @@ func (x *DeleteRoomRequest) String() string {
 func (*DeleteRoomRequest) ProtoMessage() {}
 
 func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1212,7 +1300,7 @@ func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DeleteRoomRequest) GetOperationId() string {
@@ -1237,7 +1325,7 @@ type DeleteRoomResponse struct {
 
 func (x *DeleteRoomResponse) Reset() {
 	*x = DeleteRoomResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1249,7 +1337,7 @@ func (x *DeleteRoomResponse) String() string {
 func (*DeleteRoomResponse) ProtoMessage() {}
 
 func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1262,7 +1350,7 @@ func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{20}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
 type DeleteMessagesRequest struct {
@@ -1281,7 +1369,7 @@ type DeleteMessagesRequest struct {
 
 func (x *DeleteMessagesRequest) Reset() {
 	*x = DeleteMessagesRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1381,7 @@ func (x *DeleteMessagesRequest) String() string {
 func (*DeleteMessagesRequest) ProtoMessage() {}
 
 func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1394,7 @@ func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{21}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteMessagesRequest) GetOperationId() string {
@@ -1345,7 +1433,7 @@ type DeleteMessagesResponse struct {
 
 func (x *DeleteMessagesResponse) Reset() {
 	*x = DeleteMessagesResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1445,7 @@ func (x *DeleteMessagesResponse) String() string {
 func (*DeleteMessagesResponse) ProtoMessage() {}
 
 func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1458,7 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
 }
 
 type ListReportsRequest struct {
@@ -1385,7 +1473,7 @@ type ListReportsRequest struct {
 
 func (x *ListReportsRequest) Reset() {
 	*x = ListReportsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1397,7 +1485,7 @@ func (x *ListReportsRequest) String() string {
 func (*ListReportsRequest) ProtoMessage() {}
 
 func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1410,7 +1498,7 @@ func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsRequest.ProtoReflect.Descriptor instead.
 func (*ListReportsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListReportsRequest) GetPageSize() int32 {
@@ -1444,7 +1532,7 @@ type ListReportsResponse struct {
 
 func (x *ListReportsResponse) Reset() {
 	*x = ListReportsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1456,7 +1544,7 @@ func (x *ListReportsResponse) String() string {
 func (*ListReportsResponse) ProtoMessage() {}
 
 func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1469,7 +1557,7 @@ func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsResponse.ProtoReflect.Descriptor instead.
 func (*ListReportsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListReportsResponse) GetReports() []*ManagedReport {
@@ -1498,7 +1586,7 @@ type ResolveReportRequest struct {
 
 func (x *ResolveReportRequest) Reset() {
 	*x = ResolveReportRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1510,7 +1598,7 @@ func (x *ResolveReportRequest) String() string {
 func (*ResolveReportRequest) ProtoMessage() {}
 
 func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1523,7 +1611,7 @@ func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportRequest.ProtoReflect.Descriptor instead.
 func (*ResolveReportRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ResolveReportRequest) GetOperationId() string {
@@ -1555,7 +1643,7 @@ type ResolveReportResponse struct {
 
 func (x *ResolveReportResponse) Reset() {
 	*x = ResolveReportResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1567,7 +1655,7 @@ func (x *ResolveReportResponse) String() string {
 func (*ResolveReportResponse) ProtoMessage() {}
 
 func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1580,7 +1668,7 @@ func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportResponse.ProtoReflect.Descriptor instead.
 func (*ResolveReportResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
 }
 
 type GetSettingsRequest struct {
@@ -1591,7 +1679,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1603,7 +1691,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1616,7 +1704,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
 }
 
 type GetSettingsResponse struct {
@@ -1628,7 +1716,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1640,7 +1728,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1653,7 +1741,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
@@ -1683,7 +1771,7 @@ type UpdateSettingsRequest struct {
 
 func (x *UpdateSettingsRequest) Reset() {
 	*x = UpdateSettingsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1695,7 +1783,7 @@ func (x *UpdateSettingsRequest) String() string {
 func (*UpdateSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1708,7 +1796,7 @@ func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UpdateSettingsRequest) GetOperationId() string {
@@ -1762,7 +1850,7 @@ type UpdateSettingsResponse struct {
 
 func (x *UpdateSettingsResponse) Reset() {
 	*x = UpdateSettingsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1774,7 +1862,7 @@ func (x *UpdateSettingsResponse) String() string {
 func (*UpdateSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1787,7 +1875,7 @@ func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UpdateSettingsResponse) GetSettings() *chatpb.Settings {
@@ -1809,7 +1897,7 @@ type ListAttachmentsRequest struct {
 
 func (x *ListAttachmentsRequest) Reset() {
 	*x = ListAttachmentsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1821,7 +1909,7 @@ func (x *ListAttachmentsRequest) String() string {
 func (*ListAttachmentsRequest) ProtoMessage() {}
 
 func (x *ListAttachmentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1834,7 +1922,7 @@ func (x *ListAttachmentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAttachmentsRequest.ProtoReflect.Descriptor instead.
 func (*ListAttachmentsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListAttachmentsRequest) GetPageSize() int32 {
@@ -1861,7 +1949,7 @@ type ListAttachmentsResponse struct {
 
 func (x *ListAttachmentsResponse) Reset() {
 	*x = ListAttachmentsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1873,7 +1961,7 @@ func (x *ListAttachmentsResponse) String() string {
 func (*ListAttachmentsResponse) ProtoMessage() {}
 
 func (x *ListAttachmentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1886,7 +1974,7 @@ func (x *ListAttachmentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAttachmentsResponse.ProtoReflect.Descriptor instead.
 func (*ListAttachmentsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListAttachmentsResponse) GetUris() []string {
@@ -1911,7 +1999,7 @@ type ListSinksRequest struct {
 
 func (x *ListSinksRequest) Reset() {
 	*x = ListSinksRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1923,7 +2011,7 @@ func (x *ListSinksRequest) String() string {
 func (*ListSinksRequest) ProtoMessage() {}
 
 func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1936,7 +2024,7 @@ func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksRequest.ProtoReflect.Descriptor instead.
 func (*ListSinksRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 type ListSinksResponse struct {
@@ -1948,7 +2036,7 @@ type ListSinksResponse struct {
 
 func (x *ListSinksResponse) Reset() {
 	*x = ListSinksResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1960,7 +2048,7 @@ func (x *ListSinksResponse) String() string {
 func (*ListSinksResponse) ProtoMessage() {}
 
 func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1973,7 +2061,7 @@ func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksResponse.ProtoReflect.Descriptor instead.
 func (*ListSinksResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListSinksResponse) GetSinks() []*Sink {
@@ -2043,7 +2131,11 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
 	"\x05erase\x18\x03 \x01(\bR\x05erase\"\x17\n" +
-	"\x15DeleteAccountResponse\"|\n" +
+	"\x15DeleteAccountResponse\"K\n" +
+	"\x12ReleaseNameRequest\x12!\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\x15\n" +
+	"\x13ReleaseNameResponse\"|\n" +
 	"\x10ListRoomsRequest\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
@@ -2118,13 +2210,14 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x12\n" +
 	"\x10ListSinksRequest\">\n" +
 	"\x11ListSinksResponse\x12)\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x13.chat.admin.v1.SinkR\x05sinks2\x8c\v\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x13.chat.admin.v1.SinkR\x05sinks2\xe2\v\n" +
 	"\fAdminService\x12W\n" +
 	"\fListAccounts\x12\".chat.admin.v1.ListAccountsRequest\x1a#.chat.admin.v1.ListAccountsResponse\x12Z\n" +
 	"\rCreateAccount\x12#.chat.admin.v1.CreateAccountRequest\x1a$.chat.admin.v1.CreateAccountResponse\x12Z\n" +
 	"\rUpdateAccount\x12#.chat.admin.v1.UpdateAccountRequest\x1a$.chat.admin.v1.UpdateAccountResponse\x12T\n" +
 	"\vCreateToken\x12!.chat.admin.v1.CreateTokenRequest\x1a\".chat.admin.v1.CreateTokenResponse\x12Z\n" +
-	"\rDeleteAccount\x12#.chat.admin.v1.DeleteAccountRequest\x1a$.chat.admin.v1.DeleteAccountResponse\x12N\n" +
+	"\rDeleteAccount\x12#.chat.admin.v1.DeleteAccountRequest\x1a$.chat.admin.v1.DeleteAccountResponse\x12T\n" +
+	"\vReleaseName\x12!.chat.admin.v1.ReleaseNameRequest\x1a\".chat.admin.v1.ReleaseNameResponse\x12N\n" +
 	"\tListRooms\x12\x1f.chat.admin.v1.ListRoomsRequest\x1a .chat.admin.v1.ListRoomsResponse\x12T\n" +
 	"\vListMembers\x12!.chat.admin.v1.ListMembersRequest\x1a\".chat.admin.v1.ListMembersResponse\x12H\n" +
 	"\aSetRole\x12\x1d.chat.admin.v1.SetRoleRequest\x1a\x1e.chat.admin.v1.SetRoleResponse\x12Q\n" +
@@ -2150,7 +2243,7 @@ func file_chat_admin_v1_admin_proto_rawDescGZIP() []byte {
 	return file_chat_admin_v1_admin_proto_rawDescData
 }
 
-var file_chat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_chat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_chat_admin_v1_admin_proto_goTypes = []any{
 	(*ManagedAccount)(nil),          // 0: chat.admin.v1.ManagedAccount
 	(*ManagedReport)(nil),           // 1: chat.admin.v1.ManagedReport
@@ -2165,96 +2258,100 @@ var file_chat_admin_v1_admin_proto_goTypes = []any{
 	(*CreateTokenResponse)(nil),     // 10: chat.admin.v1.CreateTokenResponse
 	(*DeleteAccountRequest)(nil),    // 11: chat.admin.v1.DeleteAccountRequest
 	(*DeleteAccountResponse)(nil),   // 12: chat.admin.v1.DeleteAccountResponse
-	(*ListRoomsRequest)(nil),        // 13: chat.admin.v1.ListRoomsRequest
-	(*ListRoomsResponse)(nil),       // 14: chat.admin.v1.ListRoomsResponse
-	(*ListMembersRequest)(nil),      // 15: chat.admin.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),     // 16: chat.admin.v1.ListMembersResponse
-	(*SetRoleRequest)(nil),          // 17: chat.admin.v1.SetRoleRequest
-	(*SetRoleResponse)(nil),         // 18: chat.admin.v1.SetRoleResponse
-	(*DeleteRoomRequest)(nil),       // 19: chat.admin.v1.DeleteRoomRequest
-	(*DeleteRoomResponse)(nil),      // 20: chat.admin.v1.DeleteRoomResponse
-	(*DeleteMessagesRequest)(nil),   // 21: chat.admin.v1.DeleteMessagesRequest
-	(*DeleteMessagesResponse)(nil),  // 22: chat.admin.v1.DeleteMessagesResponse
-	(*ListReportsRequest)(nil),      // 23: chat.admin.v1.ListReportsRequest
-	(*ListReportsResponse)(nil),     // 24: chat.admin.v1.ListReportsResponse
-	(*ResolveReportRequest)(nil),    // 25: chat.admin.v1.ResolveReportRequest
-	(*ResolveReportResponse)(nil),   // 26: chat.admin.v1.ResolveReportResponse
-	(*GetSettingsRequest)(nil),      // 27: chat.admin.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),     // 28: chat.admin.v1.GetSettingsResponse
-	(*UpdateSettingsRequest)(nil),   // 29: chat.admin.v1.UpdateSettingsRequest
-	(*UpdateSettingsResponse)(nil),  // 30: chat.admin.v1.UpdateSettingsResponse
-	(*ListAttachmentsRequest)(nil),  // 31: chat.admin.v1.ListAttachmentsRequest
-	(*ListAttachmentsResponse)(nil), // 32: chat.admin.v1.ListAttachmentsResponse
-	(*ListSinksRequest)(nil),        // 33: chat.admin.v1.ListSinksRequest
-	(*ListSinksResponse)(nil),       // 34: chat.admin.v1.ListSinksResponse
-	(*chatpb.Account)(nil),          // 35: chat.v1.Account
-	(*chatpb.Report)(nil),           // 36: chat.v1.Report
-	(*timestamppb.Timestamp)(nil),   // 37: google.protobuf.Timestamp
-	(*chatpb.Room)(nil),             // 38: chat.v1.Room
-	(*durationpb.Duration)(nil),     // 39: google.protobuf.Duration
-	(chatpb.AccountKind)(0),         // 40: chat.v1.AccountKind
-	(chatpb.MemberRole)(0),          // 41: chat.v1.MemberRole
-	(*chatpb.Member)(nil),           // 42: chat.v1.Member
-	(*chatpb.Settings)(nil),         // 43: chat.v1.Settings
+	(*ReleaseNameRequest)(nil),      // 13: chat.admin.v1.ReleaseNameRequest
+	(*ReleaseNameResponse)(nil),     // 14: chat.admin.v1.ReleaseNameResponse
+	(*ListRoomsRequest)(nil),        // 15: chat.admin.v1.ListRoomsRequest
+	(*ListRoomsResponse)(nil),       // 16: chat.admin.v1.ListRoomsResponse
+	(*ListMembersRequest)(nil),      // 17: chat.admin.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),     // 18: chat.admin.v1.ListMembersResponse
+	(*SetRoleRequest)(nil),          // 19: chat.admin.v1.SetRoleRequest
+	(*SetRoleResponse)(nil),         // 20: chat.admin.v1.SetRoleResponse
+	(*DeleteRoomRequest)(nil),       // 21: chat.admin.v1.DeleteRoomRequest
+	(*DeleteRoomResponse)(nil),      // 22: chat.admin.v1.DeleteRoomResponse
+	(*DeleteMessagesRequest)(nil),   // 23: chat.admin.v1.DeleteMessagesRequest
+	(*DeleteMessagesResponse)(nil),  // 24: chat.admin.v1.DeleteMessagesResponse
+	(*ListReportsRequest)(nil),      // 25: chat.admin.v1.ListReportsRequest
+	(*ListReportsResponse)(nil),     // 26: chat.admin.v1.ListReportsResponse
+	(*ResolveReportRequest)(nil),    // 27: chat.admin.v1.ResolveReportRequest
+	(*ResolveReportResponse)(nil),   // 28: chat.admin.v1.ResolveReportResponse
+	(*GetSettingsRequest)(nil),      // 29: chat.admin.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),     // 30: chat.admin.v1.GetSettingsResponse
+	(*UpdateSettingsRequest)(nil),   // 31: chat.admin.v1.UpdateSettingsRequest
+	(*UpdateSettingsResponse)(nil),  // 32: chat.admin.v1.UpdateSettingsResponse
+	(*ListAttachmentsRequest)(nil),  // 33: chat.admin.v1.ListAttachmentsRequest
+	(*ListAttachmentsResponse)(nil), // 34: chat.admin.v1.ListAttachmentsResponse
+	(*ListSinksRequest)(nil),        // 35: chat.admin.v1.ListSinksRequest
+	(*ListSinksResponse)(nil),       // 36: chat.admin.v1.ListSinksResponse
+	(*chatpb.Account)(nil),          // 37: chat.v1.Account
+	(*chatpb.Report)(nil),           // 38: chat.v1.Report
+	(*timestamppb.Timestamp)(nil),   // 39: google.protobuf.Timestamp
+	(*chatpb.Room)(nil),             // 40: chat.v1.Room
+	(*durationpb.Duration)(nil),     // 41: google.protobuf.Duration
+	(chatpb.AccountKind)(0),         // 42: chat.v1.AccountKind
+	(chatpb.MemberRole)(0),          // 43: chat.v1.MemberRole
+	(*chatpb.Member)(nil),           // 44: chat.v1.Member
+	(*chatpb.Settings)(nil),         // 45: chat.v1.Settings
 }
 var file_chat_admin_v1_admin_proto_depIdxs = []int32{
-	35, // 0: chat.admin.v1.ManagedAccount.account:type_name -> chat.v1.Account
-	36, // 1: chat.admin.v1.ManagedReport.report:type_name -> chat.v1.Report
-	37, // 2: chat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
-	38, // 3: chat.admin.v1.ManagedReport.room:type_name -> chat.v1.Room
-	37, // 4: chat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
-	39, // 5: chat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
-	39, // 6: chat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
+	37, // 0: chat.admin.v1.ManagedAccount.account:type_name -> chat.v1.Account
+	38, // 1: chat.admin.v1.ManagedReport.report:type_name -> chat.v1.Report
+	39, // 2: chat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
+	40, // 3: chat.admin.v1.ManagedReport.room:type_name -> chat.v1.Room
+	39, // 4: chat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
+	41, // 5: chat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
+	41, // 6: chat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
 	0,  // 7: chat.admin.v1.ListAccountsResponse.accounts:type_name -> chat.admin.v1.ManagedAccount
-	40, // 8: chat.admin.v1.CreateAccountRequest.kind:type_name -> chat.v1.AccountKind
+	42, // 8: chat.admin.v1.CreateAccountRequest.kind:type_name -> chat.v1.AccountKind
 	0,  // 9: chat.admin.v1.CreateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
-	40, // 10: chat.admin.v1.UpdateAccountRequest.kind:type_name -> chat.v1.AccountKind
+	42, // 10: chat.admin.v1.UpdateAccountRequest.kind:type_name -> chat.v1.AccountKind
 	0,  // 11: chat.admin.v1.UpdateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
-	38, // 12: chat.admin.v1.ListRoomsResponse.rooms:type_name -> chat.v1.Room
-	41, // 13: chat.admin.v1.ListMembersRequest.role:type_name -> chat.v1.MemberRole
-	42, // 14: chat.admin.v1.ListMembersResponse.members:type_name -> chat.v1.Member
-	41, // 15: chat.admin.v1.SetRoleRequest.role:type_name -> chat.v1.MemberRole
+	40, // 12: chat.admin.v1.ListRoomsResponse.rooms:type_name -> chat.v1.Room
+	43, // 13: chat.admin.v1.ListMembersRequest.role:type_name -> chat.v1.MemberRole
+	44, // 14: chat.admin.v1.ListMembersResponse.members:type_name -> chat.v1.Member
+	43, // 15: chat.admin.v1.SetRoleRequest.role:type_name -> chat.v1.MemberRole
 	1,  // 16: chat.admin.v1.ListReportsResponse.reports:type_name -> chat.admin.v1.ManagedReport
-	43, // 17: chat.admin.v1.GetSettingsResponse.settings:type_name -> chat.v1.Settings
-	39, // 18: chat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
-	39, // 19: chat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
-	39, // 20: chat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
-	43, // 21: chat.admin.v1.UpdateSettingsResponse.settings:type_name -> chat.v1.Settings
+	45, // 17: chat.admin.v1.GetSettingsResponse.settings:type_name -> chat.v1.Settings
+	41, // 18: chat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
+	41, // 19: chat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
+	41, // 20: chat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
+	45, // 21: chat.admin.v1.UpdateSettingsResponse.settings:type_name -> chat.v1.Settings
 	2,  // 22: chat.admin.v1.ListSinksResponse.sinks:type_name -> chat.admin.v1.Sink
 	3,  // 23: chat.admin.v1.AdminService.ListAccounts:input_type -> chat.admin.v1.ListAccountsRequest
 	5,  // 24: chat.admin.v1.AdminService.CreateAccount:input_type -> chat.admin.v1.CreateAccountRequest
 	7,  // 25: chat.admin.v1.AdminService.UpdateAccount:input_type -> chat.admin.v1.UpdateAccountRequest
 	9,  // 26: chat.admin.v1.AdminService.CreateToken:input_type -> chat.admin.v1.CreateTokenRequest
 	11, // 27: chat.admin.v1.AdminService.DeleteAccount:input_type -> chat.admin.v1.DeleteAccountRequest
-	13, // 28: chat.admin.v1.AdminService.ListRooms:input_type -> chat.admin.v1.ListRoomsRequest
-	15, // 29: chat.admin.v1.AdminService.ListMembers:input_type -> chat.admin.v1.ListMembersRequest
-	17, // 30: chat.admin.v1.AdminService.SetRole:input_type -> chat.admin.v1.SetRoleRequest
-	19, // 31: chat.admin.v1.AdminService.DeleteRoom:input_type -> chat.admin.v1.DeleteRoomRequest
-	21, // 32: chat.admin.v1.AdminService.DeleteMessages:input_type -> chat.admin.v1.DeleteMessagesRequest
-	23, // 33: chat.admin.v1.AdminService.ListReports:input_type -> chat.admin.v1.ListReportsRequest
-	25, // 34: chat.admin.v1.AdminService.ResolveReport:input_type -> chat.admin.v1.ResolveReportRequest
-	27, // 35: chat.admin.v1.AdminService.GetSettings:input_type -> chat.admin.v1.GetSettingsRequest
-	29, // 36: chat.admin.v1.AdminService.UpdateSettings:input_type -> chat.admin.v1.UpdateSettingsRequest
-	31, // 37: chat.admin.v1.AdminService.ListAttachments:input_type -> chat.admin.v1.ListAttachmentsRequest
-	33, // 38: chat.admin.v1.AdminService.ListSinks:input_type -> chat.admin.v1.ListSinksRequest
-	4,  // 39: chat.admin.v1.AdminService.ListAccounts:output_type -> chat.admin.v1.ListAccountsResponse
-	6,  // 40: chat.admin.v1.AdminService.CreateAccount:output_type -> chat.admin.v1.CreateAccountResponse
-	8,  // 41: chat.admin.v1.AdminService.UpdateAccount:output_type -> chat.admin.v1.UpdateAccountResponse
-	10, // 42: chat.admin.v1.AdminService.CreateToken:output_type -> chat.admin.v1.CreateTokenResponse
-	12, // 43: chat.admin.v1.AdminService.DeleteAccount:output_type -> chat.admin.v1.DeleteAccountResponse
-	14, // 44: chat.admin.v1.AdminService.ListRooms:output_type -> chat.admin.v1.ListRoomsResponse
-	16, // 45: chat.admin.v1.AdminService.ListMembers:output_type -> chat.admin.v1.ListMembersResponse
-	18, // 46: chat.admin.v1.AdminService.SetRole:output_type -> chat.admin.v1.SetRoleResponse
-	20, // 47: chat.admin.v1.AdminService.DeleteRoom:output_type -> chat.admin.v1.DeleteRoomResponse
-	22, // 48: chat.admin.v1.AdminService.DeleteMessages:output_type -> chat.admin.v1.DeleteMessagesResponse
-	24, // 49: chat.admin.v1.AdminService.ListReports:output_type -> chat.admin.v1.ListReportsResponse
-	26, // 50: chat.admin.v1.AdminService.ResolveReport:output_type -> chat.admin.v1.ResolveReportResponse
-	28, // 51: chat.admin.v1.AdminService.GetSettings:output_type -> chat.admin.v1.GetSettingsResponse
-	30, // 52: chat.admin.v1.AdminService.UpdateSettings:output_type -> chat.admin.v1.UpdateSettingsResponse
-	32, // 53: chat.admin.v1.AdminService.ListAttachments:output_type -> chat.admin.v1.ListAttachmentsResponse
-	34, // 54: chat.admin.v1.AdminService.ListSinks:output_type -> chat.admin.v1.ListSinksResponse
-	39, // [39:55] is the sub-list for method output_type
-	23, // [23:39] is the sub-list for method input_type
+	13, // 28: chat.admin.v1.AdminService.ReleaseName:input_type -> chat.admin.v1.ReleaseNameRequest
+	15, // 29: chat.admin.v1.AdminService.ListRooms:input_type -> chat.admin.v1.ListRoomsRequest
+	17, // 30: chat.admin.v1.AdminService.ListMembers:input_type -> chat.admin.v1.ListMembersRequest
+	19, // 31: chat.admin.v1.AdminService.SetRole:input_type -> chat.admin.v1.SetRoleRequest
+	21, // 32: chat.admin.v1.AdminService.DeleteRoom:input_type -> chat.admin.v1.DeleteRoomRequest
+	23, // 33: chat.admin.v1.AdminService.DeleteMessages:input_type -> chat.admin.v1.DeleteMessagesRequest
+	25, // 34: chat.admin.v1.AdminService.ListReports:input_type -> chat.admin.v1.ListReportsRequest
+	27, // 35: chat.admin.v1.AdminService.ResolveReport:input_type -> chat.admin.v1.ResolveReportRequest
+	29, // 36: chat.admin.v1.AdminService.GetSettings:input_type -> chat.admin.v1.GetSettingsRequest
+	31, // 37: chat.admin.v1.AdminService.UpdateSettings:input_type -> chat.admin.v1.UpdateSettingsRequest
+	33, // 38: chat.admin.v1.AdminService.ListAttachments:input_type -> chat.admin.v1.ListAttachmentsRequest
+	35, // 39: chat.admin.v1.AdminService.ListSinks:input_type -> chat.admin.v1.ListSinksRequest
+	4,  // 40: chat.admin.v1.AdminService.ListAccounts:output_type -> chat.admin.v1.ListAccountsResponse
+	6,  // 41: chat.admin.v1.AdminService.CreateAccount:output_type -> chat.admin.v1.CreateAccountResponse
+	8,  // 42: chat.admin.v1.AdminService.UpdateAccount:output_type -> chat.admin.v1.UpdateAccountResponse
+	10, // 43: chat.admin.v1.AdminService.CreateToken:output_type -> chat.admin.v1.CreateTokenResponse
+	12, // 44: chat.admin.v1.AdminService.DeleteAccount:output_type -> chat.admin.v1.DeleteAccountResponse
+	14, // 45: chat.admin.v1.AdminService.ReleaseName:output_type -> chat.admin.v1.ReleaseNameResponse
+	16, // 46: chat.admin.v1.AdminService.ListRooms:output_type -> chat.admin.v1.ListRoomsResponse
+	18, // 47: chat.admin.v1.AdminService.ListMembers:output_type -> chat.admin.v1.ListMembersResponse
+	20, // 48: chat.admin.v1.AdminService.SetRole:output_type -> chat.admin.v1.SetRoleResponse
+	22, // 49: chat.admin.v1.AdminService.DeleteRoom:output_type -> chat.admin.v1.DeleteRoomResponse
+	24, // 50: chat.admin.v1.AdminService.DeleteMessages:output_type -> chat.admin.v1.DeleteMessagesResponse
+	26, // 51: chat.admin.v1.AdminService.ListReports:output_type -> chat.admin.v1.ListReportsResponse
+	28, // 52: chat.admin.v1.AdminService.ResolveReport:output_type -> chat.admin.v1.ResolveReportResponse
+	30, // 53: chat.admin.v1.AdminService.GetSettings:output_type -> chat.admin.v1.GetSettingsResponse
+	32, // 54: chat.admin.v1.AdminService.UpdateSettings:output_type -> chat.admin.v1.UpdateSettingsResponse
+	34, // 55: chat.admin.v1.AdminService.ListAttachments:output_type -> chat.admin.v1.ListAttachmentsResponse
+	36, // 56: chat.admin.v1.AdminService.ListSinks:output_type -> chat.admin.v1.ListSinksResponse
+	40, // [40:57] is the sub-list for method output_type
+	23, // [23:40] is the sub-list for method input_type
 	23, // [23:23] is the sub-list for extension type_name
 	23, // [23:23] is the sub-list for extension extendee
 	0,  // [0:23] is the sub-list for field type_name
@@ -2266,14 +2363,14 @@ func file_chat_admin_v1_admin_proto_init() {
 		return
 	}
 	file_chat_admin_v1_admin_proto_msgTypes[7].OneofWrappers = []any{}
-	file_chat_admin_v1_admin_proto_msgTypes[29].OneofWrappers = []any{}
+	file_chat_admin_v1_admin_proto_msgTypes[31].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_admin_proto_rawDesc), len(file_chat_admin_v1_admin_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   35,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

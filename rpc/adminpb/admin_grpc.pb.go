@@ -24,6 +24,7 @@ const (
 	AdminService_UpdateAccount_FullMethodName   = "/chat.admin.v1.AdminService/UpdateAccount"
 	AdminService_CreateToken_FullMethodName     = "/chat.admin.v1.AdminService/CreateToken"
 	AdminService_DeleteAccount_FullMethodName   = "/chat.admin.v1.AdminService/DeleteAccount"
+	AdminService_ReleaseName_FullMethodName     = "/chat.admin.v1.AdminService/ReleaseName"
 	AdminService_ListRooms_FullMethodName       = "/chat.admin.v1.AdminService/ListRooms"
 	AdminService_ListMembers_FullMethodName     = "/chat.admin.v1.AdminService/ListMembers"
 	AdminService_SetRole_FullMethodName         = "/chat.admin.v1.AdminService/SetRole"
@@ -75,7 +76,9 @@ type AdminServiceClient interface {
 	//
 	// Reasons:
 	//
-	//   - NAME_TAKEN (ALREADY_EXISTS).
+	//   - NAME_TAKEN (ALREADY_EXISTS), as for chat.v1.AccountService.Register.
+	//     If the host program authenticates the users itself or has reserved the
+	//     name, only an account with the same name counts.
 	//   - INVALID (INVALID_ARGUMENT) for a bot with a password.
 	//   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the host program
 	//     authenticates the users itself or has reserved the name.
@@ -126,6 +129,15 @@ type AdminServiceClient interface {
 	//
 	// Retry: safe.
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
+	// ReleaseName lets anybody take the name of a deleted account, which would
+	// otherwise stay taken for 30 days. The new account receives what users send
+	// to that name, so create it at once if the name is for a certain user.
+	//
+	// Reasons: NO_SUCH_USER (NOT_FOUND) if no deleted account holds the name or
+	// one that looks like it.
+	//
+	// Retry: safe.
+	ReleaseName(ctx context.Context, in *ReleaseNameRequest, opts ...grpc.CallOption) (*ReleaseNameResponse, error)
 	// ListRooms lists all public and private rooms, or the rooms of one user,
 	// oldest first.
 	//
@@ -253,6 +265,16 @@ func (c *adminServiceClient) DeleteAccount(ctx context.Context, in *DeleteAccoun
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DeleteAccountResponse)
 	err := c.cc.Invoke(ctx, AdminService_DeleteAccount_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) ReleaseName(ctx context.Context, in *ReleaseNameRequest, opts ...grpc.CallOption) (*ReleaseNameResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReleaseNameResponse)
+	err := c.cc.Invoke(ctx, AdminService_ReleaseName_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -407,7 +429,9 @@ type AdminServiceServer interface {
 	//
 	// Reasons:
 	//
-	//   - NAME_TAKEN (ALREADY_EXISTS).
+	//   - NAME_TAKEN (ALREADY_EXISTS), as for chat.v1.AccountService.Register.
+	//     If the host program authenticates the users itself or has reserved the
+	//     name, only an account with the same name counts.
 	//   - INVALID (INVALID_ARGUMENT) for a bot with a password.
 	//   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the host program
 	//     authenticates the users itself or has reserved the name.
@@ -458,6 +482,15 @@ type AdminServiceServer interface {
 	//
 	// Retry: safe.
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
+	// ReleaseName lets anybody take the name of a deleted account, which would
+	// otherwise stay taken for 30 days. The new account receives what users send
+	// to that name, so create it at once if the name is for a certain user.
+	//
+	// Reasons: NO_SUCH_USER (NOT_FOUND) if no deleted account holds the name or
+	// one that looks like it.
+	//
+	// Retry: safe.
+	ReleaseName(context.Context, *ReleaseNameRequest) (*ReleaseNameResponse, error)
 	// ListRooms lists all public and private rooms, or the rooms of one user,
 	// oldest first.
 	//
@@ -555,6 +588,9 @@ func (UnimplementedAdminServiceServer) CreateToken(context.Context, *CreateToken
 }
 func (UnimplementedAdminServiceServer) DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteAccount not implemented")
+}
+func (UnimplementedAdminServiceServer) ReleaseName(context.Context, *ReleaseNameRequest) (*ReleaseNameResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReleaseName not implemented")
 }
 func (UnimplementedAdminServiceServer) ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListRooms not implemented")
@@ -696,6 +732,24 @@ func _AdminService_DeleteAccount_Handler(srv interface{}, ctx context.Context, d
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AdminServiceServer).DeleteAccount(ctx, req.(*DeleteAccountRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_ReleaseName_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReleaseNameRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ReleaseName(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ReleaseName_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ReleaseName(ctx, req.(*ReleaseNameRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -924,6 +978,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DeleteAccount",
 			Handler:    _AdminService_DeleteAccount_Handler,
+		},
+		{
+			MethodName: "ReleaseName",
+			Handler:    _AdminService_ReleaseName_Handler,
 		},
 		{
 			MethodName: "ListRooms",

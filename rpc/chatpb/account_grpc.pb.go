@@ -201,9 +201,12 @@ type AccountServiceClient interface {
 	// canonical form has 1 to 64 bytes: letters, digits and ASCII punctuation.
 	// For spaces and emoji, use display_name.
 	//
-	// To keep users from imitating others, some names, such as admin, are
-	// INVALID. So is a name that begins with "guest-", or that mixes Latin,
-	// Cyrillic and Greek letters.
+	// To keep users from imitating others, names that look alike count as one
+	// name: those with the same skeleton (UTS 39), such as user1 and userl, or
+	// alice in Latin and in Cyrillic letters. The IDs of the host program's users
+	// are never refused for this reason. Some names, such as admin, are INVALID.
+	// So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
+	// Greek letters.
 	//
 	// The password has 8 to 1,024 bytes.
 	//
@@ -212,7 +215,7 @@ type AccountServiceClient interface {
 	// Reasons:
 	//
 	//   - NAME_TAKEN (ALREADY_EXISTS) also if the host program has reserved the
-	//     name.
+	//     name, or if its account was deleted in the last 30 days.
 	//   - HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
 	//     users itself.
 	//   - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
@@ -297,10 +300,10 @@ type AccountServiceClient interface {
 	// RoomService.LeaveRoom: another member inherits each room that the account
 	// owns, and a private room without members is deleted.
 	//
-	// Anybody can register the name again at once. The new account has none of
-	// the rooms or bans of the old account, and nobody blocks it. A name can thus
-	// pass to a stranger, so address an existing direct room by its ID, and not
-	// by the name of the other user.
+	// The name stays taken for 30 days, unless an operator releases it. For that
+	// time, the cluster keeps a hash of the name, also after an erasure. A later
+	// account with the name has none of the rooms or bans of the old account, and
+	// nobody blocks it.
 	//
 	// Callers: users.
 	//
@@ -738,9 +741,12 @@ type AccountServiceServer interface {
 	// canonical form has 1 to 64 bytes: letters, digits and ASCII punctuation.
 	// For spaces and emoji, use display_name.
 	//
-	// To keep users from imitating others, some names, such as admin, are
-	// INVALID. So is a name that begins with "guest-", or that mixes Latin,
-	// Cyrillic and Greek letters.
+	// To keep users from imitating others, names that look alike count as one
+	// name: those with the same skeleton (UTS 39), such as user1 and userl, or
+	// alice in Latin and in Cyrillic letters. The IDs of the host program's users
+	// are never refused for this reason. Some names, such as admin, are INVALID.
+	// So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
+	// Greek letters.
 	//
 	// The password has 8 to 1,024 bytes.
 	//
@@ -749,7 +755,7 @@ type AccountServiceServer interface {
 	// Reasons:
 	//
 	//   - NAME_TAKEN (ALREADY_EXISTS) also if the host program has reserved the
-	//     name.
+	//     name, or if its account was deleted in the last 30 days.
 	//   - HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
 	//     users itself.
 	//   - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
@@ -834,10 +840,10 @@ type AccountServiceServer interface {
 	// RoomService.LeaveRoom: another member inherits each room that the account
 	// owns, and a private room without members is deleted.
 	//
-	// Anybody can register the name again at once. The new account has none of
-	// the rooms or bans of the old account, and nobody blocks it. A name can thus
-	// pass to a stranger, so address an existing direct room by its ID, and not
-	// by the name of the other user.
+	// The name stays taken for 30 days, unless an operator releases it. For that
+	// time, the cluster keeps a hash of the name, also after an erasure. A later
+	// account with the name has none of the rooms or bans of the old account, and
+	// nobody blocks it.
 	//
 	// Callers: users.
 	//

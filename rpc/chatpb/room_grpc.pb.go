@@ -67,7 +67,8 @@ type RoomServiceClient interface {
 	//
 	// Reasons:
 	//
-	//   - NAME_TAKEN (ALREADY_EXISTS) for a public room.
+	//   - NAME_TAKEN (ALREADY_EXISTS) for a public room, if another public room
+	//     has the name or one that looks like it.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
 	//     public and private rooms.
 	//   - RATE_LIMITED by default after 100 rooms per day.
@@ -88,7 +89,7 @@ type RoomServiceClient interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
-	// NAME_TAKEN (ALREADY_EXISTS).
+	// NAME_TAKEN (ALREADY_EXISTS) as for CreateRoom.
 	//
 	// Retry: safe.
 	UpdateRoom(ctx context.Context, in *UpdateRoomRequest, opts ...grpc.CallOption) (*UpdateRoomResponse, error)
@@ -415,7 +416,8 @@ type RoomServiceServer interface {
 	//
 	// Reasons:
 	//
-	//   - NAME_TAKEN (ALREADY_EXISTS) for a public room.
+	//   - NAME_TAKEN (ALREADY_EXISTS) for a public room, if another public room
+	//     has the name or one that looks like it.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
 	//     public and private rooms.
 	//   - RATE_LIMITED by default after 100 rooms per day.
@@ -436,7 +438,7 @@ type RoomServiceServer interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
-	// NAME_TAKEN (ALREADY_EXISTS).
+	// NAME_TAKEN (ALREADY_EXISTS) as for CreateRoom.
 	//
 	// Retry: safe.
 	UpdateRoom(context.Context, *UpdateRoomRequest) (*UpdateRoomResponse, error)

@@ -214,9 +214,12 @@ paths:
         canonical form has 1 to 64 bytes: letters, digits and ASCII punctuation.
         For spaces and emoji, use display_name.
 
-        To keep users from imitating others, some names, such as admin, are
-        INVALID. So is a name that begins with "guest-", or that mixes Latin,
-        Cyrillic and Greek letters.
+        To keep users from imitating others, names that look alike count as one
+        name: those with the same skeleton (UTS 39), such as user1 and userl, or
+        alice in Latin and in Cyrillic letters. The IDs of the host program's users
+        are never refused for this reason. Some names, such as admin, are INVALID.
+        So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
+        Greek letters.
 
         The password has 8 to 1,024 bytes.
 
@@ -225,7 +228,7 @@ paths:
         Reasons:
 
           - NAME_TAKEN (ALREADY_EXISTS) also if the host program has reserved the
-            name.
+            name, or if its account was deleted in the last 30 days.
           - HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
             users itself.
           - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
@@ -412,10 +415,10 @@ paths:
         RoomService.LeaveRoom: another member inherits each room that the account
         owns, and a private room without members is deleted.
 
-        Anybody can register the name again at once. The new account has none of
-        the rooms or bans of the old account, and nobody blocks it. A name can thus
-        pass to a stranger, so address an existing direct room by its ID, and not
-        by the name of the other user.
+        The name stays taken for 30 days, unless an operator releases it. For that
+        time, the cluster keeps a hash of the name, also after an erasure. A later
+        account with the name has none of the rooms or bans of the old account, and
+        nobody blocks it.
 
         Callers: users.
 
@@ -1258,7 +1261,8 @@ paths:
 
         Reasons:
 
-          - NAME_TAKEN (ALREADY_EXISTS) for a public room.
+          - NAME_TAKEN (ALREADY_EXISTS) for a public room, if another public room
+            has the name or one that looks like it.
           - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
             public and private rooms.
           - RATE_LIMITED by default after 100 rooms per day.
@@ -1318,7 +1322,7 @@ paths:
 
         Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
         NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
-        NAME_TAKEN (ALREADY_EXISTS).
+        NAME_TAKEN (ALREADY_EXISTS) as for CreateRoom.
 
         Retry: safe.
       operationId: RoomService_UpdateRoom

@@ -67,7 +67,7 @@ func TestCommands(t *testing.T) {
 			line, want string
 		}{
 			{alice, "register alice", "registered alice"},
-			{bob, "/register Alice", "the name is taken; choose another name\n"},
+			{bob, "/register Alice", "the name is taken, or looks like one that is; choose another name\n"},
 			{bob, "/register bob", "registered bob"},
 			{alice, "list b*", "bob  "},
 			{alice, "list * 1 1", "/list * 2 shows more"},

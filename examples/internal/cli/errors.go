@@ -40,7 +40,7 @@ var explanations = []struct {
 		client.ErrRegistrationClosed, "the cluster accepts no new accounts of this kind",
 		"ask an operator for an account",
 	},
-	{client.ErrNameTaken, "the name is taken", "choose another name"},
+	{client.ErrNameTaken, "the name is taken, or looks like one that is", "choose another name"},
 	{client.ErrNoSuchUser, "there is no such user", "check the name with /list NAME; the names of rooms begin with #"},
 	{
 		client.ErrNoSuchRoom, "there is no such room or conversation",

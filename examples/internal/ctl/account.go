@@ -111,3 +111,13 @@ func deleteAccount(ctx context.Context, c *call) error {
 	req := &adminpb.DeleteAccountRequest{User: c.arguments[0], Erase: c.erase}
 	return c.printDone(c.cluster.DeleteAccount(ctx, req))
 }
+
+func releaseName(ctx context.Context, c *call) error {
+	err := c.printDone(c.cluster.ReleaseName(ctx, &adminpb.ReleaseNameRequest{Name: c.arguments[0]}))
+	if errors.Is(err, client.ErrNoSuchUser) {
+		// The usual advice would be to list the accounts, which shows no
+		// deleted one.
+		return errors.New("no deleted account holds this name; check its spelling")
+	}
+	return err
+}

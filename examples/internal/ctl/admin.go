@@ -58,6 +58,7 @@ var adminCommands = []adminCommand{
 		"change or disable an account, or end its sessions", updateAccount},
 	{"create-token", "NAME [--label TEXT]", "print a new token for a bot", createToken},
 	{"delete-account", "NAME [--erase] [--yes]", "delete an account", deleteAccount},
+	{"release-name", "NAME", "free the name of a deleted account before its 30 days have passed", releaseName},
 	{"list-rooms", "[PATTERN] [--user NAME]", "list public and private rooms, or the rooms of a user", listRooms},
 	{"list-members", "ROOM [--role ROLE]", "list the members of a room", listRoomMembers},
 	{"set-role", "ROOM NAME ROLE [--yes]", "add, remove or ban a member, or change the role", setRole},
@@ -167,7 +168,7 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 // adminAdvice contains the next step of the operator after an error.
 var adminAdvice = map[error]string{
 	client.ErrNoSuchUser:     "admin list-accounts shows the names",
-	client.ErrNameTaken:      "choose another name, or use admin update-account",
+	client.ErrNameTaken:      "use admin update-account, or admin release-name if the account was deleted",
 	client.ErrNoSuchRoom:     "admin list-rooms shows the names and IDs",
 	client.ErrDirectRoom:     "admin delete-messages deletes messages there",
 	client.ErrNoSuchMessage:  "nothing was deleted; admin list-reports shows the IDs of reported messages",

@@ -42,6 +42,7 @@ type Generator struct {
 	lastID          uint64            // of an account, a session, a room or a report
 	lastReport      uint64
 	index           uint64 // of the last entry with a command that succeeded
+	timeMS          int64  // of that entry
 }
 
 type session struct{ account, id uint64 }
@@ -57,6 +58,13 @@ func NewGenerator(seed uint64) *Generator {
 // Next returns the payload of the next command, and the account and session
 // that propose it. They are 0 for a command that needs no session.
 func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
+	// Without a release, there would soon be no free name.
+	if len(g.deletedAccounts) > 0 && len(g.Accounts) < userCount && g.IntN(4) == 0 {
+		if g.IntN(2) == 0 {
+			return 0, 0, &fsmpb.AdminReleaseName{Skeleton: g.userName()}
+		}
+		return 0, 0, &fsmpb.ExpireNames{BeforeMs: g.timeMS - g.Int64N(20_000)}
+	}
 	if n := len(g.Accounts); n == 0 || n < userCount && g.IntN(4) == 0 || g.IntN(40) == 0 {
 		if !g.KeepAccounts && g.IntN(3) == 0 { // a guest may expire
 			return 0, 0, &fsmpb.CreateGuest{Name: g.userName(), TokenHash: g.tokenHash()}
@@ -218,8 +226,9 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 2:
 		return &fsmpb.ChangePassword{PasswordHash: "another hash", PasswordVersion: g.passwordVersion(account)}
 	case 3, 4:
+		name, skeleton := g.roomName()
 		return &fsmpb.CreateRoom{
-			Name: fmt.Sprint("room", g.IntN(9)),
+			Name: name, Skeleton: skeleton,
 			Kind: fsmpb.RoomKind(2*g.IntN(2)) + fsmpb.RoomKind(g.IntN(2)), Topic: text,
 		}
 	case 5, 6, 7, 8:
@@ -243,8 +252,8 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 29, 30:
 		return &fsmpb.UpdateRoom{Room: room, Topic: &text}
 	case 31:
-		name := fmt.Sprint("room", g.IntN(9))
-		return &fsmpb.UpdateRoom{Room: room, Name: &name, Rules: &fsmpb.Rules{
+		name, skeleton := g.roomName()
+		return &fsmpb.UpdateRoom{Room: room, Name: &name, Skeleton: skeleton, Rules: &fsmpb.Rules{
 			Send: fsmpb.Role(4 + g.IntN(4)), Invite: fsmpb.Role(g.IntN(8)),
 		}}
 	case 53:
@@ -311,7 +320,7 @@ func (g *Generator) Learn(commands []*fsmpb.Command, results []*fsmpb.Result) {
 }
 
 func (g *Generator) learn(c *fsmpb.Command, r *fsmpb.Result) {
-	g.index, g.lastID = r.Index, max(g.lastID, r.Account, r.Session, r.Room)
+	g.index, g.timeMS, g.lastID = r.Index, r.TimeMs, max(g.lastID, r.Account, r.Session, r.Room)
 	switch c.Kind {
 	case fsmpb.Kind_KIND_REPORT_MESSAGE: // its result does not have the ID
 		g.lastID++
@@ -370,6 +379,12 @@ func (g *Generator) dropSessions(account, except uint64) {
 }
 
 func (g *Generator) userName() string { return fmt.Sprint("user", g.IntN(userCount)) }
+
+// roomName returns a name for a room. Each name looks like one other name.
+func (g *Generator) roomName() (name, skeleton string) {
+	n := g.IntN(18)
+	return fmt.Sprint("room", n), fmt.Sprint("skeleton", n/2)
+}
 
 // passwordVersion returns the password version of an account, and sometimes a
 // wrong one.

@@ -1285,7 +1285,8 @@ export const RoomService: GenService<{
    *
    * Reasons:
    *
-   *   - NAME_TAKEN (ALREADY_EXISTS) for a public room.
+   *   - NAME_TAKEN (ALREADY_EXISTS) for a public room, if another public room
+   *     has the name or one that looks like it.
    *   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
    *     public and private rooms.
    *   - RATE_LIMITED by default after 100 rooms per day.
@@ -1322,7 +1323,7 @@ export const RoomService: GenService<{
    *
    * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
    * NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
-   * NAME_TAKEN (ALREADY_EXISTS).
+   * NAME_TAKEN (ALREADY_EXISTS) as for CreateRoom.
    *
    * Retry: safe.
    *

@@ -20,7 +20,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/admin/v1/admin.proto.
  */
 export const file_chat_admin_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("ChljaGF0L2FkbWluL3YxL2FkbWluLnByb3RvEg1jaGF0LmFkbWluLnYxIkUKDk1hbmFnZWRBY2NvdW50EiEKB2FjY291bnQYASABKAsyEC5jaGF0LnYxLkFjY291bnQSEAoIZGlzYWJsZWQYAiABKAgi7wEKDU1hbmFnZWRSZXBvcnQSHwoGcmVwb3J0GAEgASgLMg8uY2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhsKBHJvb20YAyABKAsyDS5jaGF0LnYxLlJvb20SFwoPbWVzc2FnZV9kZWxldGVkGAQgASgIEjAKDHJlc29sdmVfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVzb2x2ZXIYBiABKAkSEgoKcmVzb2x1dGlvbhgHIAEoCSJoCgRTaW5rEgwKBG5hbWUYASABKAkSJgoDbGFnGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKB21heF9sYWcYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iTQoTTGlzdEFjY291bnRzUmVxdWVzdBIPCgdwYXR0ZXJuGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJImAKFExpc3RBY2NvdW50c1Jlc3BvbnNlEi8KCGFjY291bnRzGAEgAygLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiggEKFENyZWF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEiIKBGtpbmQYAyABKA4yFC5jaGF0LnYxLkFjY291bnRLaW5kEhAKCHBhc3N3b3JkGAQgASgJEhAKCG9wZXJhdG9yGAUgASgIIkcKFUNyZWF0ZUFjY291bnRSZXNwb25zZRIuCgdhY2NvdW50GAEgASgLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudCLOAQoUVXBkYXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSIgoEa2luZBgDIAEoDjIULmNoYXQudjEuQWNjb3VudEtpbmQSEAoIcGFzc3dvcmQYBCABKAkSFQoIb3BlcmF0b3IYBSABKAhIAIgBARIVCghkaXNhYmxlZBgGIAEoCEgBiAEBEhQKDGVuZF9zZXNzaW9ucxgHIAEoCEILCglfb3BlcmF0b3JCCwoJX2Rpc2FibGVkIkcKFVVwZGF0ZUFjY291bnRSZXNwb25zZRIuCgdhY2NvdW50GAEgASgLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudCIxChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEdXNlchgBIAEoCRINCgVsYWJlbBgCIAEoCSIkChNDcmVhdGVUb2tlblJlc3BvbnNlEg0KBXRva2VuGAEgASgJIkkKFERlbGV0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgR1c2VyGAIgASgJEg0KBWVyYXNlGAMgASgIIhcKFURlbGV0ZUFjY291bnRSZXNwb25zZSJYChBMaXN0Um9vbXNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSDAoEdXNlchgEIAEoCSJKChFMaXN0Um9vbXNSZXNwb25zZRIcCgVyb29tcxgBIAMoCzINLmNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkibwoSTGlzdE1lbWJlcnNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSIQoEcm9sZRgEIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZSJQChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiAKB21lbWJlcnMYASADKAsyDy5jaGF0LnYxLk1lbWJlchIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkieQoOU2V0Um9sZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEdXNlchgDIAEoCRIhCgRyb2xlGAQgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEg8KB2VuZF9iYW4YBSABKAgiEQoPU2V0Um9sZVJlc3BvbnNlIjoKEURlbGV0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJIhQKEkRlbGV0ZVJvb21SZXNwb25zZSJrChVEZWxldGVNZXNzYWdlc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEc2VxcxgDIAMoBBIdChVlcmFzZV9kZWxldGVkX3NlbmRlcnMYBCABKAgiGAoWRGVsZXRlTWVzc2FnZXNSZXNwb25zZSJNChJMaXN0UmVwb3J0c1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkSEAoIcmVzb2x2ZWQYAyABKAgiXQoTTGlzdFJlcG9ydHNSZXNwb25zZRItCgdyZXBvcnRzGAEgAygLMhwuY2hhdC5hZG1pbi52MS5NYW5hZ2VkUmVwb3J0EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJTChRSZXNvbHZlUmVwb3J0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEQoJcmVwb3J0X2lkGAIgASgJEhIKCnJlc29sdXRpb24YAyABKAkiFwoVUmVzb2x2ZVJlcG9ydFJlc3BvbnNlIhQKEkdldFNldHRpbmdzUmVxdWVzdCI6ChNHZXRTZXR0aW5nc1Jlc3BvbnNlEiMKCHNldHRpbmdzGAEgASgLMhEuY2hhdC52MS5TZXR0aW5ncyKnAgoVVXBkYXRlU2V0dGluZ3NSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIuCgtlZGl0X3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIwCg1kZWxldGVfd2luZG93GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEiwKCXJldGVudGlvbhgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIbCg5ndWVzdHNfYWxsb3dlZBgFIAEoCEgAiAEBEiAKE3JlZ2lzdHJhdGlvbl9jbG9zZWQYBiABKAhIAYgBAUIRCg9fZ3Vlc3RzX2FsbG93ZWRCFgoUX3JlZ2lzdHJhdGlvbl9jbG9zZWQiPQoWVXBkYXRlU2V0dGluZ3NSZXNwb25zZRIjCghzZXR0aW5ncxgBIAEoCzIRLmNoYXQudjEuU2V0dGluZ3MiPwoWTGlzdEF0dGFjaG1lbnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCSJAChdMaXN0QXR0YWNobWVudHNSZXNwb25zZRIMCgR1cmlzGAEgAygJEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSISChBMaXN0U2lua3NSZXF1ZXN0IjcKEUxpc3RTaW5rc1Jlc3BvbnNlEiIKBXNpbmtzGAEgAygLMhMuY2hhdC5hZG1pbi52MS5TaW5rMowLCgxBZG1pblNlcnZpY2USVwoMTGlzdEFjY291bnRzEiIuY2hhdC5hZG1pbi52MS5MaXN0QWNjb3VudHNSZXF1ZXN0GiMuY2hhdC5hZG1pbi52MS5MaXN0QWNjb3VudHNSZXNwb25zZRJaCg1DcmVhdGVBY2NvdW50EiMuY2hhdC5hZG1pbi52MS5DcmVhdGVBY2NvdW50UmVxdWVzdBokLmNoYXQuYWRtaW4udjEuQ3JlYXRlQWNjb3VudFJlc3BvbnNlEloKDVVwZGF0ZUFjY291bnQSIy5jaGF0LmFkbWluLnYxLlVwZGF0ZUFjY291bnRSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5VcGRhdGVBY2NvdW50UmVzcG9uc2USVAoLQ3JlYXRlVG9rZW4SIS5jaGF0LmFkbWluLnYxLkNyZWF0ZVRva2VuUmVxdWVzdBoiLmNoYXQuYWRtaW4udjEuQ3JlYXRlVG9rZW5SZXNwb25zZRJaCg1EZWxldGVBY2NvdW50EiMuY2hhdC5hZG1pbi52MS5EZWxldGVBY2NvdW50UmVxdWVzdBokLmNoYXQuYWRtaW4udjEuRGVsZXRlQWNjb3VudFJlc3BvbnNlEk4KCUxpc3RSb29tcxIfLmNoYXQuYWRtaW4udjEuTGlzdFJvb21zUmVxdWVzdBogLmNoYXQuYWRtaW4udjEuTGlzdFJvb21zUmVzcG9uc2USVAoLTGlzdE1lbWJlcnMSIS5jaGF0LmFkbWluLnYxLkxpc3RNZW1iZXJzUmVxdWVzdBoiLmNoYXQuYWRtaW4udjEuTGlzdE1lbWJlcnNSZXNwb25zZRJICgdTZXRSb2xlEh0uY2hhdC5hZG1pbi52MS5TZXRSb2xlUmVxdWVzdBoeLmNoYXQuYWRtaW4udjEuU2V0Um9sZVJlc3BvbnNlElEKCkRlbGV0ZVJvb20SIC5jaGF0LmFkbWluLnYxLkRlbGV0ZVJvb21SZXF1ZXN0GiEuY2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVzcG9uc2USXQoORGVsZXRlTWVzc2FnZXMSJC5jaGF0LmFkbWluLnYxLkRlbGV0ZU1lc3NhZ2VzUmVxdWVzdBolLmNoYXQuYWRtaW4udjEuRGVsZXRlTWVzc2FnZXNSZXNwb25zZRJUCgtMaXN0UmVwb3J0cxIhLmNoYXQuYWRtaW4udjEuTGlzdFJlcG9ydHNSZXF1ZXN0GiIuY2hhdC5hZG1pbi52MS5MaXN0UmVwb3J0c1Jlc3BvbnNlEloKDVJlc29sdmVSZXBvcnQSIy5jaGF0LmFkbWluLnYxLlJlc29sdmVSZXBvcnRSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5SZXNvbHZlUmVwb3J0UmVzcG9uc2USVAoLR2V0U2V0dGluZ3MSIS5jaGF0LmFkbWluLnYxLkdldFNldHRpbmdzUmVxdWVzdBoiLmNoYXQuYWRtaW4udjEuR2V0U2V0dGluZ3NSZXNwb25zZRJdCg5VcGRhdGVTZXR0aW5ncxIkLmNoYXQuYWRtaW4udjEuVXBkYXRlU2V0dGluZ3NSZXF1ZXN0GiUuY2hhdC5hZG1pbi52MS5VcGRhdGVTZXR0aW5nc1Jlc3BvbnNlEmAKD0xpc3RBdHRhY2htZW50cxIlLmNoYXQuYWRtaW4udjEuTGlzdEF0dGFjaG1lbnRzUmVxdWVzdBomLmNoYXQuYWRtaW4udjEuTGlzdEF0dGFjaG1lbnRzUmVzcG9uc2USTgoJTGlzdFNpbmtzEh8uY2hhdC5hZG1pbi52MS5MaXN0U2lua3NSZXF1ZXN0GiAuY2hhdC5hZG1pbi52MS5MaXN0U2lua3NSZXNwb25zZUImWiRleGFtcGxlLmNvbS9jaGF0L3JwYy9hZG1pbnBiO2FkbWlucGJiBnByb3RvMw", [file_chat_v1_account, file_chat_v1_cluster, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChljaGF0L2FkbWluL3YxL2FkbWluLnByb3RvEg1jaGF0LmFkbWluLnYxIkUKDk1hbmFnZWRBY2NvdW50EiEKB2FjY291bnQYASABKAsyEC5jaGF0LnYxLkFjY291bnQSEAoIZGlzYWJsZWQYAiABKAgi7wEKDU1hbmFnZWRSZXBvcnQSHwoGcmVwb3J0GAEgASgLMg8uY2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhsKBHJvb20YAyABKAsyDS5jaGF0LnYxLlJvb20SFwoPbWVzc2FnZV9kZWxldGVkGAQgASgIEjAKDHJlc29sdmVfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVzb2x2ZXIYBiABKAkSEgoKcmVzb2x1dGlvbhgHIAEoCSJoCgRTaW5rEgwKBG5hbWUYASABKAkSJgoDbGFnGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKB21heF9sYWcYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iTQoTTGlzdEFjY291bnRzUmVxdWVzdBIPCgdwYXR0ZXJuGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJImAKFExpc3RBY2NvdW50c1Jlc3BvbnNlEi8KCGFjY291bnRzGAEgAygLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiggEKFENyZWF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEiIKBGtpbmQYAyABKA4yFC5jaGF0LnYxLkFjY291bnRLaW5kEhAKCHBhc3N3b3JkGAQgASgJEhAKCG9wZXJhdG9yGAUgASgIIkcKFUNyZWF0ZUFjY291bnRSZXNwb25zZRIuCgdhY2NvdW50GAEgASgLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudCLOAQoUVXBkYXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSIgoEa2luZBgDIAEoDjIULmNoYXQudjEuQWNjb3VudEtpbmQSEAoIcGFzc3dvcmQYBCABKAkSFQoIb3BlcmF0b3IYBSABKAhIAIgBARIVCghkaXNhYmxlZBgGIAEoCEgBiAEBEhQKDGVuZF9zZXNzaW9ucxgHIAEoCEILCglfb3BlcmF0b3JCCwoJX2Rpc2FibGVkIkcKFVVwZGF0ZUFjY291bnRSZXNwb25zZRIuCgdhY2NvdW50GAEgASgLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudCIxChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEdXNlchgBIAEoCRINCgVsYWJlbBgCIAEoCSIkChNDcmVhdGVUb2tlblJlc3BvbnNlEg0KBXRva2VuGAEgASgJIkkKFERlbGV0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgR1c2VyGAIgASgJEg0KBWVyYXNlGAMgASgIIhcKFURlbGV0ZUFjY291bnRSZXNwb25zZSI4ChJSZWxlYXNlTmFtZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBG5hbWUYAiABKAkiFQoTUmVsZWFzZU5hbWVSZXNwb25zZSJYChBMaXN0Um9vbXNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSDAoEdXNlchgEIAEoCSJKChFMaXN0Um9vbXNSZXNwb25zZRIcCgVyb29tcxgBIAMoCzINLmNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkibwoSTGlzdE1lbWJlcnNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSIQoEcm9sZRgEIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZSJQChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiAKB21lbWJlcnMYASADKAsyDy5jaGF0LnYxLk1lbWJlchIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkieQoOU2V0Um9sZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEdXNlchgDIAEoCRIhCgRyb2xlGAQgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEg8KB2VuZF9iYW4YBSABKAgiEQoPU2V0Um9sZVJlc3BvbnNlIjoKEURlbGV0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJIhQKEkRlbGV0ZVJvb21SZXNwb25zZSJrChVEZWxldGVNZXNzYWdlc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEc2VxcxgDIAMoBBIdChVlcmFzZV9kZWxldGVkX3NlbmRlcnMYBCABKAgiGAoWRGVsZXRlTWVzc2FnZXNSZXNwb25zZSJNChJMaXN0UmVwb3J0c1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkSEAoIcmVzb2x2ZWQYAyABKAgiXQoTTGlzdFJlcG9ydHNSZXNwb25zZRItCgdyZXBvcnRzGAEgAygLMhwuY2hhdC5hZG1pbi52MS5NYW5hZ2VkUmVwb3J0EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJTChRSZXNvbHZlUmVwb3J0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEQoJcmVwb3J0X2lkGAIgASgJEhIKCnJlc29sdXRpb24YAyABKAkiFwoVUmVzb2x2ZVJlcG9ydFJlc3BvbnNlIhQKEkdldFNldHRpbmdzUmVxdWVzdCI6ChNHZXRTZXR0aW5nc1Jlc3BvbnNlEiMKCHNldHRpbmdzGAEgASgLMhEuY2hhdC52MS5TZXR0aW5ncyKnAgoVVXBkYXRlU2V0dGluZ3NSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIuCgtlZGl0X3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIwCg1kZWxldGVfd2luZG93GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEiwKCXJldGVudGlvbhgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIbCg5ndWVzdHNfYWxsb3dlZBgFIAEoCEgAiAEBEiAKE3JlZ2lzdHJhdGlvbl9jbG9zZWQYBiABKAhIAYgBAUIRCg9fZ3Vlc3RzX2FsbG93ZWRCFgoUX3JlZ2lzdHJhdGlvbl9jbG9zZWQiPQoWVXBkYXRlU2V0dGluZ3NSZXNwb25zZRIjCghzZXR0aW5ncxgBIAEoCzIRLmNoYXQudjEuU2V0dGluZ3MiPwoWTGlzdEF0dGFjaG1lbnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCSJAChdMaXN0QXR0YWNobWVudHNSZXNwb25zZRIMCgR1cmlzGAEgAygJEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSISChBMaXN0U2lua3NSZXF1ZXN0IjcKEUxpc3RTaW5rc1Jlc3BvbnNlEiIKBXNpbmtzGAEgAygLMhMuY2hhdC5hZG1pbi52MS5TaW5rMuILCgxBZG1pblNlcnZpY2USVwoMTGlzdEFjY291bnRzEiIuY2hhdC5hZG1pbi52MS5MaXN0QWNjb3VudHNSZXF1ZXN0GiMuY2hhdC5hZG1pbi52MS5MaXN0QWNjb3VudHNSZXNwb25zZRJaCg1DcmVhdGVBY2NvdW50EiMuY2hhdC5hZG1pbi52MS5DcmVhdGVBY2NvdW50UmVxdWVzdBokLmNoYXQuYWRtaW4udjEuQ3JlYXRlQWNjb3VudFJlc3BvbnNlEloKDVVwZGF0ZUFjY291bnQSIy5jaGF0LmFkbWluLnYxLlVwZGF0ZUFjY291bnRSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5VcGRhdGVBY2NvdW50UmVzcG9uc2USVAoLQ3JlYXRlVG9rZW4SIS5jaGF0LmFkbWluLnYxLkNyZWF0ZVRva2VuUmVxdWVzdBoiLmNoYXQuYWRtaW4udjEuQ3JlYXRlVG9rZW5SZXNwb25zZRJaCg1EZWxldGVBY2NvdW50EiMuY2hhdC5hZG1pbi52MS5EZWxldGVBY2NvdW50UmVxdWVzdBokLmNoYXQuYWRtaW4udjEuRGVsZXRlQWNjb3VudFJlc3BvbnNlElQKC1JlbGVhc2VOYW1lEiEuY2hhdC5hZG1pbi52MS5SZWxlYXNlTmFtZVJlcXVlc3QaIi5jaGF0LmFkbWluLnYxLlJlbGVhc2VOYW1lUmVzcG9uc2USTgoJTGlzdFJvb21zEh8uY2hhdC5hZG1pbi52MS5MaXN0Um9vbXNSZXF1ZXN0GiAuY2hhdC5hZG1pbi52MS5MaXN0Um9vbXNSZXNwb25zZRJUCgtMaXN0TWVtYmVycxIhLmNoYXQuYWRtaW4udjEuTGlzdE1lbWJlcnNSZXF1ZXN0GiIuY2hhdC5hZG1pbi52MS5MaXN0TWVtYmVyc1Jlc3BvbnNlEkgKB1NldFJvbGUSHS5jaGF0LmFkbWluLnYxLlNldFJvbGVSZXF1ZXN0Gh4uY2hhdC5hZG1pbi52MS5TZXRSb2xlUmVzcG9uc2USUQoKRGVsZXRlUm9vbRIgLmNoYXQuYWRtaW4udjEuRGVsZXRlUm9vbVJlcXVlc3QaIS5jaGF0LmFkbWluLnYxLkRlbGV0ZVJvb21SZXNwb25zZRJdCg5EZWxldGVNZXNzYWdlcxIkLmNoYXQuYWRtaW4udjEuRGVsZXRlTWVzc2FnZXNSZXF1ZXN0GiUuY2hhdC5hZG1pbi52MS5EZWxldGVNZXNzYWdlc1Jlc3BvbnNlElQKC0xpc3RSZXBvcnRzEiEuY2hhdC5hZG1pbi52MS5MaXN0UmVwb3J0c1JlcXVlc3QaIi5jaGF0LmFkbWluLnYxLkxpc3RSZXBvcnRzUmVzcG9uc2USWgoNUmVzb2x2ZVJlcG9ydBIjLmNoYXQuYWRtaW4udjEuUmVzb2x2ZVJlcG9ydFJlcXVlc3QaJC5jaGF0LmFkbWluLnYxLlJlc29sdmVSZXBvcnRSZXNwb25zZRJUCgtHZXRTZXR0aW5ncxIhLmNoYXQuYWRtaW4udjEuR2V0U2V0dGluZ3NSZXF1ZXN0GiIuY2hhdC5hZG1pbi52MS5HZXRTZXR0aW5nc1Jlc3BvbnNlEl0KDlVwZGF0ZVNldHRpbmdzEiQuY2hhdC5hZG1pbi52MS5VcGRhdGVTZXR0aW5nc1JlcXVlc3QaJS5jaGF0LmFkbWluLnYxLlVwZGF0ZVNldHRpbmdzUmVzcG9uc2USYAoPTGlzdEF0dGFjaG1lbnRzEiUuY2hhdC5hZG1pbi52MS5MaXN0QXR0YWNobWVudHNSZXF1ZXN0GiYuY2hhdC5hZG1pbi52MS5MaXN0QXR0YWNobWVudHNSZXNwb25zZRJOCglMaXN0U2lua3MSHy5jaGF0LmFkbWluLnYxLkxpc3RTaW5rc1JlcXVlc3QaIC5jaGF0LmFkbWluLnYxLkxpc3RTaW5rc1Jlc3BvbnNlQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z", [file_chat_v1_account, file_chat_v1_cluster, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * ManagedAccount is an account as operators see it.
@@ -413,6 +413,41 @@ export const DeleteAccountResponseSchema: GenMessage<DeleteAccountResponse> = /*
   messageDesc(file_chat_admin_v1_admin, 12);
 
 /**
+ * @generated from message chat.admin.v1.ReleaseNameRequest
+ */
+export type ReleaseNameRequest = Message<"chat.admin.v1.ReleaseNameRequest"> & {
+  /**
+   * @generated from field: string operation_id = 1;
+   */
+  operationId: string;
+
+  /**
+   * @generated from field: string name = 2;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message chat.admin.v1.ReleaseNameRequest.
+ * Use `create(ReleaseNameRequestSchema)` to create a new message.
+ */
+export const ReleaseNameRequestSchema: GenMessage<ReleaseNameRequest> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_admin, 13);
+
+/**
+ * @generated from message chat.admin.v1.ReleaseNameResponse
+ */
+export type ReleaseNameResponse = Message<"chat.admin.v1.ReleaseNameResponse"> & {
+};
+
+/**
+ * Describes the message chat.admin.v1.ReleaseNameResponse.
+ * Use `create(ReleaseNameResponseSchema)` to create a new message.
+ */
+export const ReleaseNameResponseSchema: GenMessage<ReleaseNameResponse> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_admin, 14);
+
+/**
  * @generated from message chat.admin.v1.ListRoomsRequest
  */
 export type ListRoomsRequest = Message<"chat.admin.v1.ListRoomsRequest"> & {
@@ -446,7 +481,7 @@ export type ListRoomsRequest = Message<"chat.admin.v1.ListRoomsRequest"> & {
  * Use `create(ListRoomsRequestSchema)` to create a new message.
  */
 export const ListRoomsRequestSchema: GenMessage<ListRoomsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 13);
+  messageDesc(file_chat_admin_v1_admin, 15);
 
 /**
  * @generated from message chat.admin.v1.ListRoomsResponse
@@ -471,7 +506,7 @@ export type ListRoomsResponse = Message<"chat.admin.v1.ListRoomsResponse"> & {
  * Use `create(ListRoomsResponseSchema)` to create a new message.
  */
 export const ListRoomsResponseSchema: GenMessage<ListRoomsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 14);
+  messageDesc(file_chat_admin_v1_admin, 16);
 
 /**
  * @generated from message chat.admin.v1.ListMembersRequest
@@ -505,7 +540,7 @@ export type ListMembersRequest = Message<"chat.admin.v1.ListMembersRequest"> & {
  * Use `create(ListMembersRequestSchema)` to create a new message.
  */
 export const ListMembersRequestSchema: GenMessage<ListMembersRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 15);
+  messageDesc(file_chat_admin_v1_admin, 17);
 
 /**
  * @generated from message chat.admin.v1.ListMembersResponse
@@ -527,7 +562,7 @@ export type ListMembersResponse = Message<"chat.admin.v1.ListMembersResponse"> &
  * Use `create(ListMembersResponseSchema)` to create a new message.
  */
 export const ListMembersResponseSchema: GenMessage<ListMembersResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 16);
+  messageDesc(file_chat_admin_v1_admin, 18);
 
 /**
  * @generated from message chat.admin.v1.SetRoleRequest
@@ -570,7 +605,7 @@ export type SetRoleRequest = Message<"chat.admin.v1.SetRoleRequest"> & {
  * Use `create(SetRoleRequestSchema)` to create a new message.
  */
 export const SetRoleRequestSchema: GenMessage<SetRoleRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 17);
+  messageDesc(file_chat_admin_v1_admin, 19);
 
 /**
  * @generated from message chat.admin.v1.SetRoleResponse
@@ -583,7 +618,7 @@ export type SetRoleResponse = Message<"chat.admin.v1.SetRoleResponse"> & {
  * Use `create(SetRoleResponseSchema)` to create a new message.
  */
 export const SetRoleResponseSchema: GenMessage<SetRoleResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 18);
+  messageDesc(file_chat_admin_v1_admin, 20);
 
 /**
  * @generated from message chat.admin.v1.DeleteRoomRequest
@@ -605,7 +640,7 @@ export type DeleteRoomRequest = Message<"chat.admin.v1.DeleteRoomRequest"> & {
  * Use `create(DeleteRoomRequestSchema)` to create a new message.
  */
 export const DeleteRoomRequestSchema: GenMessage<DeleteRoomRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 19);
+  messageDesc(file_chat_admin_v1_admin, 21);
 
 /**
  * @generated from message chat.admin.v1.DeleteRoomResponse
@@ -618,7 +653,7 @@ export type DeleteRoomResponse = Message<"chat.admin.v1.DeleteRoomResponse"> & {
  * Use `create(DeleteRoomResponseSchema)` to create a new message.
  */
 export const DeleteRoomResponseSchema: GenMessage<DeleteRoomResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 20);
+  messageDesc(file_chat_admin_v1_admin, 22);
 
 /**
  * @generated from message chat.admin.v1.DeleteMessagesRequest
@@ -656,7 +691,7 @@ export type DeleteMessagesRequest = Message<"chat.admin.v1.DeleteMessagesRequest
  * Use `create(DeleteMessagesRequestSchema)` to create a new message.
  */
 export const DeleteMessagesRequestSchema: GenMessage<DeleteMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 21);
+  messageDesc(file_chat_admin_v1_admin, 23);
 
 /**
  * @generated from message chat.admin.v1.DeleteMessagesResponse
@@ -669,7 +704,7 @@ export type DeleteMessagesResponse = Message<"chat.admin.v1.DeleteMessagesRespon
  * Use `create(DeleteMessagesResponseSchema)` to create a new message.
  */
 export const DeleteMessagesResponseSchema: GenMessage<DeleteMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 22);
+  messageDesc(file_chat_admin_v1_admin, 24);
 
 /**
  * @generated from message chat.admin.v1.ListReportsRequest
@@ -698,7 +733,7 @@ export type ListReportsRequest = Message<"chat.admin.v1.ListReportsRequest"> & {
  * Use `create(ListReportsRequestSchema)` to create a new message.
  */
 export const ListReportsRequestSchema: GenMessage<ListReportsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 23);
+  messageDesc(file_chat_admin_v1_admin, 25);
 
 /**
  * @generated from message chat.admin.v1.ListReportsResponse
@@ -720,7 +755,7 @@ export type ListReportsResponse = Message<"chat.admin.v1.ListReportsResponse"> &
  * Use `create(ListReportsResponseSchema)` to create a new message.
  */
 export const ListReportsResponseSchema: GenMessage<ListReportsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 24);
+  messageDesc(file_chat_admin_v1_admin, 26);
 
 /**
  * @generated from message chat.admin.v1.ResolveReportRequest
@@ -749,7 +784,7 @@ export type ResolveReportRequest = Message<"chat.admin.v1.ResolveReportRequest">
  * Use `create(ResolveReportRequestSchema)` to create a new message.
  */
 export const ResolveReportRequestSchema: GenMessage<ResolveReportRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 25);
+  messageDesc(file_chat_admin_v1_admin, 27);
 
 /**
  * @generated from message chat.admin.v1.ResolveReportResponse
@@ -762,7 +797,7 @@ export type ResolveReportResponse = Message<"chat.admin.v1.ResolveReportResponse
  * Use `create(ResolveReportResponseSchema)` to create a new message.
  */
 export const ResolveReportResponseSchema: GenMessage<ResolveReportResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 26);
+  messageDesc(file_chat_admin_v1_admin, 28);
 
 /**
  * @generated from message chat.admin.v1.GetSettingsRequest
@@ -775,7 +810,7 @@ export type GetSettingsRequest = Message<"chat.admin.v1.GetSettingsRequest"> & {
  * Use `create(GetSettingsRequestSchema)` to create a new message.
  */
 export const GetSettingsRequestSchema: GenMessage<GetSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 27);
+  messageDesc(file_chat_admin_v1_admin, 29);
 
 /**
  * @generated from message chat.admin.v1.GetSettingsResponse
@@ -792,7 +827,7 @@ export type GetSettingsResponse = Message<"chat.admin.v1.GetSettingsResponse"> &
  * Use `create(GetSettingsResponseSchema)` to create a new message.
  */
 export const GetSettingsResponseSchema: GenMessage<GetSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 28);
+  messageDesc(file_chat_admin_v1_admin, 30);
 
 /**
  * UpdateSettingsRequest has new values for the fields of chat.v1.Settings. A
@@ -842,7 +877,7 @@ export type UpdateSettingsRequest = Message<"chat.admin.v1.UpdateSettingsRequest
  * Use `create(UpdateSettingsRequestSchema)` to create a new message.
  */
 export const UpdateSettingsRequestSchema: GenMessage<UpdateSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 29);
+  messageDesc(file_chat_admin_v1_admin, 31);
 
 /**
  * @generated from message chat.admin.v1.UpdateSettingsResponse
@@ -859,7 +894,7 @@ export type UpdateSettingsResponse = Message<"chat.admin.v1.UpdateSettingsRespon
  * Use `create(UpdateSettingsResponseSchema)` to create a new message.
  */
 export const UpdateSettingsResponseSchema: GenMessage<UpdateSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 30);
+  messageDesc(file_chat_admin_v1_admin, 32);
 
 /**
  * @generated from message chat.admin.v1.ListAttachmentsRequest
@@ -884,7 +919,7 @@ export type ListAttachmentsRequest = Message<"chat.admin.v1.ListAttachmentsReque
  * Use `create(ListAttachmentsRequestSchema)` to create a new message.
  */
 export const ListAttachmentsRequestSchema: GenMessage<ListAttachmentsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 31);
+  messageDesc(file_chat_admin_v1_admin, 33);
 
 /**
  * @generated from message chat.admin.v1.ListAttachmentsResponse
@@ -906,7 +941,7 @@ export type ListAttachmentsResponse = Message<"chat.admin.v1.ListAttachmentsResp
  * Use `create(ListAttachmentsResponseSchema)` to create a new message.
  */
 export const ListAttachmentsResponseSchema: GenMessage<ListAttachmentsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 32);
+  messageDesc(file_chat_admin_v1_admin, 34);
 
 /**
  * @generated from message chat.admin.v1.ListSinksRequest
@@ -919,7 +954,7 @@ export type ListSinksRequest = Message<"chat.admin.v1.ListSinksRequest"> & {
  * Use `create(ListSinksRequestSchema)` to create a new message.
  */
 export const ListSinksRequestSchema: GenMessage<ListSinksRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 33);
+  messageDesc(file_chat_admin_v1_admin, 35);
 
 /**
  * @generated from message chat.admin.v1.ListSinksResponse
@@ -936,7 +971,7 @@ export type ListSinksResponse = Message<"chat.admin.v1.ListSinksResponse"> & {
  * Use `create(ListSinksResponseSchema)` to create a new message.
  */
 export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 34);
+  messageDesc(file_chat_admin_v1_admin, 36);
 
 /**
  * AdminService manages the accounts, rooms, reports and settings of a cluster.
@@ -985,7 +1020,9 @@ export const AdminService: GenService<{
    *
    * Reasons:
    *
-   *   - NAME_TAKEN (ALREADY_EXISTS).
+   *   - NAME_TAKEN (ALREADY_EXISTS), as for chat.v1.AccountService.Register.
+   *     If the host program authenticates the users itself or has reserved the
+   *     name, only an account with the same name counts.
    *   - INVALID (INVALID_ARGUMENT) for a bot with a password.
    *   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the host program
    *     authenticates the users itself or has reserved the name.
@@ -1066,6 +1103,23 @@ export const AdminService: GenService<{
     methodKind: "unary";
     input: typeof DeleteAccountRequestSchema;
     output: typeof DeleteAccountResponseSchema;
+  },
+  /**
+   * ReleaseName lets anybody take the name of a deleted account, which would
+   * otherwise stay taken for 30 days. The new account receives what users send
+   * to that name, so create it at once if the name is for a certain user.
+   *
+   * Reasons: NO_SUCH_USER (NOT_FOUND) if no deleted account holds the name or
+   * one that looks like it.
+   *
+   * Retry: safe.
+   *
+   * @generated from rpc chat.admin.v1.AdminService.ReleaseName
+   */
+  releaseName: {
+    methodKind: "unary";
+    input: typeof ReleaseNameRequestSchema;
+    output: typeof ReleaseNameResponseSchema;
   },
   /**
    * ListRooms lists all public and private rooms, or the rooms of one user,

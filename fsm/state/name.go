@@ -1,0 +1,153 @@
+package state
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+
+	"example.com/chat/fsm/fsmpb"
+)
+
+// skeletonHash returns the number by which the state finds the names that look
+// like a name. The handler computes the skeleton, because that needs Unicode
+// tables. The state keeps only a hash, so that the name of a deleted account
+// cannot be read from it.
+func skeletonHash(name, skeleton string) uint64 {
+	sum := sha256.Sum256([]byte(cmp.Or(skeleton, name)))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// newName is the name of a new account.
+type newName struct {
+	name, skeleton string
+
+	// hostUser is true for the ID of a user of the host program. The host
+	// program knows its users apart, so only an equal name prevents the
+	// account.
+	hostUser bool
+}
+
+// takeAccountName gives a name to a new account. It returns false if the name
+// is taken.
+func (t *tx) takeAccountName(account uint64, a *fsmpb.Account, n newName) bool {
+	hash := skeletonHash(n.name, n.skeleton)
+	if t.has(nameKey(keyName, n.name)) || !n.hostUser && t.has(key(keySkeleton, hash)) {
+		return false
+	}
+	a.Name, a.SkeletonHash = n.name, hash
+	t.setID(nameKey(keyName, n.name), account)
+	rec := t.accountSkeleton(hash)
+	rec.Accounts++
+	t.putAccountSkeleton(hash, rec)
+	return true
+}
+
+// holdAccountName removes the name of a deleted account, and keeps its skeleton
+// taken. Otherwise a stranger could register the name, and receive what others
+// still send to it. Nobody can choose the name of a guest, so that name is not
+// held.
+func (t *tx) holdAccountName(a *fsmpb.Account) {
+	t.remove(nameKey(keyName, a.Name))
+	rec := t.accountSkeleton(a.SkeletonHash)
+	rec.Accounts--
+	if a.Kind != Guest {
+		t.endHold(a.SkeletonHash, rec)
+		rec.DeleteTimeMs = new(t.batch.meta.TimeMs)
+		t.set(heldNameKey(a.SkeletonHash, rec), nil)
+	}
+	t.putAccountSkeleton(a.SkeletonHash, rec)
+}
+
+// adminReleaseName releases the name of a deleted account.
+func (t *tx) adminReleaseName(c *AdminReleaseName) *Result {
+	if !t.releaseName(skeletonHash("", c.Skeleton)) {
+		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
+	}
+	return &Result{}
+}
+
+// expireNames releases up to maxCleanup names whose accounts were deleted
+// before a time.
+func (t *tx) expireNames(c *ExpireNames) *Result {
+	for _, hash := range t.heldNames(c.BeforeMs, maxCleanup) {
+		t.releaseName(hash)
+	}
+	return &Result{}
+}
+
+// releaseName ends the hold of a skeleton. It returns false if there is none.
+func (t *tx) releaseName(hash uint64) bool {
+	rec := t.accountSkeleton(hash)
+	if rec.DeleteTimeMs == nil {
+		return false
+	}
+	t.endHold(hash, rec)
+	t.putAccountSkeleton(hash, rec)
+	return true
+}
+
+// endHold removes a skeleton from listHeldNames. The caller writes its record.
+func (t *tx) endHold(hash uint64, rec *fsmpb.AccountSkeleton) {
+	if rec.DeleteTimeMs != nil {
+		t.remove(heldNameKey(hash, rec))
+		rec.DeleteTimeMs = nil
+	}
+}
+
+// heldNameKey returns the entry of a skeleton in listHeldNames.
+func heldNameKey(hash uint64, rec *fsmpb.AccountSkeleton) []byte {
+	return key(keyList, 0, listHeldNames, uint64(rec.GetDeleteTimeMs()), hash)
+}
+
+// accountSkeleton returns an empty record if the skeleton is free.
+func (r *reader) accountSkeleton(hash uint64) *fsmpb.AccountSkeleton {
+	rec := &fsmpb.AccountSkeleton{}
+	r.get(key(keySkeleton, hash), rec)
+	return rec
+}
+
+// putAccountSkeleton writes a record, or deletes it if the skeleton is free.
+func (t *tx) putAccountSkeleton(hash uint64, rec *fsmpb.AccountSkeleton) {
+	if rec.Accounts == 0 && rec.DeleteTimeMs == nil {
+		t.remove(key(keySkeleton, hash))
+	} else {
+		t.put(key(keySkeleton, hash), rec)
+	}
+}
+
+// heldNames returns the hashes of up to limit skeletons whose last account was
+// deleted before a time.
+func (r *reader) heldNames(beforeMS int64, limit int) (hashes []uint64) {
+	r.scanPrefix(key(keyList, 0, listHeldNames), func(k, _ []byte) bool {
+		if int64(keyNumber(k, 2)) >= beforeMS {
+			return false
+		}
+		hashes = append(hashes, lastNumber(k))
+		return len(hashes) < limit
+	})
+	return hashes
+}
+
+// HoldsNames reports whether [ExpireNames] with this time would release a name.
+func (v *View) HoldsNames(beforeMS int64) (bool, error) {
+	return len(v.heldNames(beforeMS, 1)) > 0, v.err
+}
+
+// takeRoomName gives a name to a public room. It returns false if another
+// public room has the name, or one that looks like it. The caller writes the
+// details.
+func (t *tx) takeRoomName(room uint64, details *fsmpb.RoomDetails, name, skeleton string) bool {
+	details.SkeletonHash = skeletonHash(name, skeleton)
+	if t.has(nameKey(keyPublic, name)) || t.has(key(keyRoomSkeleton, details.SkeletonHash)) {
+		return false
+	}
+	t.setID(nameKey(keyPublic, name), room)
+	t.set(key(keyRoomSkeleton, details.SkeletonHash), nil)
+	return true
+}
+
+// freeRoomName frees the name of a public room.
+func (t *tx) freeRoomName(rec *fsmpb.Room, details *fsmpb.RoomDetails) {
+	t.remove(nameKey(keyPublic, rec.Name))
+	t.remove(key(keyRoomSkeleton, details.SkeletonHash))
+}

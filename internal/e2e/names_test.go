@@ -1,0 +1,72 @@
+package e2e
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"example.com/chat"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// TestNames_LookAlike tries each way to a name that looks like an existing or a
+// reserved name.
+func TestNames_LookAlike(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.ReservedNames = []string{"Mail"}
+		}))
+		ctx, n, alice, eve := t.Context(), c.Nodes[0], c.Client("alice"), c.Client("casey")
+		for _, id := range []string{"userl", "user1", "a1ice"} { // users of the host program
+			host := mustGet(n.Client(ctx, id))
+			if got := mustGet(host.Send(ctx, client.ToUser(id), client.Draft{Text: "a note"})); got.Seq != 1 {
+				t.Errorf("%s shares an account", id)
+			}
+			must(host.Close())
+		}
+		for name, want := range map[string]error{
+			"\u0441\u0430\u0455\u0435\u0443": client.ErrNameTaken, "\u0430\u04cf\u0456\u0441\u0435": client.ErrNameTaken,
+			"\u0251lice": client.ErrNameTaken, "u\u01bderl": client.ErrNameTaken, "rnail": client.ErrNameTaken,
+			"\u0251dmin": client.ErrInvalid, "\u0261uest-1": client.ErrInvalid,
+		} {
+			expectError(t, errorOf(eve.Register(ctx, name, chattest.Password)), want)
+			expectError(t, errorOf(n.Admin().CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: name})), want)
+		}
+		for _, name := range []string{"mail", "alicé", "алиса", "アリス", "أليس"} {
+			mustGet(n.Admin().CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: name}))
+		}
+
+		payroll, own := mustGet(alice.CreateRoom(ctx, "payroll")).ID, mustGet(eve.CreateRoom(ctx, "mine")).ID
+		rename := func(c *client.Client, room, name string) error {
+			return errorOf(c.UpdateRoom(ctx, room, client.RoomUpdate{Name: &name}))
+		}
+		expectError(t, errorOf(eve.CreateRoom(ctx, "p\u0430yroll")), client.ErrNameTaken)
+		expectError(t, errorOf(eve.CreateRoom(ctx, "\u0435veryone")), client.ErrInvalid)
+		expectError(t, rename(eve, own, "payro11"), client.ErrNameTaken)
+		expectError(t, errorOf(alice.CreateRoom(ctx, "rnine")), client.ErrNameTaken)
+		mustGet(eve.CreatePrivateRoom(ctx, "payro11"))
+		must(rename(alice, payroll, "payro11"))
+		must(alice.DeleteRoom(ctx, payroll))
+		must(rename(eve, own, "payroll"))
+	})
+}
+
+// TestNames_Deleted: a stranger does not get the name of a deleted account,
+// and thus not its messages, until an operator releases the name.
+func TestNames_Deleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		ctx, operator, eve := t.Context(), c.Nodes[0].Admin(), c.Dial()
+		must(c.Client("treasurer").EraseAccount(ctx, chattest.Password))
+		for _, name := range []string{"treasurer", "tre\u0251surer"} {
+			expectError(t, errorOf(eve.Register(ctx, name, chattest.Password)), client.ErrNameTaken)
+		}
+		release := func() error {
+			return errorOf(operator.ReleaseName(ctx, &adminpb.ReleaseNameRequest{Name: "Treasurer"}))
+		}
+		must(release())
+		mustGet(eve.Register(ctx, "treasurer", chattest.Password))
+		expectError(t, release(), client.ErrNoSuchUser)
+	})
+}

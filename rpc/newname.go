@@ -1,0 +1,98 @@
+package rpc
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/text"
+)
+
+// reservedNames are names that no new account or room may have, because they
+// could be mistaken for an administrator or for a group of users.
+var reservedNames = []string{"admin", "administrator", "root", "system", "chat", "everyone", "all", "here"}
+
+// guestPrefix begins the names of guests.
+const guestPrefix = "guest-"
+
+// canonicalNewName is canonicalName for the name of a new account or room. It
+// refuses the names that look like one of reservedNames. The state needs the
+// skeleton to refuse the names that look like an existing name.
+func canonicalNewName(name string) (folded, skeleton string, err error) {
+	if folded, err = canonicalName("name", name); err != nil {
+		return "", "", err
+	}
+	skeleton = text.Skeleton(folded)
+	for _, reserved := range reservedNames {
+		if text.Skeleton(reserved) == skeleton {
+			return "", "", grpcerr.Invalid("name", "is or looks like %q, which is reserved; choose another name", reserved)
+		}
+	}
+	return folded, skeleton, nil
+}
+
+// canonicalAccountName is canonicalNewName for an account that is not a user of
+// the host program. It also refuses the names that look like the name of a
+// guest, or like a name that the host program has reserved.
+func (s *Service) canonicalAccountName(name string) (folded, skeleton string, err error) {
+	if folded, skeleton, err = canonicalNewName(name); err != nil {
+		return "", "", err
+	}
+	if strings.HasPrefix(skeleton, text.Skeleton(guestPrefix)) {
+		return "", "", grpcerr.Invalid("name",
+			"begins like %q, which is reserved for guests; choose another name", guestPrefix)
+	}
+	for _, reserved := range s.options.ReservedNames {
+		if reserved, err := canonicalName("name", reserved); err == nil && text.Skeleton(reserved) == skeleton {
+			return "", "", explainTakenAccountName(chaterr.ErrNameTaken)
+		}
+	}
+	return folded, skeleton, nil
+}
+
+// isReservedName reports whether the host program has reserved a canonical
+// name.
+func (s *Service) isReservedName(name string) bool {
+	return slices.ContainsFunc(s.options.ReservedNames, func(reserved string) bool {
+		folded, err := canonicalName("name", reserved)
+		return err == nil && folded == name
+	})
+}
+
+// checkScripts refuses a name that mixes Latin, Cyrillic and Greek letters.
+// Some of these letters are too different for the same skeleton, such as the
+// Latin and the Cyrillic k, but still pass for each other inside a word.
+func checkScripts(name string) error {
+	scripts := 0
+	for _, script := range []*unicode.RangeTable{unicode.Latin, unicode.Cyrillic, unicode.Greek} {
+		if strings.ContainsFunc(name, func(r rune) bool { return unicode.Is(script, r) }) {
+			scripts++
+		}
+	}
+	if scripts > 1 {
+		return grpcerr.Invalid("name", "mixes Latin, Cyrillic or Greek letters; use only one of these scripts")
+	}
+	return nil
+}
+
+// explainTakenAccountName adds an explanation to ErrNameTaken, because the
+// caller may find no account with the name. It returns other errors unchanged.
+func explainTakenAccountName(err error) error {
+	return explainTaken(err, "it is or looks like the name of an account, or of one that was deleted in the last 30 days")
+}
+
+// explainTakenRoomName is explainTakenAccountName for a public room.
+func explainTakenRoomName(err error) error {
+	return explainTaken(err, "it is or looks like the name of a public room")
+}
+
+func explainTaken(err error, why string) error {
+	if errors.Is(err, chaterr.ErrNameTaken) {
+		return fmt.Errorf("%w: %s; choose another name", err, why)
+	}
+	return err
+}
