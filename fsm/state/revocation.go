@@ -7,8 +7,8 @@ package state
 // with CleanRevocation.
 type revocation struct{ room, account uint64 }
 
-// maxRevoked is the number of invitations and messages that one command
-// examines for its revocations. Each can cause an event.
+// maxRevoked is the number of invitations, and that of messages, which one
+// command examines for its revocations. Each can cause an event.
 const maxRevoked = 100
 
 // revoke adds a revocation that begins after the other writes of the command.
@@ -21,9 +21,13 @@ func (t *tx) revoke(r revocation) {
 
 // startRevocations carries out the first step of the command's revocations.
 func (t *tx) startRevocations() {
-	limit := maxRevoked
+	invitations, messages := maxRevoked, maxRevoked
 	for _, r := range t.revocations {
-		limit -= t.advanceRevocation(r, 0, limit)
+		if r.account == 0 {
+			invitations -= t.advanceRevocation(r, 0, invitations)
+		} else {
+			messages -= t.advanceRevocation(r, 0, messages)
+		}
 	}
 }
 
