@@ -170,28 +170,42 @@ func (s accountService) ListAccounts(
 	if err != nil {
 		return nil, err
 	}
-	resp := &chatpb.ListAccountsResponse{}
-	if !s.hasDirectory(ctx) {
-		name, _ := canonicalName("pattern", r.Pattern) // no account has an empty name
-		resp.Accounts, err = s.readAccounts(ctx, []string{name})
-		if err != nil || len(resp.Accounts) > 0 || name == "" {
-			return resp, err
-		}
-		found, err := s.hostUserExists(ctx, name)
-		if found {
-			resp.Accounts = append(resp.Accounts, &chatpb.Account{Name: name})
-		}
-		return resp, err
-	}
-	err = s.withViewInTurn(ctx, func(v *state.View) error {
-		next, err := v.Accounts(p.after, maxExaminedRecords, pattern.matches, func(a state.Account) bool {
-			resp.Accounts = append(resp.Accounts, toAccount(v, callerFromContext(ctx).Account, a))
-			return len(resp.Accounts) < p.size
+	page, next := matchPage[*chatpb.Account]{size: p.size, visibility: s.newVisibility(ctx)}, ""
+	if s.hasDirectory(ctx) {
+		err = s.withViewInTurn(ctx, func(v *state.View) (err error) {
+			next, err = v.Accounts(p.after, maxExaminedRecords, pattern.Matches, func(a state.Account) bool {
+				return page.add(toAccount(v, callerFromContext(ctx).Account, a), encodePageToken(a.Name))
+			})
+			return err
 		})
-		resp.NextPageToken = encodePageToken(next)
-		return err
+	} else {
+		var found []*chatpb.Account
+		if found, err = s.findAccount(ctx, r.Pattern); len(found) > 0 {
+			page.add(found[0], "")
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	resp := &chatpb.ListAccountsResponse{}
+	resp.Accounts, resp.NextPageToken, err = page.finish(encodePageToken(next), func(a *chatpb.Account) bool {
+		return page.visibility.hidesUser(ctx, chatpb.AccountService_ListAccounts_FullMethodName, a.Name)
 	})
 	return resp, err
+}
+
+// findAccount returns the account or the user of the host program with a whole
+// name. The result has at most one element.
+func (s accountService) findAccount(ctx context.Context, name string) ([]*chatpb.Account, error) {
+	name, _ = canonicalName("pattern", name) // no account has an empty name
+	accounts, err := s.readAccounts(ctx, []string{name})
+	if err != nil || len(accounts) > 0 || name == "" {
+		return accounts, err
+	}
+	if found, err := s.hostUserExists(ctx, name); !found {
+		return nil, err
+	}
+	return []*chatpb.Account{{Name: name}}, nil
 }
 
 func (s accountService) GetOwnAccount(

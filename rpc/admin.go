@@ -84,7 +84,7 @@ func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest
 			return 0, cmp.Or(err, chaterr.ErrNoSuchUser)
 		}
 		return v.ManagedRooms(account, above, maxExaminedRecords, func(room state.Room) bool {
-			if pattern.matches(room.Name) {
+			if pattern.Matches(room.Name, room.DisplayName) {
 				resp.Rooms = append(resp.Rooms, toRoom(room))
 			}
 			return len(resp.Rooms) < size

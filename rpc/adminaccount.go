@@ -30,7 +30,7 @@ func (s adminService) ListAccounts(
 	}
 	resp := &adminpb.ListAccountsResponse{}
 	return resp, s.withViewInTurn(ctx, func(v *state.View) error {
-		next, err := v.Accounts(p.after, maxExaminedRecords, pattern.matches, func(a state.Account) bool {
+		next, err := v.Accounts(p.after, maxExaminedRecords, pattern.Matches, func(a state.Account) bool {
 			resp.Accounts = append(resp.Accounts, toManagedAccount(a))
 			return len(resp.Accounts) < p.size
 		})

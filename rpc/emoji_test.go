@@ -69,3 +69,16 @@ func TestReact_AllEmoji(t *testing.T) {
 		}
 	}
 }
+
+// TestSearch_AllEmoji: each form of an emoji is one word, and both finds the
+// fully qualified form and is found by it.
+func TestSearch_AllEmoji(t *testing.T) {
+	for _, e := range readEmojiForms(t) {
+		for query, emoji := range map[string]string{e.form: e.fullyQualified, e.fullyQualified: e.form} {
+			terms, words := text.ParseTerms(query), string(text.AppendWords(nil, "a"+emoji+"1", false))
+			if len(terms) != 1 || words != " a"+string(terms[0].Words)+"1 " || len(strings.Fields(words)) != 3 {
+				t.Errorf("%+q has the terms %+v, and %+q the words %+q", query, terms, emoji, words)
+			}
+		}
+	}
+}

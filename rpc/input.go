@@ -179,25 +179,3 @@ func encodeNumberToken(n uint64) string {
 	}
 	return encodePageToken(strconv.FormatUint(n, 10))
 }
-
-// namePattern matches the names that contain all its parts, in their order. In
-// the pattern of a request, * separates the parts.
-type namePattern []string
-
-func parseNamePattern(text string) (namePattern, error) {
-	if len(text) > maxInputBytes {
-		return nil, grpcerr.Invalid("pattern", "has %d bytes, at most %d are allowed", len(text), maxInputBytes)
-	}
-	return strings.Split(strings.ToLower(text), "*"), nil
-}
-
-func (p namePattern) matches(name string) bool {
-	for _, part := range p {
-		i := strings.Index(name, part)
-		if i < 0 {
-			return false
-		}
-		name = name[i+len(part):]
-	}
-	return true
-}

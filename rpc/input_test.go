@@ -217,31 +217,3 @@ func TestPageRequest_Tokens(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
-
-func TestNamePattern(t *testing.T) {
-	for name, tt := range map[string]struct {
-		pattern, in string
-		want        bool
-	}{
-		"everything":        {"", "alice", true},
-		"a part":            {"lic", "alice", true},
-		"the whole":         {"alice", "alice", true},
-		"longer":            {"alices", "alice", false},
-		"capitals":          {"LIC", "alice", true},
-		"a star":            {"a*e", "alice", true},
-		"parts in order":    {"l*c", "alice", true},
-		"in another order":  {"c*l", "alice", false},
-		"parts overlap":     {"ali*lice", "alice", false},
-		"stars":             {"**", "alice", true},
-		"no expression":     {"a.ice", "alice", false},
-		"another character": {"?", "alice", false},
-	} {
-		p, err := parseNamePattern(tt.pattern)
-		if err != nil || p.matches(tt.in) != tt.want {
-			t.Errorf("%s: %q matches %q: %v, %v, want %v", name, tt.pattern, tt.in, !tt.want, err, tt.want)
-		}
-	}
-	if _, err := parseNamePattern(strings.Repeat("*", maxInputBytes+1)); !errors.Is(err, chaterr.ErrInvalid) {
-		t.Errorf("a long pattern: %v", err)
-	}
-}

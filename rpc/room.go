@@ -273,22 +273,30 @@ func (s roomService) SearchRooms(
 	if err != nil {
 		return nil, err
 	}
-	resp, hasDirectory := &chatpb.SearchRoomsResponse{}, s.hasDirectory(ctx)
-	err = s.withViewInTurn(ctx, func(v *state.View) error {
+	page, next := matchPage[*chatpb.Room]{size: p.size, visibility: s.newVisibility(ctx)}, ""
+	account, hasDirectory := callerFromContext(ctx).Account, s.hasDirectory(ctx)
+	err = s.withViewInTurn(ctx, func(v *state.View) (err error) {
 		if !hasDirectory {
 			name, _ := canonicalName("pattern", r.Pattern) // no room has an empty name
 			id, err := v.RoomByName(name)
 			if err != nil || id == 0 {
 				return err
 			}
-			room, err := v.VisibleRoom(callerFromContext(ctx).Account, id)
-			resp.Rooms = append(resp.Rooms, toRoom(room))
+			room, err := v.VisibleRoom(account, id)
+			page.add(toRoom(room), "")
 			return err
 		}
-		account := callerFromContext(ctx).Account
-		next, err := v.PublicRooms(account, p.after, maxExaminedRecords, pattern.matches, addRooms(&resp.Rooms, p))
-		resp.NextPageToken = encodePageToken(next)
+		next, err = v.PublicRooms(account, p.after, maxExaminedRecords, pattern.Matches, func(room state.Room) bool {
+			return page.add(toRoom(room), encodePageToken(room.Name))
+		})
 		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	resp := &chatpb.SearchRoomsResponse{}
+	resp.Rooms, resp.NextPageToken, err = page.finish(encodePageToken(next), func(room *chatpb.Room) bool {
+		return page.visibility.hidesRoomID(ctx, room.Id)
 	})
 	return resp, err
 }
@@ -308,7 +316,14 @@ func (s roomService) ListMembers(
 	if err != nil {
 		return nil, err
 	}
-	resp := &chatpb.ListMembersResponse{}
+	pattern, err := parseNamePattern(r.Pattern)
+	if err != nil {
+		return nil, err
+	}
+	page, next := matchPage[*chatpb.Member]{size: p.size}, uint64(0)
+	if r.Pattern != "" { // a match reveals a part of a profile
+		page.visibility = s.newVisibility(ctx)
+	}
 	err = s.withViewInTurn(ctx, func(v *state.View) error {
 		room, err := v.VisibleRoom(callerFromContext(ctx).Account, id)
 		if err == nil && room.Role < state.RoleReader &&
@@ -322,15 +337,23 @@ func (s roomService) ListMembers(
 			return chaterr.ErrNoSuchRoom
 		}
 		caller, _, _ := v.Account(callerFromContext(ctx).Account) // Members returns the error
-		next, err := v.Members(id, afterID, state.Role(r.Role), maxExaminedRecords, func(m state.Member) bool {
+		next, err = v.Members(id, afterID, state.Role(r.Role), maxExaminedRecords, func(m state.Member) bool {
+			if r.Pattern != "" && !pattern.Matches(m.Name, v.DisplayName(m.Account)) {
+				return true
+			}
 			if room.Role < state.RoleReader || caller.Privacy.HideReadMarkers || v.IsBlockedBy(caller.ID, m.Account) {
 				m.ReadSeq = 0
 			}
-			resp.Members = append(resp.Members, toMember(m))
-			return len(resp.Members) < p.size
+			return page.add(toMember(m), encodeNumberToken(m.Account))
 		})
-		resp.NextPageToken = encodeNumberToken(next)
 		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	resp := &chatpb.ListMembersResponse{}
+	resp.Members, resp.NextPageToken, err = page.finish(encodeNumberToken(next), func(m *chatpb.Member) bool {
+		return page.visibility.hidesUser(ctx, chatpb.AccountService_BatchGetAccounts_FullMethodName, m.Name)
 	})
 	return resp, err
 }

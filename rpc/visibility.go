@@ -44,22 +44,18 @@ func (s *Service) newVisibility(ctx context.Context) *visibility {
 }
 
 // omitHidden removes the hidden rooms, their messages and the hidden users from
-// a response. SearchMessages is not filtered here, because its page tokens
-// would still reveal matches. It does not read hidden rooms in the first place.
+// a response. Searches are not filtered here, because their page tokens would
+// still reveal matches. SearchMessages does not read hidden rooms in the first
+// place, and the searches for names use a matchPage.
 func (v *visibility) omitHidden(ctx context.Context, resp any) error {
 	if v == nil {
 		return nil
 	}
-	hidesID := func(id string) bool {
-		room, err := parseRoomID(id)
-		return err != nil || v.hidesRoom(ctx, room)
-	}
+	hidesID := func(id string) bool { return v.hidesRoomID(ctx, id) }
 	hidesRoom := func(r *chatpb.Room) bool { return r != nil && hidesID(r.Id) }
 	hidesAccount := func(a *chatpb.Account) bool { return v.hidesUser(ctx, v.call.Method, a.Name) }
 	switch r := resp.(type) {
 	case *chatpb.ListRoomsResponse:
-		r.Rooms = slices.DeleteFunc(r.Rooms, hidesRoom)
-	case *chatpb.SearchRoomsResponse:
 		r.Rooms = slices.DeleteFunc(r.Rooms, hidesRoom)
 	case *chatpb.ListThreadsResponse:
 		r.Threads = slices.DeleteFunc(r.Threads, func(t *chatpb.Room) bool { return hidesID(t.ThreadRoot.GetRoomId()) })
@@ -67,8 +63,6 @@ func (v *visibility) omitHidden(ctx context.Context, resp any) error {
 		r.Messages = slices.DeleteFunc(r.Messages, func(m *chatpb.Message) bool { return hidesID(m.RoomId) })
 	case *chatpb.ExportAccountResponse: // the other records are the caller's own data
 		r.Records = slices.DeleteFunc(r.Records, func(e *chatpb.ExportRecord) bool { return hidesRoom(e.GetRoom()) })
-	case *chatpb.ListAccountsResponse:
-		r.Accounts = slices.DeleteFunc(r.Accounts, hidesAccount)
 	case *chatpb.BatchGetAccountsResponse:
 		r.Accounts = slices.DeleteFunc(r.Accounts, hidesAccount)
 	}
@@ -86,6 +80,11 @@ func (v *visibility) hidesEvent(ctx context.Context, e *state.Event) bool {
 		return false
 	}
 	return v.hidesRoom(ctx, e.Room)
+}
+
+func (v *visibility) hidesRoomID(ctx context.Context, id string) bool {
+	room, err := parseRoomID(id)
+	return err != nil || v.hidesRoom(ctx, room)
 }
 
 func (v *visibility) hidesRoom(ctx context.Context, id uint64) bool {

@@ -226,14 +226,22 @@ func (v *View) SeesPresence(viewer, account uint64) (bool, error) {
 	return viewer == account || !hidden, v.err
 }
 
-// Accounts calls f for each account whose name matches and comes after
+// DisplayName returns the display name of an account. It is empty if the
+// account has none, and after an error of the view.
+func (v *View) DisplayName(account uint64) string { return v.profile(account).DisplayName }
+
+// Accounts calls f for each account that matches and whose name comes after
 // afterName, sorted by name, until f returns false. It examines at most limit
 // names. next is the afterName for the following call, and empty at the end.
 func (v *View) Accounts(
-	afterName string, limit int, match func(name string) bool, f func(Account) bool,
+	afterName string, limit int, match func(name, displayName string) bool, f func(Account) bool,
 ) (next string, err error) {
-	return v.scanNames(keyName, afterName, limit, match, func(id uint64) bool {
+	return v.scanNames(keyName, afterName, limit, func(name string, id uint64) bool {
+		profile := v.profile(id)
+		if !match(name, profile.DisplayName) {
+			return true
+		}
 		a := v.account(id)
-		return a == nil || f(newAccount(id, a, v.profile(id)))
+		return a == nil || f(newAccount(id, a, profile))
 	})
 }

@@ -90,15 +90,15 @@ func (v *View) scanIDs(
 }
 
 // scanNames is scanLimited for records whose keys are names and whose values
-// are IDs. It starts after afterName and calls f only for names that match.
+// are IDs. It starts after afterName.
 // next is the afterName for the following call, and empty at the end.
 func (v *View) scanNames(
-	letter byte, afterName string, limit int, match func(name string) bool, f func(id uint64) bool,
+	letter byte, afterName string, limit int, f func(name string, id uint64) bool,
 ) (next string, err error) {
 	lower := append(nameKey(letter, afterName), 0)
 	more := v.scanLimited(lower, []byte{letter + 1}, limit, func(k, id []byte) bool {
 		next = string(k[1:])
-		return !match(next) || f(binary.BigEndian.Uint64(id))
+		return f(next, binary.BigEndian.Uint64(id))
 	})
 	if !more {
 		next = ""

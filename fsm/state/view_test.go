@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func anyName(string) bool { return true }
+func anyName(_, _ string) bool { return true }
 
 // TestView_ListLimit: a list examines a limited number of records in one call,
 // even if few of them are results, and reads no further records for the others.
@@ -24,7 +24,7 @@ func TestView_ListLimit(t *testing.T) {
 			h.mustApply(alice, &LeaveRoom{Room: room})
 		}
 	}
-	hasSeven := func(name string) bool { return strings.Contains(name, "7") }
+	hasSeven := func(name, _ string) bool { return strings.Contains(name, "7") }
 	var number uint64 // the next page begins after number or name
 	var name string
 	var got []string
@@ -47,7 +47,7 @@ func TestView_ListLimit(t *testing.T) {
 		}, []string{"user17", "user27", "user7"}},
 		"members": {func(v *View) (err error) {
 			number, err = v.Members(lobby, number, 0, limit, func(x Member) bool {
-				if hasSeven(x.Name) {
+				if hasSeven(x.Name, "") {
 					got = append(got, x.Name)
 				}
 				return len(x.Name) > 5 // a page may end early, too
@@ -62,9 +62,9 @@ func TestView_ListLimit(t *testing.T) {
 			if err := tt.page(v); err != nil || pages > 31 {
 				t.Fatalf("%s: page %d: %v", what, pages, err)
 			}
-			// the start, the page, the record after it, and three for each
-			// result
-			most := 1 + limit + 1 + 3*(len(got)-before)
+			// the start, the page with its display names, the record after it,
+			// and three for each result
+			most := 1 + 2*limit + 1 + 3*(len(got)-before)
 			if what == "members" {
 				most = 2 + limit + 1 + 2*limit // the room, too; all are results
 			}

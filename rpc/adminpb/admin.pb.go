@@ -246,7 +246,7 @@ func (x *Sink) GetMaxLag() *durationpb.Duration {
 
 type ListAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A part of the name, in which * matches any characters. Empty for all names.
+	// Parts of the name or of the display name; see chat.v1.ListAccountsRequest.
 	Pattern       string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	PageSize      int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -906,7 +906,7 @@ func (*ReleaseNameResponse) Descriptor() ([]byte, []int) {
 
 type ListRoomsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A part of the name, in which * matches any characters. Empty for all rooms.
+	// Parts of the name or of the display name; see chat.v1.ListAccountsRequest.
 	Pattern   string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	PageSize  int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`

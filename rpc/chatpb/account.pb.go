@@ -1451,8 +1451,10 @@ func (x *ExportedReport) GetCreateTime() *timestamppb.Timestamp {
 
 type ListAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A part of the name, in which * matches any characters. Empty for all names.
-	// Without a public directory, the whole name. At most 256 bytes.
+	// Words that must each occur anywhere in the name or in the display name. In
+	// a word, * matches any characters. Case, accents and the like are ignored,
+	// as in SearchMessagesRequest.words. Empty for all names. Without a public
+	// directory, the whole name. At most 256 bytes.
 	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	// The maximum number of results. 0 means 50, and values above 500 mean 500. A
 	// negative size is INVALID, and so is a malformed page_token.

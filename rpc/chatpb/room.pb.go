@@ -1858,7 +1858,11 @@ type ListMembersRequest struct {
 	PageToken string                 `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Only users with this role, which may also be INVITED or BANNED. UNSPECIFIED
 	// for all members.
-	Role          MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	Role MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	// Only users who match; see ListAccountsRequest. It needs no public
+	// directory. A pattern finds no user whose account the host program hides
+	// from the caller.
+	Pattern       string `protobuf:"bytes,5,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1919,6 +1923,13 @@ func (x *ListMembersRequest) GetRole() MemberRole {
 		return x.Role
 	}
 	return MemberRole_MEMBER_ROLE_UNSPECIFIED
+}
+
+func (x *ListMembersRequest) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
 }
 
 type ListMembersResponse struct {
@@ -2394,13 +2405,14 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"b\n" +
 	"\x13SearchRoomsResponse\x12#\n" +
 	"\x05rooms\x18\x01 \x03(\v2\r.chat.v1.RoomR\x05rooms\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x92\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xac\x01\n" +
 	"\x12ListMembersRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12'\n" +
-	"\x04role\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\"h\n" +
+	"\x04role\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\x12\x18\n" +
+	"\apattern\x18\x05 \x01(\tR\apattern\"h\n" +
 	"\x13ListMembersResponse\x12)\n" +
 	"\amembers\x18\x01 \x03(\v2\x0f.chat.v1.MemberR\amembers\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8e\x01\n" +

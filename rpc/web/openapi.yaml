@@ -2184,8 +2184,10 @@ definitions:
       pattern:
         type: string
         description: |-
-          A part of the name, in which * matches any characters. Empty for all names.
-          Without a public directory, the whole name. At most 256 bytes.
+          Words that must each occur anywhere in the name or in the display name. In
+          a word, * matches any characters. Case, accents and the like are ignored,
+          as in SearchMessagesRequest.words. Empty for all names. Without a public
+          directory, the whole name. At most 256 bytes.
       pageSize:
         type: integer
         format: int32
@@ -2233,6 +2235,12 @@ definitions:
         description: |-
           Only users with this role, which may also be INVITED or BANNED. UNSPECIFIED
           for all members.
+      pattern:
+        type: string
+        description: |-
+          Only users who match; see ListAccountsRequest. It needs no public
+          directory. A pattern finds no user whose account the host program hides
+          from the caller.
   ListMembersResponse:
     type: object
     properties:

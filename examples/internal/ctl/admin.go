@@ -33,7 +33,7 @@ const adminHelp = `standalone admin COMMAND
 Commands:
 %s
 ROOM is an ID such as r7, or a name such as '#lobby'. MESSAGE is a room and a
-number, such as r7:5. PATTERN is a part of a name; * matches any characters.
+number, such as r7:5. PATTERN is a part of a name or display name; * matches any text.
 ROLE is banned, none, reader, member, moderator or owner.
 
 Flags and arguments: standalone admin COMMAND --help

@@ -656,8 +656,10 @@ export const ExportedReportSchema: GenMessage<ExportedReport> = /*@__PURE__*/
  */
 export type ListAccountsRequest = Message<"chat.v1.ListAccountsRequest"> & {
   /**
-   * A part of the name, in which * matches any characters. Empty for all names.
-   * Without a public directory, the whole name. At most 256 bytes.
+   * Words that must each occur anywhere in the name or in the display name. In
+   * a word, * matches any characters. Case, accents and the like are ignored,
+   * as in SearchMessagesRequest.words. Empty for all names. Without a public
+   * directory, the whole name. At most 256 bytes.
    *
    * @generated from field: string pattern = 1;
    */

@@ -150,7 +150,7 @@ export const SinkSchema: GenMessage<Sink> = /*@__PURE__*/
  */
 export type ListAccountsRequest = Message<"chat.admin.v1.ListAccountsRequest"> & {
   /**
-   * A part of the name, in which * matches any characters. Empty for all names.
+   * Parts of the name or of the display name; see chat.v1.ListAccountsRequest.
    *
    * @generated from field: string pattern = 1;
    */
@@ -452,7 +452,7 @@ export const ReleaseNameResponseSchema: GenMessage<ReleaseNameResponse> = /*@__P
  */
 export type ListRoomsRequest = Message<"chat.admin.v1.ListRoomsRequest"> & {
   /**
-   * A part of the name, in which * matches any characters. Empty for all rooms.
+   * Parts of the name or of the display name; see chat.v1.ListAccountsRequest.
    *
    * @generated from field: string pattern = 1;
    */

@@ -1,0 +1,42 @@
+package text
+
+import (
+	"slices"
+	"strings"
+)
+
+// Pattern selects accounts or rooms by their names. The zero Pattern matches
+// everything.
+type Pattern struct {
+	words [][]string // the parts of each word between its stars
+}
+
+// ParsePattern parses words that are separated by white space. In a word, *
+// matches any characters.
+func ParsePattern(s string) (p Pattern) {
+	for word := range strings.FieldsSeq(Fold(s)) {
+		p.words = append(p.words, strings.FieldsFunc(word, func(r rune) bool { return r == '*' }))
+	}
+	return p
+}
+
+// Matches reports whether each word of the pattern occurs anywhere in the name
+// or in the display name. It compares the results of [Fold].
+func (p Pattern) Matches(name, displayName string) bool {
+	if len(p.words) == 0 {
+		return true
+	}
+	name, displayName = Fold(name), Fold(displayName)
+	return !slices.ContainsFunc(p.words, func(parts []string) bool {
+		return !containsInOrder(name, parts) && !containsInOrder(displayName, parts)
+	})
+}
+
+func containsInOrder(s string, parts []string) (found bool) {
+	for _, part := range parts {
+		if _, s, found = strings.Cut(s, part); !found {
+			return false
+		}
+	}
+	return true
+}
