@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -78,6 +79,32 @@ func TestSearch_AllEmoji(t *testing.T) {
 			terms, words := text.ParseTerms(query), string(text.AppendWords(nil, "a"+emoji+"1", false))
 			if len(terms) != 1 || words != " a"+string(terms[0].Words)+"1 " || len(strings.Fields(words)) != 3 {
 				t.Errorf("%+q has the terms %+v, and %+q the words %+q", query, terms, emoji, words)
+			}
+		}
+	}
+}
+
+// TestSearchMessages_AllEmoji: each form of an emoji finds the messages with
+// any form of that emoji, also between letters.
+func TestSearchMessages_AllEmoji(t *testing.T) {
+	heavy.Only(t)
+	forms, h := readEmojiForms(t), newTestHost(t, zap.NewNop())
+	alice := h.newUser("alice")
+	messages := chatpb.NewMessageServiceClient(h.conn)
+	for part := range slices.Chunk(forms, 40) { // all messages of a room fit on one page
+		room := h.mustPropose(alice.Actor, &state.CreateRoom{Name: "room", Kind: state.PrivateRoom}).Room
+		for _, e := range part {
+			h.sendMessage(alice, room, "look"+e.form+"here")
+		}
+		for _, query := range part {
+			resp, err := messages.SearchMessages(alice.withToken(t.Context()), &chatpb.SearchMessagesRequest{
+				Target: &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: formatRoomID(room)}}, Words: query.form,
+			})
+			for i, e := range part {
+				found := slices.ContainsFunc(resp.GetMessages(), func(m *chatpb.Message) bool { return m.Seq == uint64(i+1) })
+				if e.fullyQualified == query.fullyQualified && !found {
+					t.Errorf("%+q does not find %+q: %v", query.form, e.form, err)
+				}
 			}
 		}
 	}
