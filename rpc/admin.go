@@ -213,11 +213,12 @@ func (s adminService) UpdateSettings(
 		return nil, err
 	}
 	err := s.proposeChange(ctx, r, &state.AdminUpdateSettings{Settings: &state.Settings{
-		EditWindowMs:       edit,
-		DeleteWindowMs:     deletion,
-		RetentionMs:        retention,
-		GuestsAllowed:      r.GuestsAllowed,
-		RegistrationClosed: r.RegistrationClosed,
+		EditWindowMs:           edit,
+		DeleteWindowMs:         deletion,
+		RetentionMs:            retention,
+		GuestsAllowed:          r.GuestsAllowed,
+		RegistrationClosed:     r.RegistrationClosed,
+		LongerRetentionAllowed: r.LongerRetentionAllowed,
 	}})
 	if err != nil {
 		return nil, err

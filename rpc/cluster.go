@@ -39,10 +39,11 @@ func (s clusterService) GetSettings(context.Context, *chatpb.GetSettingsRequest)
 func (s *Service) readSettings(v *state.View) (*chatpb.Settings, error) {
 	settings, err := v.Settings()
 	return &chatpb.Settings{
-		EditWindow:         toDuration(settings.GetEditWindowMs()),
-		DeleteWindow:       toDuration(settings.GetDeleteWindowMs()),
-		Retention:          toDuration(settings.GetRetentionMs()),
-		GuestsAllowed:      settings.GetGuestsAllowed(),
-		RegistrationClosed: settings.GetRegistrationClosed(),
+		EditWindow:             toDuration(settings.GetEditWindowMs()),
+		DeleteWindow:           toDuration(settings.GetDeleteWindowMs()),
+		Retention:              toDuration(settings.GetRetentionMs()),
+		GuestsAllowed:          settings.GetGuestsAllowed(),
+		RegistrationClosed:     settings.GetRegistrationClosed(),
+		LongerRetentionAllowed: settings.GetLongerRetentionAllowed(),
 	}, err
 }

@@ -172,6 +172,8 @@ func (t *adminTest) checkSettings() {
 	t.want("update-settings --retention 30d --yes", "retention +30d")
 	t.want("update-settings --retention 29d", "nothing was done")
 	t.want("update-settings --retention 31d", "retention +31d")
+	t.want("update-settings --longer-retention-allowed", "longer-retention-allowed +true")
+	t.want("update-settings --longer-retention-allowed=false", "older than 31d from all rooms.*\nnothing was done")
 	t.want("update-settings --retention 0", "retention +no limit")
 	t.want("update-settings --edit-window 0 --delete-window 5m --guests-allowed --registration-closed", "(?s)no limit.*5m.*true.*true")
 	t.want("update-settings --guests-allowed=false --json", `"guests_allowed":false,"registration_closed":true`)

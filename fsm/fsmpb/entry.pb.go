@@ -2157,7 +2157,8 @@ type Rules struct {
 	// Whether members cannot read the messages from before they joined.
 	HideHistory bool `protobuf:"varint,8,opt,name=hide_history,json=hideHistory,proto3" json:"hide_history,omitempty"`
 	// Age at which messages are removed. 0 means never. If the field is not set,
-	// the retention in the Settings of the cluster applies.
+	// the retention in the Settings of the cluster applies. That retention is
+	// also the upper limit, unless the Settings allow a longer one.
 	RetentionMs *int64 `protobuf:"varint,9,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
 	// Messages in the threads of the room. Default: the same as send.
 	ThreadReply Role `protobuf:"varint,10,opt,name=thread_reply,json=threadReply,proto3,enum=chat.fsm.v1.Role" json:"thread_reply,omitempty"`
@@ -4360,8 +4361,10 @@ type Settings struct {
 	RetentionMs        *int64                 `protobuf:"varint,3,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
 	GuestsAllowed      *bool                  `protobuf:"varint,4,opt,name=guests_allowed,json=guestsAllowed,proto3,oneof" json:"guests_allowed,omitempty"`
 	RegistrationClosed *bool                  `protobuf:"varint,5,opt,name=registration_closed,json=registrationClosed,proto3,oneof" json:"registration_closed,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Whether the rules of a room can exceed retention_ms.
+	LongerRetentionAllowed *bool `protobuf:"varint,6,opt,name=longer_retention_allowed,json=longerRetentionAllowed,proto3,oneof" json:"longer_retention_allowed,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
 }
 
 func (x *Settings) Reset() {
@@ -4425,6 +4428,13 @@ func (x *Settings) GetGuestsAllowed() bool {
 func (x *Settings) GetRegistrationClosed() bool {
 	if x != nil && x.RegistrationClosed != nil {
 		return *x.RegistrationClosed
+	}
+	return false
+}
+
+func (x *Settings) GetLongerRetentionAllowed() bool {
+	if x != nil && x.LongerRetentionAllowed != nil {
+		return *x.LongerRetentionAllowed
 	}
 	return false
 }
@@ -4849,18 +4859,20 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"resolution\x18\x02 \x01(\tR\n" +
 	"resolution\"H\n" +
 	"\x13AdminUpdateSettings\x121\n" +
-	"\bsettings\x18\x01 \x01(\v2\x15.chat.fsm.v1.SettingsR\bsettings\"\xd2\x02\n" +
+	"\bsettings\x18\x01 \x01(\v2\x15.chat.fsm.v1.SettingsR\bsettings\"\xae\x03\n" +
 	"\bSettings\x12)\n" +
 	"\x0eedit_window_ms\x18\x01 \x01(\x03H\x00R\feditWindowMs\x88\x01\x01\x12-\n" +
 	"\x10delete_window_ms\x18\x02 \x01(\x03H\x01R\x0edeleteWindowMs\x88\x01\x01\x12&\n" +
 	"\fretention_ms\x18\x03 \x01(\x03H\x02R\vretentionMs\x88\x01\x01\x12*\n" +
 	"\x0eguests_allowed\x18\x04 \x01(\bH\x03R\rguestsAllowed\x88\x01\x01\x124\n" +
-	"\x13registration_closed\x18\x05 \x01(\bH\x04R\x12registrationClosed\x88\x01\x01B\x11\n" +
+	"\x13registration_closed\x18\x05 \x01(\bH\x04R\x12registrationClosed\x88\x01\x01\x12=\n" +
+	"\x18longer_retention_allowed\x18\x06 \x01(\bH\x05R\x16longerRetentionAllowed\x88\x01\x01B\x11\n" +
 	"\x0f_edit_window_msB\x13\n" +
 	"\x11_delete_window_msB\x0f\n" +
 	"\r_retention_msB\x11\n" +
 	"\x0f_guests_allowedB\x16\n" +
-	"\x14_registration_closed\"\xbb\x02\n" +
+	"\x14_registration_closedB\x1b\n" +
+	"\x19_longer_retention_allowed\"\xbb\x02\n" +
 	"\x06Result\x12+\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x13.chat.fsm.v1.ReasonR\x06reason\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +

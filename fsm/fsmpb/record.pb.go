@@ -1997,6 +1997,11 @@ type Report struct {
 	ResolveTimeMs int64          `protobuf:"varint,7,opt,name=resolve_time_ms,json=resolveTimeMs,proto3" json:"resolve_time_ms,omitempty"`
 	Resolver      uint64         `protobuf:"varint,8,opt,name=resolver,proto3" json:"resolver,omitempty"`
 	Resolution    string         `protobuf:"bytes,9,opt,name=resolution,proto3" json:"resolution,omitempty"`
+	// Name of the sender of the reported message, while the report is open.
+	SenderName string `protobuf:"bytes,10,opt,name=sender_name,json=senderName,proto3" json:"sender_name,omitempty"`
+	// Whether this sender was erased while the report was open. The resolution
+	// then removes the sender's copies.
+	SenderErased  bool `protobuf:"varint,11,opt,name=sender_erased,json=senderErased,proto3" json:"sender_erased,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2092,6 +2097,20 @@ func (x *Report) GetResolution() string {
 		return x.Resolution
 	}
 	return ""
+}
+
+func (x *Report) GetSenderName() string {
+	if x != nil {
+		return x.SenderName
+	}
+	return ""
+}
+
+func (x *Report) GetSenderErased() bool {
+	if x != nil {
+		return x.SenderErased
+	}
+	return false
 }
 
 // Sinks contains all sinks. There is one such record, because the sinks are few
@@ -2955,7 +2974,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06Hidden\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\x12\x17\n" +
-	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xdb\x02\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xa1\x03\n" +
 	"\x06Report\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12\x1a\n" +
 	"\breporter\x18\x02 \x01(\x04R\breporter\x12\x16\n" +
@@ -2967,7 +2986,11 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\bresolver\x18\b \x01(\x04R\bresolver\x12\x1e\n" +
 	"\n" +
 	"resolution\x18\t \x01(\tR\n" +
-	"resolution\x1aH\n" +
+	"resolution\x12\x1f\n" +
+	"\vsender_name\x18\n" +
+	" \x01(\tR\n" +
+	"senderName\x12#\n" +
+	"\rsender_erased\x18\v \x01(\bR\fsenderErased\x1aH\n" +
 	"\x04Copy\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12.\n" +
 	"\amessage\x18\x02 \x01(\v2\x14.chat.fsm.v1.MessageR\amessage\"|\n" +

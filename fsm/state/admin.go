@@ -163,6 +163,7 @@ func (t *tx) adminResolveReport(c *AdminResolveReport) *Result {
 		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_REPORT)
 	case rec.ResolveTimeMs == 0:
 		rec.ResolveTimeMs, rec.Resolver, rec.Resolution = t.batch.meta.TimeMs, t.account, c.Resolution
+		t.releaseEvidence(&rec)
 		if t.put(k, &rec); t.account != 0 {
 			t.set(key(keyList, t.account, listReports, c.Report), nil)
 		}

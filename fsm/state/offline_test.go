@@ -79,7 +79,7 @@ func TestResetForNewCluster_FutureRecords(t *testing.T) {
 		h.nowMS += 60_000
 		h.apply(alice, h.newULID(), send)
 	}
-	if seq, _, err := h.newView().FirstUnexpired(room, h.nowMS, 90_000); seq != 3 || err != nil {
+	if seq, _, err := h.newView().FirstUnexpired(room, h.nowMS, &Settings{RetentionMs: new(int64(90_000))}); seq != 3 || err != nil {
 		t.Errorf("the first message that remains is %d, %v, want 3", seq, err)
 	}
 	if _, next, err := h.newView().OldMessagesOf(alice.Account, room); next != 1 || err != nil {

@@ -30,7 +30,10 @@ func (t *tx) reportMessage(c *ReportMessage) *Result {
 	case !t.incrementReportCount():
 		return newRefusal(fsmpb.Reason_REASON_LIMIT)
 	}
-	rec := &fsmpb.Report{TimeMs: t.batch.meta.TimeMs, Reporter: t.account, Reason: c.Reason, Room: c.Room, Seq: c.Seq}
+	rec := &fsmpb.Report{
+		TimeMs: t.batch.meta.TimeMs, Reporter: t.account, Reason: c.Reason, Room: c.Room, Seq: c.Seq,
+		SenderName: t.accountName(m.Sender),
+	}
 	first, last := max(m.firstReadable(), c.Seq-min(c.Seq, reportContext)), min(m.rec.LastSeq, c.Seq+reportContext)
 	for seq := first; seq <= last; seq++ {
 		original := t.message(c.Room, seq)
@@ -92,6 +95,8 @@ func reportListKeys(id uint64, rec *fsmpb.Report) [][]byte {
 }
 
 // eraseFromReport removes everything that an account has written from a report.
+// The sender of the reported message could thus remove the evidence, so the
+// copies of this sender stay while the report is open.
 func (t *tx) eraseFromReport(id, account uint64) {
 	var rec fsmpb.Report
 	if !t.get(key(keyReport, id), &rec) {
@@ -103,12 +108,41 @@ func (t *tx) eraseFromReport(id, account uint64) {
 	if rec.Resolver == account {
 		rec.Resolution = ""
 	}
+	if rec.ResolveTimeMs == 0 && account == reportedSender(&rec) {
+		rec.SenderErased = true
+	} else {
+		t.eraseCopies(&rec, account)
+	}
+	t.put(key(keyReport, id), &rec)
+}
+
+// releaseEvidence removes what only an open report may keep of a deleted
+// sender. The caller writes the record.
+func (t *tx) releaseEvidence(rec *fsmpb.Report) {
+	if rec.SenderErased {
+		t.eraseCopies(rec, reportedSender(rec))
+	}
+	rec.SenderName, rec.SenderErased = "", false
+}
+
+// eraseCopies removes the content of an account's messages from a report. The
+// caller writes the record.
+func (t *tx) eraseCopies(rec *fsmpb.Report, account uint64) {
 	for _, c := range rec.Copies {
 		if c.Message.Sender == account {
 			c.Message = &fsmpb.Message{TimeMs: c.Message.TimeMs, Sender: account, DeleteTimeMs: t.batch.meta.TimeMs}
 		}
 	}
-	t.put(key(keyReport, id), &rec)
+}
+
+// reportedSender returns the sender of the message that a report is about.
+func reportedSender(rec *fsmpb.Report) uint64 {
+	for _, c := range rec.Copies {
+		if c.Seq == rec.Seq {
+			return c.Message.Sender
+		}
+	}
+	return 0
 }
 
 // deleteReports deletes reports. It ignores those that do not exist.
@@ -168,8 +202,14 @@ func (v *View) report(id uint64) (r Report, ok bool) {
 
 func (v *View) reportView(id uint64, rec *fsmpb.Report) Report {
 	r := Report{ID: id, Reporter: v.accountName(rec.Reporter), Reason: rec.Reason}
+	name := func(account uint64) string {
+		if account == reportedSender(rec) && rec.SenderName != "" {
+			return rec.SenderName
+		}
+		return v.accountName(account)
+	}
 	for _, c := range rec.Copies {
-		if m := newMessage(rec.Room, c.Seq, c.Message, v.accountName); c.Seq == rec.Seq {
+		if m := newMessage(rec.Room, c.Seq, c.Message, name); c.Seq == rec.Seq {
 			r.Message = m
 		} else {
 			r.Context = append(r.Context, m)

@@ -39,6 +39,9 @@ func TestReportMessage(t *testing.T) {
 		t.Errorf("the report is %+v", r)
 	}
 
+	for _, id := range h.newView().lastNumbers(key(keyReport)) {
+		h.mustApply(Actor{}, &AdminResolveReport{Report: id})
+	}
 	for author, word := range map[Actor]string{mallory: "insult", alice: "my reason"} {
 		isStored := func() bool { return bytes.Contains(dumpRecords(t, h.db), fmt.Appendf(nil, "%x", word)) }
 		before := isStored()
@@ -48,6 +51,50 @@ func TestReportMessage(t *testing.T) {
 		}
 		if !before || isStored() {
 			t.Errorf("%q is stored before the erasure: %v, and afterwards: %v", word, before, isStored())
+		}
+	}
+}
+
+// TestReport_SurvivesErasure: an open report keeps the text and the name of the
+// reported sender, and no longer than until its resolution or its expiry. The
+// texts of other erased accounts are not evidence.
+func TestReport_SurvivesErasure(t *testing.T) {
+	for _, end := range []string{"resolved", "resolved during the erasure", "expired"} {
+		r := newTeam(t)
+		bystander := r.add("bystander", RoleMember)
+		r.mustApply(r.eve, &SendMessage{Target: ToRoom(r.room), Text: "threat before"})
+		r.mustApply(r.eve, &SendMessage{Target: ToRoom(r.room), Text: "threat"})
+		r.mustApply(bystander, &SendMessage{Target: ToRoom(r.room), Text: "gossip"})
+		r.mustApply(r.alice, &ReportMessage{Room: r.room, Seq: 2})
+		id := r.newView().lastNumbers(key(keyReport))[0]
+		clean := func(user Actor) {
+			r.mustApply(Actor{}, &EraseMessages{Account: user.Account, Room: r.room, Seqs: []uint64{1, 2, 3}})
+			r.mustApply(Actor{}, &CleanAccount{Account: user.Account})
+		}
+		for _, user := range []Actor{r.eve, bystander} {
+			r.mustApply(user, &DeleteAccount{PasswordVersion: 1, Erase: true})
+			if user == bystander || end != "resolved during the erasure" {
+				clean(user)
+			}
+		}
+		describe := func() (s string) {
+			report, _ := r.newView().report(id)
+			for _, m := range append(report.Context, report.Message) {
+				s += m.Sender + ":" + m.Text + ","
+			}
+			return s
+		}
+		if got, want := describe(), "eve:threat before,:,eve:threat,"; got != want {
+			t.Errorf("%s: the open report has %q, want %q", end, got, want)
+		}
+		if end == "expired" {
+			r.mustApply(Actor{}, &DeleteReports{Reports: []uint64{id}})
+		} else {
+			r.mustApply(Actor{}, &AdminResolveReport{Report: id})
+		}
+		clean(r.eve)
+		if got := describe(); strings.Trim(got, ":,") != "" || bytes.Contains(dumpRecords(t, r.db), fmt.Appendf(nil, "%x", "threat")) {
+			t.Errorf("%s: the text is still stored; the report has %q", end, got)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"cmp"
+
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/fsmpb"
@@ -25,6 +27,22 @@ func (r *reader) settings() *Settings {
 		s.EditWindowMs = new(EditWindow.Milliseconds())
 	}
 	return s
+}
+
+// retentionMS returns the age at which the messages of a room with these rules
+// expire, or 0 if they do not. The retention of the cluster is an upper limit.
+// The limit applies here and not when the rules are set, so that a lower limit
+// reaches the existing rooms.
+func retentionMS(rules *Rules, s *Settings) int64 {
+	limit, own := s.GetRetentionMs(), rules.GetRetentionMs()
+	switch {
+	case rules == nil || rules.RetentionMs == nil:
+		return limit
+	case limit == 0 || s.GetLongerRetentionAllowed():
+		return own
+	default:
+		return min(cmp.Or(own, limit), limit)
+	}
 }
 
 // Settings returns the settings of the cluster.

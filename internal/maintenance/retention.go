@@ -147,7 +147,7 @@ func findTrims(v *state.View, rooms []uint64, now time.Time) (trims []pendingTri
 		return nil, err
 	}
 	for _, room := range rooms {
-		seq, expired, err := v.FirstUnexpired(room, now.UnixMilli(), settings.GetRetentionMs())
+		seq, expired, err := v.FirstUnexpired(room, now.UnixMilli(), settings)
 		if err != nil {
 			return nil, err
 		}

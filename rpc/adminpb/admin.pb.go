@@ -1360,8 +1360,8 @@ type DeleteMessagesRequest struct {
 	// 1 to 100 sequence numbers.
 	Seqs []uint64 `protobuf:"varint,3,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
 	// If the account of a sender is deleted, also erase it, as
-	// DeleteAccountRequest.erase would have done: in all rooms, and in reports.
-	// The message that identifies the sender may already be deleted.
+	// DeleteAccountRequest.erase would have done: in all rooms, and in resolved
+	// reports. The message that identifies the sender may already be deleted.
 	EraseDeletedSenders bool `protobuf:"varint,4,opt,name=erase_deleted_senders,json=eraseDeletedSenders,proto3" json:"erase_deleted_senders,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
@@ -1759,14 +1759,17 @@ type UpdateSettingsRequest struct {
 	OperationId  string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	EditWindow   *durationpb.Duration   `protobuf:"bytes,2,opt,name=edit_window,json=editWindow,proto3" json:"edit_window,omitempty"`
 	DeleteWindow *durationpb.Duration   `protobuf:"bytes,3,opt,name=delete_window,json=deleteWindow,proto3" json:"delete_window,omitempty"`
-	// The age at which messages are removed permanently, in rooms without a
-	// retention of their own. The default 0 keeps all messages. A message expires
-	// when the clocks of a majority of the voters say so.
+	// The age at which messages are removed permanently. It is also the upper
+	// limit for the existing rooms, unless longer_retention_allowed is set. The
+	// default 0 keeps all messages. A message expires when the clocks of a
+	// majority of the voters say so.
 	Retention          *durationpb.Duration `protobuf:"bytes,4,opt,name=retention,proto3" json:"retention,omitempty"`
 	GuestsAllowed      *bool                `protobuf:"varint,5,opt,name=guests_allowed,json=guestsAllowed,proto3,oneof" json:"guests_allowed,omitempty"`
 	RegistrationClosed *bool                `protobuf:"varint,6,opt,name=registration_closed,json=registrationClosed,proto3,oneof" json:"registration_closed,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Turning it off removes the messages that rooms have kept longer.
+	LongerRetentionAllowed *bool `protobuf:"varint,7,opt,name=longer_retention_allowed,json=longerRetentionAllowed,proto3,oneof" json:"longer_retention_allowed,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
 }
 
 func (x *UpdateSettingsRequest) Reset() {
@@ -1837,6 +1840,13 @@ func (x *UpdateSettingsRequest) GetGuestsAllowed() bool {
 func (x *UpdateSettingsRequest) GetRegistrationClosed() bool {
 	if x != nil && x.RegistrationClosed != nil {
 		return *x.RegistrationClosed
+	}
+	return false
+}
+
+func (x *UpdateSettingsRequest) GetLongerRetentionAllowed() bool {
+	if x != nil && x.LongerRetentionAllowed != nil {
+		return *x.LongerRetentionAllowed
 	}
 	return false
 }
@@ -2188,7 +2198,7 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x15ResolveReportResponse\"\x14\n" +
 	"\x12GetSettingsRequest\"D\n" +
 	"\x13GetSettingsResponse\x12-\n" +
-	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\xfc\x02\n" +
+	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\xd8\x03\n" +
 	"\x15UpdateSettingsRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12:\n" +
 	"\vedit_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
@@ -2196,9 +2206,11 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\rdelete_window\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\fdeleteWindow\x127\n" +
 	"\tretention\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\tretention\x12*\n" +
 	"\x0eguests_allowed\x18\x05 \x01(\bH\x00R\rguestsAllowed\x88\x01\x01\x124\n" +
-	"\x13registration_closed\x18\x06 \x01(\bH\x01R\x12registrationClosed\x88\x01\x01B\x11\n" +
+	"\x13registration_closed\x18\x06 \x01(\bH\x01R\x12registrationClosed\x88\x01\x01\x12=\n" +
+	"\x18longer_retention_allowed\x18\a \x01(\bH\x02R\x16longerRetentionAllowed\x88\x01\x01B\x11\n" +
 	"\x0f_guests_allowedB\x16\n" +
-	"\x14_registration_closed\"G\n" +
+	"\x14_registration_closedB\x1b\n" +
+	"\x19_longer_retention_allowed\"G\n" +
 	"\x16UpdateSettingsResponse\x12-\n" +
 	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"T\n" +
 	"\x16ListAttachmentsRequest\x12\x1b\n" +

@@ -187,7 +187,8 @@ type AdminServiceClient interface {
 	// at most 20 reports.
 	ListReports(ctx context.Context, in *ListReportsRequest, opts ...grpc.CallOption) (*ListReportsResponse, error)
 	// ResolveReport marks a report as resolved. It has no effect on a report that
-	// is already resolved.
+	// is already resolved. If the sender of the message is deleted, the report
+	// loses the name, and after an erasure also the copies of this sender.
 	//
 	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
 	// reports again.
@@ -540,7 +541,8 @@ type AdminServiceServer interface {
 	// at most 20 reports.
 	ListReports(context.Context, *ListReportsRequest) (*ListReportsResponse, error)
 	// ResolveReport marks a report as resolved. It has no effect on a report that
-	// is already resolved.
+	// is already resolved. If the sender of the message is deleted, the report
+	// loses the name, and after an erasure also the copies of this sender.
 	//
 	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
 	// reports again.

@@ -935,6 +935,7 @@ type DeleteAccountRequest struct {
 	// Also delete all messages and reactions of the account, in all rooms. This
 	// takes some minutes. After a deletion without erase, only an operator can
 	// erase the account, and needs the ID of one of its messages for that.
+	// An open report about the account keeps its copies; see Report.
 	Erase         bool `protobuf:"varint,3,opt,name=erase,proto3" json:"erase,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

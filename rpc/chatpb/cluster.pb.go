@@ -327,9 +327,9 @@ type Settings struct {
 	// How long after sending a message its author can delete it. Moderators and
 	// owners have no such limit. The default is 0.
 	DeleteWindow *durationpb.Duration `protobuf:"bytes,2,opt,name=delete_window,json=deleteWindow,proto3" json:"delete_window,omitempty"`
-	// The age at which messages are removed, in rooms without a Rules.retention
-	// of their own. This is no upper limit: the owner of a room can choose a
-	// longer retention. The default is 0.
+	// The age at which messages are removed, in all rooms and threads. A room can
+	// have a shorter Rules.retention, and a longer one only with
+	// longer_retention_allowed. The default is 0.
 	Retention *durationpb.Duration `protobuf:"bytes,3,opt,name=retention,proto3" json:"retention,omitempty"`
 	// Whether CreateGuest creates accounts. Existing guests remain if it is
 	// turned off.
@@ -337,8 +337,10 @@ type Settings struct {
 	// Whether Register is refused, so that only operators create accounts with
 	// passwords.
 	RegistrationClosed bool `protobuf:"varint,5,opt,name=registration_closed,json=registrationClosed,proto3" json:"registration_closed,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Whether the Rules.retention of a room can be longer than retention.
+	LongerRetentionAllowed bool `protobuf:"varint,6,opt,name=longer_retention_allowed,json=longerRetentionAllowed,proto3" json:"longer_retention_allowed,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
 }
 
 func (x *Settings) Reset() {
@@ -402,6 +404,13 @@ func (x *Settings) GetGuestsAllowed() bool {
 func (x *Settings) GetRegistrationClosed() bool {
 	if x != nil {
 		return x.RegistrationClosed
+	}
+	return false
+}
+
+func (x *Settings) GetLongerRetentionAllowed() bool {
+	if x != nil {
+		return x.LongerRetentionAllowed
 	}
 	return false
 }
@@ -496,14 +505,15 @@ const file_chat_v1_cluster_proto_rawDesc = "" +
 	"cluster_id\x18\t \x01(\tR\tclusterId\"\x14\n" +
 	"\x12GetSettingsRequest\"D\n" +
 	"\x13GetSettingsResponse\x12-\n" +
-	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\x97\x02\n" +
+	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\xd1\x02\n" +
 	"\bSettings\x12:\n" +
 	"\vedit_window\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"editWindow\x12>\n" +
 	"\rdelete_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fdeleteWindow\x127\n" +
 	"\tretention\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\tretention\x12%\n" +
 	"\x0eguests_allowed\x18\x04 \x01(\bR\rguestsAllowed\x12/\n" +
-	"\x13registration_closed\x18\x05 \x01(\bR\x12registrationClosed\"^\n" +
+	"\x13registration_closed\x18\x05 \x01(\bR\x12registrationClosed\x128\n" +
+	"\x18longer_retention_allowed\x18\x06 \x01(\bR\x16longerRetentionAllowed\"^\n" +
 	"\x06Server\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +

@@ -2196,7 +2196,9 @@ func (*ReportMessageResponse) Descriptor() ([]byte, []int) {
 //
 // An author could otherwise remove the evidence, so a report has copies of the
 // messages. The copies remain when the messages are edited, deleted or expire.
-// Only the erasure of an account removes what that account has written.
+// The erasure of an account removes what that account has written, with one
+// exception: an open report keeps the name and the copies of the reported
+// message's sender, until the report is resolved or expires.
 type Report struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`

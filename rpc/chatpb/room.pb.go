@@ -597,9 +597,9 @@ type Rules struct {
 	// inherits the room can reveal its history.
 	HideHistory bool `protobuf:"varint,8,opt,name=hide_history,json=hideHistory,proto3" json:"hide_history,omitempty"`
 	// The age at which messages are removed, at least one minute. 0 keeps
-	// messages forever. If the field is not set, Settings.retention applies. The
-	// value can be longer than Settings.retention, unless the host program
-	// refuses that.
+	// messages forever. If the field is not set, Settings.retention applies.
+	// Settings.retention is also the upper limit: a longer value or 0 is stored,
+	// but takes effect only while Settings.longer_retention_allowed is set.
 	//
 	// The removal can be late by a minute, or by a sixtieth of the retention if
 	// that is longer. If millions of messages or threads expire at once, it takes

@@ -24,7 +24,9 @@ func (c *Client) Report(ctx context.Context, roomID string, seq uint64, reason s
 //
 // An author could otherwise remove the evidence, so a report has copies of the
 // messages. The copies remain when the messages are edited, deleted or expire.
-// Only the erasure of an account removes what that account has written.
+// The erasure of an account removes what that account has written, with one
+// exception: an open report keeps the name and the copies of the reported
+// message's sender, until the report is resolved or expires.
 type Report struct {
 	ID     string
 	Reason string

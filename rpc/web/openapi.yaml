@@ -1972,6 +1972,7 @@ definitions:
           Also delete all messages and reactions of the account, in all rooms. This
           takes some minutes. After a deletion without erase, only an operator can
           erase the account, and needs the ID of one of its messages for that.
+          An open report about the account keeps its copies; see Report.
   DeleteAccountResponse:
     type: object
   DeleteMessagesRequest:
@@ -3042,9 +3043,9 @@ definitions:
         type: string
         description: |-
           The age at which messages are removed, at least one minute. 0 keeps
-          messages forever. If the field is not set, Settings.retention applies. The
-          value can be longer than Settings.retention, unless the host program
-          refuses that.
+          messages forever. If the field is not set, Settings.retention applies.
+          Settings.retention is also the upper limit: a longer value or 0 is stored,
+          but takes effect only while Settings.longer_retention_allowed is set.
 
           The removal can be late by a minute, or by a sixtieth of the retention if
           that is longer. If millions of messages or threads expire at once, it takes
@@ -3300,9 +3301,9 @@ definitions:
       retention:
         type: string
         description: |-
-          The age at which messages are removed, in rooms without a Rules.retention
-          of their own. This is no upper limit: the owner of a room can choose a
-          longer retention. The default is 0.
+          The age at which messages are removed, in all rooms and threads. A room can
+          have a shorter Rules.retention, and a longer one only with
+          longer_retention_allowed. The default is 0.
       guestsAllowed:
         type: boolean
         description: |-
@@ -3313,6 +3314,9 @@ definitions:
         description: |-
           Whether Register is refused, so that only operators create accounts with
           passwords.
+      longerRetentionAllowed:
+        type: boolean
+        description: Whether the Rules.retention of a room can be longer than retention.
     description: |-
       Settings apply to the whole cluster. A duration of 0 means that there is no
       limit.

@@ -70,7 +70,7 @@ var adminCommands = []adminCommand{
 	{"get-settings", "", "show the settings of the cluster", getSettings},
 	{"update-settings",
 		"[--edit-window TIME] [--delete-window TIME] [--retention TIME] " +
-			"[--guests-allowed] [--registration-closed] [--yes]",
+			"[--longer-retention-allowed] [--guests-allowed] [--registration-closed] [--yes]",
 		"change settings of the cluster", updateSettings},
 	{"list-attachments", "", "list the URIs to which messages refer", listAttachments},
 	{"list-sinks", "", "show the progress of sinks, such as push notifications", listSinks},
@@ -163,6 +163,8 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 	addLimit(&f.settings.EditWindow, "edit-window", "the `time` in which authors can edit their messages")
 	addLimit(&f.settings.DeleteWindow, "delete-window", "the `time` in which authors can delete their messages")
 	addLimit(&f.settings.Retention, "retention", "the `time` after which messages are removed")
+	addSwitch(&f.settings.LongerRetentionAllowed, "longer-retention-allowed",
+		"let the owners of rooms keep messages longer than the retention")
 }
 
 // adminAdvice contains the next step of the operator after an error.

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,25 +40,37 @@ func updateSettings(ctx context.Context, c *call) error {
 	return err
 }
 
-// confirmRetention requires --yes if the retention time becomes shorter,
-// because the cluster then removes messages.
+// confirmRetention requires --yes if the retention time becomes shorter, or
+// becomes the upper limit for rooms, because the cluster then removes messages.
 func confirmRetention(ctx context.Context, c *call) error {
 	resp, err := c.cluster.GetSettings(ctx, &adminpb.GetSettingsRequest{})
 	if err != nil {
 		return err
 	}
-	old, next := resp.Settings.Retention.AsDuration(), c.settings.Retention.AsDuration()
-	if next > 0 && (old == 0 || next < old) {
-		return c.confirm("remove messages older than " + formatTimeLimit(c.settings.Retention) +
-			" from all rooms without a retention time of their own")
+	old := resp.Settings
+	retention, longerAllowed := cmp.Or(c.settings.Retention, old.Retention), old.LongerRetentionAllowed
+	if c.settings.LongerRetentionAllowed != nil {
+		longerAllowed = *c.settings.LongerRetentionAllowed
 	}
-	return nil
+	before, next := old.Retention.AsDuration(), retention.AsDuration()
+	action := "remove messages older than " + formatTimeLimit(retention) + " from all rooms"
+	switch isShorter := before == 0 || next < before; {
+	case next <= 0:
+		return nil
+	case isShorter && longerAllowed:
+		return c.confirm(action + " without a retention time of their own")
+	case isShorter, old.LongerRetentionAllowed && !longerAllowed:
+		return c.confirm(action)
+	default:
+		return nil
+	}
 }
 
 func printSettings(c *call, s *chatpb.Settings) {
 	c.printRow(s, "edit-window", formatTimeLimit(s.EditWindow))
 	c.printRow(nil, "delete-window", formatTimeLimit(s.DeleteWindow))
 	c.printRow(nil, "retention", formatTimeLimit(s.Retention))
+	c.printRow(nil, "longer-retention-allowed", fmt.Sprint(s.LongerRetentionAllowed))
 	c.printRow(nil, "guests-allowed", fmt.Sprint(s.GuestsAllowed))
 	c.printRow(nil, "registration-closed", fmt.Sprint(s.RegistrationClosed))
 }

@@ -99,7 +99,9 @@ function userText(text) {
 }
 
 function resolveReport({ admin }, report, reload) {
-  const text = "The message and its sender do not change. A resolved report cannot be opened again.";
+  const text =
+    "The message and its sender do not change, but the report loses its copies if the sender is erased. " +
+    "A resolved report cannot be opened again.";
   const fields = [{ name: "resolution", type: "textarea", label: "Note for other operators", maxLength: 300 }];
   ask({ title: "Resolve report", text, fields, action: "Resolve" }, ({ resolution }) =>
     admin.resolveReport({ reportId: report.id, resolution }).then(reload),

@@ -31,7 +31,7 @@ const allSettings = [
   {
     name: "retention",
     title: "Retention",
-    text: "Messages are removed after this time, unless their room has its own rule.",
+    text: "Messages are removed after this time, or earlier if their room has such a rule.",
   },
 ];
 
@@ -83,10 +83,11 @@ function askForDuration({ name, title, text }, value, save) {
  * "".
  */
 async function describeLoss(admin, { retention }) {
-  const effect = "are removed from all rooms without their own rule. This cannot be undone.";
   if (!toSeconds(retention)) return "";
   // Another operator may have changed the settings meanwhile.
   const { settings } = await admin.getSettings({});
+  const rooms = settings.longerRetentionAllowed ? "all rooms without their own rule" : "all rooms";
+  const effect = `are removed from ${rooms}. This cannot be undone.`;
   const isShorter = toSeconds(retention) < (toSeconds(settings.retention) || Infinity);
   return isShorter ? `Messages older than ${formatLimit(retention)} ${effect}` : "";
 }

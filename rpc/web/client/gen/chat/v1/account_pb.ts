@@ -435,6 +435,7 @@ export type DeleteAccountRequest = Message<"chat.v1.DeleteAccountRequest"> & {
    * Also delete all messages and reactions of the account, in all rooms. This
    * takes some minutes. After a deletion without erase, only an operator can
    * erase the account, and needs the ID of one of its messages for that.
+   * An open report about the account keeps its copies; see Report.
    *
    * @generated from field: bool erase = 3;
    */

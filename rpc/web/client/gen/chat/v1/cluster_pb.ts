@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/v1/cluster.proto.
  */
 export const file_chat_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChVjaGF0L3YxL2NsdXN0ZXIucHJvdG8SB2NoYXQudjEiEgoQR2V0U3RhdHVzUmVxdWVzdCLOAQoRR2V0U3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoCRIbCgRyb2xlGAIgASgOMg0uY2hhdC52MS5Sb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgJEhUKDWFwcGxpZWRfaW5kZXgYBSABKAQSDQoFcmVhZHkYBiABKAgSDgoGZGV0YWlsGAcgASgJEiAKB3NlcnZlcnMYCCADKAsyDy5jaGF0LnYxLlNlcnZlchISCgpjbHVzdGVyX2lkGAkgASgJIhQKEkdldFNldHRpbmdzUmVxdWVzdCI6ChNHZXRTZXR0aW5nc1Jlc3BvbnNlEiMKCHNldHRpbmdzGAEgASgLMhEuY2hhdC52MS5TZXR0aW5ncyLPAQoIU2V0dGluZ3MSLgoLZWRpdF93aW5kb3cYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SMAoNZGVsZXRlX3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIsCglyZXRlbnRpb24YAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFgoOZ3Vlc3RzX2FsbG93ZWQYBCABKAgSGwoTcmVnaXN0cmF0aW9uX2Nsb3NlZBgFIAEoCCJDCgZTZXJ2ZXISCgoCaWQYASABKAkSDwoHYWRkcmVzcxgCIAEoCRINCgV2b3RlchgDIAEoCBINCgVhbGl2ZRgEIAEoCCp3CgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABIQCgxST0xFX09VVFNJREUQARIRCg1ST0xFX0ZPTExPV0VSEAISEgoOUk9MRV9DQU5ESURBVEUQAxIPCgtST0xFX0xFQURFUhAEEg8KC1JPTEVfRkFJTEVEEAUyngEKDkNsdXN0ZXJTZXJ2aWNlEkIKCUdldFN0YXR1cxIZLmNoYXQudjEuR2V0U3RhdHVzUmVxdWVzdBoaLmNoYXQudjEuR2V0U3RhdHVzUmVzcG9uc2USSAoLR2V0U2V0dGluZ3MSGy5jaGF0LnYxLkdldFNldHRpbmdzUmVxdWVzdBocLmNoYXQudjEuR2V0U2V0dGluZ3NSZXNwb25zZUIkWiJleGFtcGxlLmNvbS9jaGF0L3JwYy9jaGF0cGI7Y2hhdHBiYgZwcm90bzM", [file_google_protobuf_duration]);
+  fileDesc("ChVjaGF0L3YxL2NsdXN0ZXIucHJvdG8SB2NoYXQudjEiEgoQR2V0U3RhdHVzUmVxdWVzdCLOAQoRR2V0U3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoCRIbCgRyb2xlGAIgASgOMg0uY2hhdC52MS5Sb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgJEhUKDWFwcGxpZWRfaW5kZXgYBSABKAQSDQoFcmVhZHkYBiABKAgSDgoGZGV0YWlsGAcgASgJEiAKB3NlcnZlcnMYCCADKAsyDy5jaGF0LnYxLlNlcnZlchISCgpjbHVzdGVyX2lkGAkgASgJIhQKEkdldFNldHRpbmdzUmVxdWVzdCI6ChNHZXRTZXR0aW5nc1Jlc3BvbnNlEiMKCHNldHRpbmdzGAEgASgLMhEuY2hhdC52MS5TZXR0aW5ncyLxAQoIU2V0dGluZ3MSLgoLZWRpdF93aW5kb3cYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SMAoNZGVsZXRlX3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIsCglyZXRlbnRpb24YAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFgoOZ3Vlc3RzX2FsbG93ZWQYBCABKAgSGwoTcmVnaXN0cmF0aW9uX2Nsb3NlZBgFIAEoCBIgChhsb25nZXJfcmV0ZW50aW9uX2FsbG93ZWQYBiABKAgiQwoGU2VydmVyEgoKAmlkGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSDQoFdm90ZXIYAyABKAgSDQoFYWxpdmUYBCABKAgqdwoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASEAoMUk9MRV9PVVRTSURFEAESEQoNUk9MRV9GT0xMT1dFUhACEhIKDlJPTEVfQ0FORElEQVRFEAMSDwoLUk9MRV9MRUFERVIQBBIPCgtST0xFX0ZBSUxFRBAFMp4BCg5DbHVzdGVyU2VydmljZRJCCglHZXRTdGF0dXMSGS5jaGF0LnYxLkdldFN0YXR1c1JlcXVlc3QaGi5jaGF0LnYxLkdldFN0YXR1c1Jlc3BvbnNlEkgKC0dldFNldHRpbmdzEhsuY2hhdC52MS5HZXRTZXR0aW5nc1JlcXVlc3QaHC5jaGF0LnYxLkdldFNldHRpbmdzUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_google_protobuf_duration]);
 
 /**
  * @generated from message chat.v1.GetStatusRequest
@@ -152,9 +152,9 @@ export type Settings = Message<"chat.v1.Settings"> & {
   deleteWindow?: Duration | undefined;
 
   /**
-   * The age at which messages are removed, in rooms without a Rules.retention
-   * of their own. This is no upper limit: the owner of a room can choose a
-   * longer retention. The default is 0.
+   * The age at which messages are removed, in all rooms and threads. A room can
+   * have a shorter Rules.retention, and a longer one only with
+   * longer_retention_allowed. The default is 0.
    *
    * @generated from field: google.protobuf.Duration retention = 3;
    */
@@ -175,6 +175,13 @@ export type Settings = Message<"chat.v1.Settings"> & {
    * @generated from field: bool registration_closed = 5;
    */
   registrationClosed: boolean;
+
+  /**
+   * Whether the Rules.retention of a room can be longer than retention.
+   *
+   * @generated from field: bool longer_retention_allowed = 6;
+   */
+  longerRetentionAllowed: boolean;
 };
 
 /**

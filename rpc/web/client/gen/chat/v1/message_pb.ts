@@ -1089,7 +1089,9 @@ export const ReportMessageResponseSchema: GenMessage<ReportMessageResponse> = /*
  *
  * An author could otherwise remove the evidence, so a report has copies of the
  * messages. The copies remain when the messages are edited, deleted or expire.
- * Only the erasure of an account removes what that account has written.
+ * The erasure of an account removes what that account has written, with one
+ * exception: an open report keeps the name and the copies of the reported
+ * message's sender, until the report is resolved or expires.
  *
  * @generated from message chat.v1.Report
  */
