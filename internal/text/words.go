@@ -44,9 +44,6 @@ const (
 // although they stand for a word or belong to a name, as in C# and 5%.
 const symbolicPunctuation = `#%&/@\§‰٪`
 
-// enclosingKeycap makes an emoji of the digit, # or * before it.
-const enclosingKeycap = "\u20e3"
-
 func classify(r rune) charClass {
 	switch {
 	case isEmojiPart(r):
@@ -73,13 +70,12 @@ func classify(r rune) charClass {
 // isEmojiPart reports whether a character is an emoji or occurs in the
 // composition of one (UTS 51, section 1.4).
 func isEmojiPart(r rune) bool {
-	const joiner, firstTag, lastTag, firstSkinTone, lastSkinTone = 0x200d, 0xe0020, 0xe007f, 0x1f3fb, 0x1f3ff
+	const firstSkinTone, lastSkinTone = 0x1f3fb, 0x1f3ff
 	// No library exports the property Extended_Pictographic. But only such a
 	// character forms one cluster with a joiner and an emoji (UAX 29, GB11).
 	probe := string(r) + "\u200d😀"
 	return graphemes.FromString(probe).First() == probe || unicode.Is(unicode.Regional_Indicator, r) ||
-		r == joiner || string(r) == enclosingKeycap ||
-		firstTag <= r && r <= lastTag || firstSkinTone <= r && r <= lastSkinTone
+		r == zeroWidthJoiner || r == keycap || isTag(r) || firstSkinTone <= r && r <= lastSkinTone
 }
 
 // AppendWords appends the words of a text to b. The words are folded as by
@@ -90,10 +86,11 @@ func isEmojiPart(r rune) bool {
 // and white space becomes a second space. Then "C#" differs from "C" and from
 // "C #".
 func AppendWords(b []byte, s string, withSigns bool) []byte {
-	if !isPlainASCII(s) {
-		s = Fold(s)
-	}
 	b = append(b, ' ')
+	if !withSigns && isPlainASCII(s) {
+		return appendASCIIWords(b, s)
+	}
+	s = Fold(s)
 	previous := classSpace
 	for s != "" {
 		class, size := nextChars(s)
@@ -102,7 +99,7 @@ func AppendWords(b []byte, s string, withSigns bool) []byte {
 		}
 		switch {
 		case class >= classLetter:
-			b = appendLower(b, s[:size])
+			b = append(b, s[:size]...)
 		case class == classEmoji:
 			for emoji := graphemes.FromString(s[:size]); emoji.Next(); {
 				b = append(append(b, emoji.Value()...), ' ')
@@ -121,7 +118,7 @@ func AppendWords(b []byte, s string, withSigns bool) []byte {
 // folded text: one character, a run of emoji, or a run of ASCII letters and
 // digits.
 func nextChars(s string) (class charClass, size int) {
-	for size < len(s) && ('a' <= s[size]|0x20 && s[size]|0x20 <= 'z' || '0' <= s[size] && s[size] <= '9') {
+	for size < len(s) && isSmallOrDigit(s[size]) {
 		size++
 	}
 	if size > 0 && isKeycap(s[size-1:]) {
@@ -145,18 +142,25 @@ func nextChars(s string) (class charClass, size int) {
 
 // isKeycap reports whether a folded text begins with an emoji such as 1️⃣.
 func isKeycap(s string) bool {
-	return strings.HasPrefix(s[1:], enclosingKeycap) && strings.Contains("0123456789#*", s[:1])
+	return strings.HasPrefix(s[1:], string(keycap)) && strings.Contains("0123456789#*", s[:1])
 }
 
-func appendLower(b []byte, s string) []byte {
+// appendASCIIWords is the fast path for the most frequent texts.
+func appendASCIIWords(b []byte, s string) []byte {
 	for _, c := range []byte(s) {
-		if 'A' <= c && c <= 'Z' {
-			c += 'a' - 'A'
+		switch {
+		case isSmallOrDigit(c):
+			b = append(b, c)
+		case 'A' <= c && c <= 'Z':
+			b = append(b, c-'A'+'a')
+		default:
+			b = endWord(b)
 		}
-		b = append(b, c)
 	}
-	return b
+	return endWord(b)
 }
+
+func isSmallOrDigit(c byte) bool { return 'a' <= c && c <= 'z' || '0' <= c && c <= '9' }
 
 func endWord(b []byte) []byte {
 	if b[len(b)-1] == ' ' {
