@@ -12,6 +12,7 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/text/caseless"
 )
 
 // These are limits of requests. Package state has further limits.
@@ -32,9 +33,9 @@ const (
 	maxInputBytes = 256
 )
 
-// canonicalName returns the canonical form of a name (RFC 8265,
-// UsernameCaseMapped). For an invalid name, it returns an empty string and an
-// error that names the field of the request.
+// canonicalName returns the canonical form of a name: that of RFC 8265
+// (UsernameCaseMapped), and then of [caseless.Name]. For an invalid name, it
+// returns an empty string and an error that names the field of the request.
 //
 // Nodes with different Unicode tables could fold a name differently. Therefore
 // a name is folded before it is replicated, and the replicated state compares
@@ -47,6 +48,10 @@ func canonicalName(field, name string) (string, error) {
 		return "", grpcerr.Invalid(field, "has %d bytes, at most %d are allowed", len(name), state.MaxName)
 	}
 	folded, err := precis.UsernameCaseMapped.String(name)
+	if plain := caseless.Name(folded); err == nil && plain != folded {
+		// The canonical form must itself be a valid name.
+		folded, err = precis.UsernameCaseMapped.String(plain)
+	}
 	if err != nil || folded == "" {
 		return "", grpcerr.Invalid(field, "has characters that are not allowed in names")
 	}

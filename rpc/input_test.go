@@ -19,7 +19,7 @@ func TestCanonicalNewName(t *testing.T) {
 		"capitals":            {"ALiCE", "alice"},
 		"full-width":          {"ａｌｉｃｅ", "alice"},
 		"composed":            {"e\u0301", "é"},
-		"capital sharp s":     {"GROẞ", "groß"},
+		"capital sharp s":     {"GROẞ", "gross"},
 		"another script":      {"алиса", "алиса"},
 		"right to left":       {"אבג", "אבג"},
 		"dots and dashes":     {"a.b-c_d", "a.b-c_d"},

@@ -70,3 +70,21 @@ func TestNames_Deleted(t *testing.T) {
 		expectError(t, release(), client.ErrNoSuchUser)
 	})
 }
+
+// TestNames_Case: a name works in the capitals and in the small letters of its
+// language.
+func TestNames_Case(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, ctx := chattest.New(t, 1), t.Context()
+		alice := c.Client("alice")
+		for name, typed := range map[string]string{"İpek": "ipek", "Işık": "ışık", "Groß": "GROSS", "Νίκος": "ΝΙΚΟΣ"} {
+			user := c.Client(name)
+			if got := mustGet(user.Login(ctx, typed, chattest.Password)); !client.SameName(got.Name, name) {
+				t.Errorf("%s has logged in as %s", typed, got.Name)
+			}
+			mustGet(alice.Send(ctx, client.ToUser(typed), client.Draft{Text: "hello"}))
+			mustGet(user.CreateRoom(ctx, name))
+			mustGet(alice.JoinRoom(ctx, typed))
+		}
+	})
+}

@@ -197,9 +197,11 @@ type AccountServiceClient interface {
 	// Register creates an account. It does not log in.
 	//
 	// The cluster converts the name to its canonical form (PRECIS
-	// UsernameCaseMapped, RFC 8265), so Alice and alice are the same name. The
-	// canonical form has 1 to 64 bytes: letters, digits and ASCII punctuation.
-	// For spaces and emoji, use display_name.
+	// UsernameCaseMapped, RFC 8265), so Alice and alice are the same name. A name
+	// also works in the capitals of its language: ı becomes i, ß becomes ss, and
+	// Greek letters lose their accents. The canonical form has 1 to 64 bytes:
+	// letters, digits and ASCII punctuation. For spaces and emoji, use
+	// display_name.
 	//
 	// To keep users from imitating others, names that look alike count as one
 	// name: those with the same skeleton (UTS 39), such as user1 and userl, or
@@ -737,9 +739,11 @@ type AccountServiceServer interface {
 	// Register creates an account. It does not log in.
 	//
 	// The cluster converts the name to its canonical form (PRECIS
-	// UsernameCaseMapped, RFC 8265), so Alice and alice are the same name. The
-	// canonical form has 1 to 64 bytes: letters, digits and ASCII punctuation.
-	// For spaces and emoji, use display_name.
+	// UsernameCaseMapped, RFC 8265), so Alice and alice are the same name. A name
+	// also works in the capitals of its language: ı becomes i, ß becomes ss, and
+	// Greek letters lose their accents. The canonical form has 1 to 64 bytes:
+	// letters, digits and ASCII punctuation. For spaces and emoji, use
+	// display_name.
 	//
 	// To keep users from imitating others, names that look alike count as one
 	// name: those with the same skeleton (UTS 39), such as user1 and userl, or

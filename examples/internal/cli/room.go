@@ -44,7 +44,7 @@ func (s *session) findConversation(ctx context.Context, name string) (found clie
 		if err != nil || r.ID == strings.TrimPrefix(name, roomMark) {
 			return r, err
 		}
-		if !strings.EqualFold(placeName(r), name) {
+		if !client.SameName(placeName(r), name) {
 			continue
 		}
 		if found.ID != "" {
@@ -344,7 +344,7 @@ func (s *session) findBan(ctx context.Context, room, user string) (r client.Room
 		return r, false, err
 	}
 	for m, err := range s.client.MembersWithRole(ctx, r.ID, client.RoleBanned) {
-		if err != nil || strings.EqualFold(m.Name, user) {
+		if err != nil || client.SameName(m.Name, user) {
 			return r, err == nil, err
 		}
 	}

@@ -54,7 +54,7 @@ func findRoomID(ctx context.Context, c *call, room string) (string, error) {
 		return room, nil
 	}
 	rooms, err := requestRooms(ctx, c, &adminpb.ListRoomsRequest{Pattern: name})
-	rooms = slices.DeleteFunc(rooms, func(r *chatpb.Room) bool { return !strings.EqualFold(r.Name, name) })
+	rooms = slices.DeleteFunc(rooms, func(r *chatpb.Room) bool { return !client.SameName(r.Name, name) })
 	switch len(rooms) {
 	case 0:
 		return "", cmp.Or(err, client.ErrNoSuchRoom)

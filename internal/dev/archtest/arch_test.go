@@ -30,11 +30,11 @@ var allowedImports = map[string][]string{
 		"rpc/chatpb",       // for the status of a node
 		"rpc/admin",
 	},
-	"rpc":                  {"rpc/chatpb", "rpc/adminpb", "fsm/state", "internal/fanout", "internal/search", "internal/text", "internal/signals", "internal/node", "internal/auth", "internal/guard", "internal/limit", "internal/grpcerr", "internal/cursor"},
+	"rpc":                  {"rpc/chatpb", "rpc/adminpb", "fsm/state", "internal/fanout", "internal/search", "internal/text", "internal/text/caseless", "internal/signals", "internal/node", "internal/auth", "internal/guard", "internal/limit", "internal/grpcerr", "internal/cursor"},
 	"rpc/chatpb":           {},
 	"rpc/adminpb":          {"rpc/chatpb"},
 	"rpc/web":              {"rpc/chatpb", "internal/grpcerr", "internal/guard", "internal/limit"},
-	"rpc/client":           {"rpc/chatpb", "internal/grpcdial", "internal/grpcerr", "internal/cursor"},
+	"rpc/client":           {"rpc/chatpb", "internal/text/caseless", "internal/grpcdial", "internal/grpcerr", "internal/cursor"},
 	"internal/peer":        {"internal/peer/peerpb", "internal/guard", "internal/limit", "internal/grpcdial", "internal/grpcerr", "internal/node"},
 	"internal/peer/peerpb": {},
 	"membership":           {"internal/clock", "internal/node"},
@@ -74,6 +74,8 @@ var allowedImports = map[string][]string{
 	"internal/node":        {},
 	"internal/cursor":      {},
 	"internal/text":        {},
+
+	"internal/text/caseless": {},
 
 	// Examples.
 	"examples/standalone": {

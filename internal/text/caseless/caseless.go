@@ -1,0 +1,45 @@
+// Package caseless removes the case of names. It is the part of package text
+// that the Go client needs, and links none of the large tables of that package.
+package caseless
+
+import (
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+// Name returns a name in small letters and in NFKC. The result is the same for
+// the name in capitals and in small letters, by the rules of any language.
+//
+// The lower case of Unicode is not enough, because it depends on the language
+// which small letter a capital stands for: I is i or the Turkish ı, SS is ss or
+// the German ß, and Greek capitals have no accents. Name chooses the plain
+// letters: Işık becomes işik, Groß becomes gross, and Νίκος becomes νικος.
+func Name(name string) string {
+	if !strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII }) {
+		return strings.ToLower(name)
+	}
+	const dotAbove = '\u0307'
+	var small []rune
+	var base rune // the last character that is no mark
+	for _, r := range norm.NFKD.String(name) {
+		if unicode.Is(unicode.Mn, r) {
+			if !unicode.Is(unicode.Greek, base) && (base != 'i' || r != dotAbove) {
+				small = append(small, r)
+			}
+			continue
+		}
+		if base = unicode.ToLower(unicode.ToUpper(r)); base == 'ß' {
+			small, base = append(small, 's'), 's'
+		}
+		small = append(small, base)
+	}
+	// Greek has another sigma for the end of a word.
+	for i, r := range small {
+		if r == 'σ' && i > 0 && unicode.IsLetter(small[i-1]) && (i == len(small)-1 || !unicode.IsLetter(small[i+1])) {
+			small[i] = 'ς'
+		}
+	}
+	return norm.NFC.String(string(small))
+}
