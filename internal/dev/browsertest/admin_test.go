@@ -111,6 +111,8 @@ func (a adminTest) testMembers() {
 	a.act("carl", "Ban from the room")
 	a.page.setValue(".filter", "1")
 	a.page.sees(".list li", "carlbanned")
+	a.act("carl", "End the ban")
+	a.page.misses(".list li", "carlbanned")
 }
 
 func (a adminTest) testRetention() {
