@@ -29,7 +29,7 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(checkScripts(name), checkPassword("password", r.Password)); err != nil {
+	if err := cmp.Or(checkScripts(name), checkPassword("password", r.Password, name)); err != nil {
 		return nil, err
 	}
 	if err := s.requireOpenRegistration(ctx, r.OperationId); err != nil {
@@ -125,10 +125,13 @@ func (s accountService) ChangePassword(
 	if _, local := localUser(ctx); local {
 		return nil, chaterr.ErrHostAccounts
 	}
-	if s.callerIsGuest(ctx) {
-		return nil, fmt.Errorf("%w: a guest has no password; register an account", chaterr.ErrNotAllowed)
+	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) {
+		return v.Account(callerFromContext(ctx).Account)
+	})
+	if a.Kind == state.Guest {
+		err = fmt.Errorf("%w: a guest has no password; register an account", chaterr.ErrNotAllowed)
 	}
-	if err := checkPassword("new_password", r.NewPassword); err != nil {
+	if err := cmp.Or(err, checkPassword("new_password", r.NewPassword, a.Name)); err != nil {
 		return nil, err
 	}
 	version, err := s.confirmPassword(ctx, r.OperationId, r.OldPassword)

@@ -111,7 +111,8 @@ func (s adminService) changeAccount(
 		return nil, err
 	}
 	if password != "" {
-		if err := cmp.Or(s.checkNewCredentials(ctx, change.Name), checkPassword("password", password)); err != nil {
+		err := cmp.Or(s.checkNewCredentials(ctx, change.Name), checkPassword("password", password, change.Name))
+		if err != nil {
 			return nil, err
 		}
 		// Each attempt hashes the password with a new salt, so retries are

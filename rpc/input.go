@@ -17,10 +17,8 @@ import (
 
 // These are limits of requests. Package state has further limits.
 const (
-	minPasswordBytes = 8
-	maxPasswordBytes = 1024
-	defaultPageSize  = 50
-	maxPageSize      = 500
+	defaultPageSize = 50
+	maxPageSize     = 500
 
 	// maxExaminedRecords is the largest number of records that a list or search
 	// examines in one call. Therefore a page may have few results, or none, and
@@ -59,18 +57,6 @@ func canonicalName(field, name string) (string, error) {
 		return "", grpcerr.Invalid(field, "has %d bytes, at most %d are allowed", len(folded), state.MaxName)
 	}
 	return folded, nil
-}
-
-// checkPassword validates a new password, before it is hashed.
-func checkPassword(field, password string) error {
-	if len(password) < minPasswordBytes || len(password) > maxPasswordBytes {
-		return grpcerr.Invalid(field, "has %d bytes, %d to %d are allowed",
-			len(password), minPasswordBytes, maxPasswordBytes)
-	}
-	if !utf8.ValidString(password) {
-		return grpcerr.Invalid(field, "is not UTF-8")
-	}
-	return nil
 }
 
 // checkSize returns an error if the value of a field has more than maxBytes.

@@ -98,16 +98,26 @@ func TestCheckPassword(t *testing.T) {
 		password string
 		ok       bool
 	}{
-		"8 bytes":         {"12345678", true},
-		"4 letters":       {"ääää", true},
-		"1,024 bytes":     {strings.Repeat("x", 1024), true},
-		"spaces and more": {" a\tb\x00c\u200bd ", true},
-		"empty":           {"", false},
-		"7 bytes":         {"1234567", false},
-		"1,025 bytes":     {strings.Repeat("x", 1025), false},
-		"not UTF-8":       {"1234567\xff", false},
+		"8 characters":          {"7tq-wmzk", true},
+		"8 emoji":               {"😀🐙🌵🚲🎻🧀🪁🔭", true},
+		"2 emoji":               {"😀😀", false},
+		"7 letters":             {"äöüßäöü", false},
+		"4 decomposed letters":  {strings.Repeat("a\u0308", 4), false},
+		"common":                {"12345678", false},
+		"common, in capitals":   {"PassWord1", false},
+		"common, with a space":  {"password ", false},
+		"common, in full width": {"ｐａｓｓｗｏｒｄ", false},
+		"the name":              {"jürgen-weiß", false},
+		"the name in capitals":  {"JU\u0308RGEN-WEISS", false},
+		"more than the name":    {"jürgen-weiß rides home", true},
+		"1,024 bytes":           {strings.Repeat("x", 1024), true},
+		"spaces and more":       {" a\tb\x00c\u200bd ", true},
+		"empty":                 {"", false},
+		"7 bytes":               {"1234567", false},
+		"1,025 bytes":           {strings.Repeat("x", 1025), false},
+		"not UTF-8":             {"1234567\xff", false},
 	} {
-		if err := checkPassword("password", tt.password); (err == nil) != tt.ok || err != nil && (!errors.Is(err, chaterr.ErrInvalid) || tt.password != "" && strings.Contains(err.Error(), tt.password)) {
+		if err := checkPassword("password", tt.password, "jürgen-weiß"); (err == nil) != tt.ok || err != nil && (!errors.Is(err, chaterr.ErrInvalid) || tt.password != "" && strings.Contains(strings.Replace(err.Error(), "password", "", 1), tt.password)) {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}

@@ -5,17 +5,53 @@ import (
 	"errors"
 	"net/netip"
 	"runtime"
+	"strings"
 	"time"
+	"unicode/utf8"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/limit"
 )
 
-// maxWaitingPasswords is the number of calls that may wait for their turn to
-// hash or verify a password.
-const maxWaitingPasswords = 64
+const (
+	// minPasswordLength is the smallest number of characters of a new password.
+	// A character is a code point of the composed form (NIST SP 800-63B).
+	minPasswordLength = 8
+	maxPasswordBytes  = 1024
+
+	// maxWaitingPasswords is the number of calls that may wait for their turn
+	// to hash or verify a password.
+	maxWaitingPasswords = 64
+)
+
+// checkPassword validates a new password for the account with a canonical name.
+// Attackers try other cases and widths of a guess, too, so the comparisons
+// ignore both. The hash is still that of the exact password.
+func checkPassword(field, password, name string) error {
+	if err := checkSize(field, password, maxPasswordBytes); err != nil {
+		return err
+	}
+	if !utf8.ValidString(password) {
+		return grpcerr.Invalid(field, "is not UTF-8")
+	}
+	if utf8.RuneCountInString(norm.NFC.String(password)) < minPasswordLength {
+		return grpcerr.Invalid(field, "has fewer than %d characters; choose a longer one", minPasswordLength)
+	}
+	fold := func(s string) string { return cases.Fold().String(norm.NFKC.String(strings.TrimSpace(s))) }
+	switch folded := fold(password); {
+	case folded == fold(name):
+		return grpcerr.Invalid(field, "is the name of the account; choose another one, such as several unrelated words")
+	case auth.IsCommonPassword(folded):
+		return grpcerr.Invalid(field, "is too common; choose another one, such as several unrelated words")
+	}
+	return nil
+}
 
 // passwords hashes and verifies passwords. Each hash occupies a core and 19 MiB
 // of memory, and raft needs processor time too. Therefore hashes run on at most

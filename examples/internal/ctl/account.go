@@ -83,7 +83,7 @@ func readPassword(ctx context.Context, c *call) (string, error) {
 	}
 	password, err := cli.ReadNewPassword(ctx, c.in, os.Stderr)
 	if err == nil && password == "" {
-		err = errors.New("the password is empty; choose one with at least 8 bytes")
+		err = errors.New("the password is empty; choose one with at least 8 characters")
 	}
 	return password, err
 }

@@ -129,8 +129,8 @@ func TestTabs_SessionEnds(t *testing.T) {
 	first := openClient(t, p, "")
 	token := eval[string](t, first, `(async () => {
 	  const name = "user-" + chat.newOperationId().toLowerCase();
-	  await chat.accounts.register({ name, password: "password" });
-	  await chat.login(name, "password");
+	  await chat.accounts.register({ name, password: "correct horse" });
+	  await chat.login(name, "correct horse");
 	  return chat.token;
 	})()`)
 	tabs := []context.Context{first}

@@ -78,8 +78,8 @@ func (c cluster) register(t *testing.T, p profile, name string) person {
 	a.run(`Object.assign(globalThis, await import("/chat/client.js"), await import("/chat/admin.js"));
 	  globalThis.chat = new Client();
 	  globalThis.admin = createAdminClient(chat);
-	  await chat.accounts.register({ name: %[1]q, password: "password" });
-	  await chat.login(%[1]q, "password")`, name)
+	  await chat.accounts.register({ name: %[1]q, password: "correct horse" });
+	  await chat.login(%[1]q, "correct horse")`, name)
 	return a
 }
 

@@ -16,8 +16,8 @@ func register(t *testing.T, prefix string) person {
 	t.Helper()
 	a := person{openClient(t, newProfile(t), ""), t, prefix + "-" + strings.ToLower(rand.Text()[:6])}
 	a.run(`const user = %q;
-	  await chat.accounts.register({ name: user, password: "password" });
-	  await chat.login(user, "password");
+	  await chat.accounts.register({ name: user, password: "correct horse" });
+	  await chat.login(user, "correct horse");
 	  sessionStorage.setItem("chat session", JSON.stringify({ user, token: chat.token }))`, a.name)
 	return a
 }
@@ -202,7 +202,7 @@ func TestPage_Sessions(t *testing.T) {
 	laptop := register(t, "ann")
 	phone := person{newProfile(t).openTab(t, "/me/"), t, laptop.name}
 	phone.sees("#login", "")
-	phone.run(`const { name, password } = document.querySelector("#login form").elements; name.value = %q; password.value = "password"`, phone.name)
+	phone.run(`const { name, password } = document.querySelector("#login form").elements; name.value = %q; password.value = "correct horse"`, phone.name)
 	phone.click("#login button", "Log in")
 	phone.sees("#state.live", "")
 
