@@ -39,17 +39,20 @@ func newWebHandler(node *chat.Node, site website) http.Handler {
 	allow := func(origin string) bool {
 		return slices.Contains(site.origins, origin) || slices.Contains(nodeURLs(), origin)
 	}
+	// A page may come from a proxy, or from another name of this machine. The
+	// other nodes would refuse its origin, so it must not call them, and its
+	// visitors must not learn their addresses.
+	urlsForPage := func(r *http.Request) []string {
+		if urls := nodeURLs(); slices.Contains(urls, site.scheme+"://"+r.Host) {
+			return urls
+		}
+		return nil
+	}
 	mux := http.NewServeMux()
 	api := web.NewHandler(node, web.Options{AllowOrigin: allow, RegisterAdmin: node.RegisterAdmin})
 	mux.Handle("/chat/", http.StripPrefix("/chat", api))
 	mux.HandleFunc("GET /session.json", func(w http.ResponseWriter, r *http.Request) {
-		urls := nodeURLs()
-		// The page may come from a proxy, or from another name of this machine.
-		// The other nodes would refuse its origin, so it must not call them.
-		if !slices.Contains(urls, site.scheme+"://"+r.Host) {
-			urls = nil
-		}
-		page.Session{Endpoints: page.Endpoints(urls), PushKey: site.pushKey}.ServeHTTP(w, r)
+		page.Session{Endpoints: page.Endpoints(urlsForPage(r)), PushKey: site.pushKey}.ServeHTTP(w, r)
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		// With TLS, web.Split takes a proxy for a browser if it also offers
@@ -64,7 +67,7 @@ func newWebHandler(node *chat.Node, site website) http.Handler {
 			http.Error(w, text, http.StatusServiceUnavailable)
 			return
 		}
-		page.Handler(nodeURLs()...).ServeHTTP(w, r)
+		page.Handler(urlsForPage(r)...).ServeHTTP(w, r)
 	})
 	return withHealthChecks(node, checkHost(mux, func() []string {
 		return slices.Concat([]string{site.url()}, site.origins, nodeURLs())
@@ -100,8 +103,8 @@ func checkHost(next http.Handler, known func() []string) http.Handler {
 			return err == nil && strings.EqualFold(u.Hostname(), name)
 		}
 		if r.TLS == nil && name != "localhost" && net.ParseIP(name) == nil && !slices.ContainsFunc(known(), hasName) {
-			text := fmt.Sprintf("This node has no name %q. Open %s, "+
-				"or add the origin of this page to --origins of the node.", name, known()[0])
+			text := fmt.Sprintf("This node has no name %q. Open the address that the node advertises, "+
+				"or add the origin of this page to --origins of the node.", name)
 			http.Error(w, text, http.StatusMisdirectedRequest)
 			return
 		}

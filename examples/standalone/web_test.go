@@ -209,6 +209,12 @@ func TestRunNode_Web(t *testing.T) {
 			t.Errorf("the nodes for a page of %s: got %s, want %s", host, text, want)
 		}
 	}
+	for _, host := range []string{"localhost:" + port, "127.0.0.1:" + port, "app.example", "evil.example"} {
+		_, text, header := request(t, "GET", url+"/", "", "Host: "+host)
+		if got := header.Get("Content-Security-Policy") + text; strings.Contains(got, url) != (host == "localhost:"+port) {
+			t.Errorf("only the page of the node may have its address; %s has %.300s", host, got)
+		}
+	}
 	for host, want := range map[string]int{"evil.example:" + port: http.StatusMisdirectedRequest, "app.example": http.StatusOK} {
 		if code, text, _ := request(t, "GET", url+"/", "", "Host: "+host); code != want {
 			t.Errorf("the host name %s: got status %d, %s, want %d", host, code, text, want)
