@@ -74,9 +74,9 @@ var (
 	// after the delay in the [RateError].
 	ErrRateLimited = errors.New("rate limit exceeded")
 
-	// ErrTLSRequired means that the call contains a password, which others
-	// could read on this connection. Connect with TLS.
-	ErrTLSRequired = errors.New("passwords need a connection with TLS")
+	// ErrTLSRequired means that the call contains a password or a token, which
+	// others could read on this connection. Connect with TLS.
+	ErrTLSRequired = errors.New("passwords and tokens need a connection with TLS")
 
 	// ErrHostAccounts means that the host program authenticates the callers, so
 	// users can neither register nor use a password. Use the credentials of the

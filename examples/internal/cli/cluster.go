@@ -37,7 +37,9 @@ func withClient(ctx context.Context, s *session, f flags, token string, do func(
 		s.dialOptions = append(s.dialOptions, client.WithoutDiscovery())
 	}
 	options := append([]client.Option{client.WithToken(token)}, s.dialOptions...)
-	if s.client, err = client.Dial(dialCtx, f.servers, options...); err != nil {
+	if s.client, err = client.Dial(dialCtx, f.servers, options...); errors.Is(err, client.ErrTLSRequired) {
+		return err
+	} else if err != nil {
 		return fmt.Errorf("%w: %w", errNotConnected, err)
 	}
 	return errors.Join(do(), s.client.Close())

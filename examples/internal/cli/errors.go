@@ -64,7 +64,7 @@ var explanations = []struct {
 	{client.ErrSlowDown, "", ""},
 	{client.ErrRateLimited, "", ""},
 	{
-		client.ErrTLSRequired, "nodes on other machines accept passwords only with TLS",
+		client.ErrTLSRequired, "nodes on other machines get passwords and tokens only with TLS",
 		"start the nodes with a certificate, and the client with --tls-ca",
 	},
 	{client.ErrInvalid, "", ""},

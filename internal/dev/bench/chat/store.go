@@ -75,7 +75,7 @@ func (s *store) newUser(ctx context.Context, node int, rooms []int) (u *user, er
 	u = &user{name: harness.UserName(s.users), roomIDs: map[int]string{}}
 	s.users++
 	s.mu.Unlock()
-	if u.client, err = client.Dial(ctx, s.addrs, client.WithToken(u.name)); err != nil {
+	if u.client, err = client.Dial(ctx, s.addrs, client.WithToken(u.name), client.WithTrustedNetwork()); err != nil {
 		return nil, err
 	}
 	if err := u.client.Prefer(s.addrs[node]); err != nil {
