@@ -177,7 +177,7 @@ func (s accountService) ListAccounts(
 	if s.hasDirectory(ctx) {
 		err = s.withViewInTurn(ctx, func(v *state.View) (err error) {
 			next, err = v.Accounts(p.after, maxExaminedRecords, pattern.Matches, func(a state.Account) bool {
-				return page.add(toAccount(v, callerFromContext(ctx).Account, a), encodePageToken(a.Name))
+				return page.add(toAccount(viewerOf(ctx, v), a), encodePageToken(a.Name))
 			})
 			return err
 		})
@@ -245,7 +245,7 @@ func (s accountService) readAccounts(ctx context.Context, names []string) (accou
 				return err
 			}
 			if found {
-				accounts = append(accounts, toAccount(v, callerFromContext(ctx).Account, a))
+				accounts = append(accounts, toAccount(viewerOf(ctx, v), a))
 			}
 		}
 		return nil

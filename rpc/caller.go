@@ -29,6 +29,12 @@ func callerFromContext(ctx context.Context) state.Actor {
 	return a
 }
 
+// viewerOf returns what the caller may know about other accounts.
+func viewerOf(ctx context.Context, v *state.View) *state.Viewer {
+	_, local := localUser(ctx)
+	return v.Viewer(callerFromContext(ctx).Account, local)
+}
+
 // isUserKey is the context key of the result of isUserCall.
 type isUserKey struct{}
 

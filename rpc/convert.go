@@ -45,12 +45,16 @@ func toOwnAccount(a state.Account) *chatpb.Account {
 }
 
 // toAccount converts the fields of an account that a viewer may see.
-func toAccount(v *state.View, viewer uint64, a state.Account) *chatpb.Account {
+func toAccount(viewer *state.Viewer, a state.Account) *chatpb.Account {
 	out := toOwnAccount(a)
-	if a.ID != viewer {
+	if a.ID != viewer.Account() {
 		out.Privacy, out.Operator = nil, false
 	}
-	if sees, err := v.SeesPresence(viewer, a.ID); !sees || err != nil {
+	seesData, seesPresence, _ := viewer.Sees(a.ID) // both are false after an error
+	if !seesData {
+		out.Data = ""
+	}
+	if !seesPresence {
 		out.LoginTime = nil
 	}
 	return out

@@ -40,6 +40,10 @@ type watchedUser struct {
 	// stream must ask again before it sends the next presence.
 	mustAsk bool
 
+	// isStale is true if the user may have begun or ceased to share a room with
+	// the caller.
+	isStale bool
+
 	// isSent is true if the stream has sent a presence of the user, and last is
 	// the latest presence that it has sent.
 	isSent bool
@@ -65,8 +69,9 @@ func (s accountService) BatchGetPresences(
 		if err := findAccounts(v, users); err != nil {
 			return err
 		}
+		viewer := viewerOf(ctx, v)
 		for _, u := range users {
-			p, err := s.readPresence(v, callerFromContext(ctx).Account, u.account)
+			p, err := s.readPresence(v, viewer, u.account)
 			if err != nil {
 				return err
 			}
@@ -113,12 +118,12 @@ func findAccounts(v *state.View, users []*watchedUser) (err error) {
 
 // readPresence returns the presence of an account as the viewer may see it. It
 // returns the zero presence if the account is 0 or deleted.
-func (s *Service) readPresence(v *state.View, viewer, account uint64) (presence, error) {
+func (s *Service) readPresence(v *state.View, viewer *state.Viewer, account uint64) (presence, error) {
 	a, exists, err := v.Account(account)
 	if err != nil || !exists {
 		return presence{}, err
 	}
-	if sees, err := v.SeesPresence(viewer, account); err != nil || !sees {
+	if _, sees, err := viewer.Sees(account); err != nil || !sees {
 		return presence{}, err
 	}
 	switch p, lastOnlineMS := s.options.Signals.Presence(account); p {
@@ -153,6 +158,36 @@ func (s *eventStream) watchUsers(ctx context.Context, sub *fanout.Subscription, 
 	return s.updatePresences(ctx, users)
 }
 
+// noteSharedRooms finds the watched users who begin or cease to share a room
+// with the caller through these events. The first message of a user in a direct
+// room has that effect, too.
+func (s *eventStream) noteSharedRooms(events []state.Event) {
+	if len(s.watched) == 0 {
+		return
+	}
+	for i := range events {
+		switch e := &events[i]; {
+		case e.Kind == state.MemberChanged && e.Account == s.caller.Account:
+			s.updateAll = true
+		case e.Kind == state.MemberChanged, e.Kind == state.MessageSent && s.watchesHidden:
+			s.markStale(func(u *watchedUser) bool {
+				return u.account == e.Account && (e.Kind == state.MemberChanged || u.isHidden())
+			})
+		}
+	}
+}
+
+// markStale makes the next update read the presence of the users that match.
+func (s *eventStream) markStale(match func(*watchedUser) bool) {
+	for _, u := range s.watched {
+		if match(u) {
+			u.isStale, s.hasStale = true, true
+		}
+	}
+}
+
+func (u *watchedUser) isHidden() bool { return u.account != 0 && u.last == presence{} }
+
 // collectPresences adds the presences that have changed to s.signals, at most
 // once in presenceInterval.
 func (s *eventStream) collectPresences(ctx context.Context, sub *fanout.Subscription) error {
@@ -163,11 +198,13 @@ func (s *eventStream) collectPresences(ctx context.Context, sub *fanout.Subscrip
 		s.omitOffline, s.updateAll = false, true
 	}
 	changed := sub.TakePresenceChanges()
-	if len(changed) == 0 && !s.updateAll {
+	if len(changed) == 0 && !s.updateAll && !s.hasStale {
 		return nil
 	}
-	users := s.selectWatched(func(u *watchedUser) bool { return s.updateAll || slices.Contains(changed, u.account) })
-	s.updateAll, s.nextPresenceUpdate = false, time.Now().Add(presenceInterval)
+	users := s.selectWatched(func(u *watchedUser) bool {
+		return s.updateAll || u.isStale || slices.Contains(changed, u.account)
+	})
+	s.updateAll, s.hasStale, s.nextPresenceUpdate = false, false, time.Now().Add(presenceInterval)
 	// Changes that arrive during the interval need a wake-up at its end. The
 	// timer is harmless if the stream has ended by then.
 	time.AfterFunc(presenceInterval, sub.Wake)
@@ -186,14 +223,17 @@ func (s *eventStream) updatePresences(ctx context.Context, users []*watchedUser)
 		return err
 	}
 	return s.withViewFor(ctx, users, func(v *state.View) error {
+		viewer := viewerOf(ctx, v)
 		for _, u := range users {
+			u.isStale = false
 			if u.mustAsk { // the Authorizer has just refused
 				continue
 			}
-			p, err := s.readPresence(v, s.caller.Account, u.account)
+			p, err := s.readPresence(v, viewer, u.account)
 			if err != nil {
 				return err
 			}
+			s.watchesHidden = s.watchesHidden || u.account != 0 && p == presence{}
 			if s.omitOffline && !u.isSent && p.state == chatpb.PresenceState_PRESENCE_STATE_OFFLINE {
 				continue
 			}

@@ -141,6 +141,7 @@ func TestPresence_Flapping(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		alice, bob := h.newUser("alice"), h.newUser("bob")
+		h.createLobby(alice, bob)
 		s := h.subscribeFor(4*time.Second, alice, &chatpb.SubscribeRequest{PresenceUsers: []string{"bob"}})
 		for i := range 101 {
 			h.subscribeFor(10*time.Millisecond, bob, &chatpb.SubscribeRequest{Away: i%2 == 0})
@@ -159,6 +160,7 @@ func TestPresence_HostileWatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		alice, mallory := h.newUser("alice"), h.newUser("mallory")
+		h.createLobby(alice, mallory)
 		names := []string{"alice"}
 		for len(names) < maxPresenceUsers {
 			names = append(names, fmt.Sprint("user", len(names)))
@@ -196,7 +198,8 @@ func TestPresence_AfterRestart(t *testing.T) {
 		h.options.Signals = signals.New(signals.Options{Hub: h.hub, Replica: onlyServer{h.fakeReplica}, Restarted: true})
 		h.options.Signals.Start()
 		defer h.options.Signals.Close()
-		alice, _ := h.newUser("alice"), h.newUser("bob")
+		alice := h.newUser("alice")
+		h.createLobby(alice, h.newUser("bob"))
 		first, err := h.subscribeFor(time.Second, alice, &chatpb.SubscribeRequest{PresenceUsers: []string{"bob"}}).Recv()
 		if len(first.GetSignals()) != 1 {
 			t.Fatalf("without a cursor: got %v, %v, want a presence", first, err)

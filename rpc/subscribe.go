@@ -249,6 +249,10 @@ type eventStream struct {
 	// for example because the caller's privacy settings have changed.
 	updateAll bool
 
+	// hasStale is true if a watched user has isStale. watchesHidden is true
+	// once the presence of any watched user has been hidden.
+	hasStale, watchesHidden bool
+
 	// omitOffline keeps the stream from reporting a user as offline in the
 	// first update. After a restart of this node, a client that resumes may
 	// know better than the node who is connected; see
@@ -479,6 +483,8 @@ func (s *eventStream) checkCaller(ctx context.Context, sub *fanout.Subscription,
 	for _, u := range s.watched {
 		u.mustAsk = !u.refused
 	}
+	// No event tells the caller that a user has read their direct room.
+	s.markStale((*watchedUser).isHidden)
 	if err := s.checkSession(ctx, s.caller); err != nil {
 		return err
 	}
@@ -541,6 +547,7 @@ func (s *eventStream) omitUnreadable(
 		e := &b.Events[0]
 		s.updateAll = s.updateAll || e.Kind == state.AccountChanged
 		s.hasHidden = s.hasHidden || e.Kind == state.MessagesHidden
+		s.noteSharedRooms(b.Events)
 		if s.visibility.hidesEvent(ctx, e) {
 			return true
 		}

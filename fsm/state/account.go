@@ -219,13 +219,6 @@ func (v *View) Account(id uint64) (a Account, ok bool, err error) {
 	return newAccount(id, rec, v.profile(id)), true, v.err
 }
 
-// SeesPresence reports whether a viewer may know when an account is or was
-// online.
-func (v *View) SeesPresence(viewer, account uint64) (bool, error) {
-	hidden := v.account(viewer).GetHidePresence() || v.account(account).GetHidePresence() || v.blocks(account, viewer)
-	return viewer == account || !hidden, v.err
-}
-
 // DisplayName returns the display name of an account. It is empty if the
 // account has none, and after an error of the view.
 func (v *View) DisplayName(account uint64) string { return v.profile(account).DisplayName }

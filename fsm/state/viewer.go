@@ -1,0 +1,76 @@
+package state
+
+// Viewer decides what one account may know about other accounts. Anybody can
+// create an account and guess names, so strangers learn only what they need to
+// recognize a user. A Viewer is valid as long as its View.
+type Viewer struct {
+	view    *View
+	account uint64
+	isHost  bool
+}
+
+// Viewer returns the Viewer for an account. isHost is true if the host program
+// acts as the account, and then nobody is a stranger.
+func (v *View) Viewer(account uint64, isHost bool) *Viewer {
+	return &Viewer{view: v, account: account, isHost: isHost}
+}
+
+// Account returns the account of the viewer.
+func (w *Viewer) Account() uint64 { return w.account }
+
+// Sees reports whether the viewer may know the custom data of an account, and
+// whether it may know when the account is or was online.
+func (w *Viewer) Sees(account uint64) (data, presence bool, err error) {
+	v := w.view
+	if account == w.account {
+		return true, true, v.err
+	}
+	data = w.isHost || w.sharesDirectRoom(account) || w.sharesNamedRoom(account)
+	presence = data && !v.account(w.account).GetHidePresence() && !v.account(account).GetHidePresence() &&
+		!v.blocks(account, w.account)
+	return data && v.err == nil, presence && v.err == nil, v.err
+}
+
+// sharesDirectRoom reports whether an account takes part in its direct room
+// with the viewer. Anybody can open such a room, so the room counts only if the
+// account has opened it, or has read or sent a message in it.
+func (w *Viewer) sharesDirectRoom(account uint64) bool {
+	v := w.view
+	room := v.readID(directKey(w.account, account))
+	if room == 0 {
+		return false
+	}
+	return v.member(account, room).GetReadSeq() > 0 || v.room(room).GetCreator() == account
+}
+
+// sharesNamedRoom reports whether the viewer and an account are members of the
+// same public or private room. An account may have very many records of direct
+// and former rooms, so each list skips ahead to the next room of the other one.
+func (w *Viewer) sharesNamedRoom(account uint64) bool {
+	v := w.view
+	for room := v.nextRoom(account, 1); room != 0; {
+		own := v.nextRoom(w.account, room)
+		if own == 0 {
+			return false
+		}
+		if own == room {
+			if rec := v.room(room); rec.GetKind() != DirectRoom &&
+				checkMember(rec, v.member(account, room)) == nil && checkMember(rec, v.member(w.account, room)) == nil {
+				return true
+			}
+			own++
+		}
+		room = v.nextRoom(account, own)
+	}
+	return false
+}
+
+// nextRoom returns the first room, beginning with the ID from, in which an
+// account has a Member record. It returns 0 if there is none.
+func (r *reader) nextRoom(account, from uint64) (room uint64) {
+	r.scan(key(keyMember, account, from), prefixEnd(key(keyMember, account)), func(k, _ []byte) bool {
+		room = keyNumber(k, 1)
+		return false
+	})
+	return room
+}
