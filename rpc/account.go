@@ -35,6 +35,9 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	if err := s.requireOpenRegistration(ctx, r.OperationId); err != nil {
 		return nil, err
 	}
+	if err := s.requireFreeName(ctx, r.OperationId, name, skeleton); err != nil {
+		return nil, explainTakenAccountName(err)
+	}
 	undo, err := s.takeRegistration(ctx)
 	if err != nil {
 		return nil, err
@@ -50,12 +53,16 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	if err != nil && !errors.Is(err, chaterr.ErrUnknownOutcome) || result.GetDuplicate() {
 		undo()
 	}
+	if errors.Is(err, chaterr.ErrNameTaken) { // a concurrent call was faster
+		s.passwords.takenNames.Count(s.clientAddressOf(ctx).network)
+	}
 	if err == nil {
 		err = s.checkRetriedPassword(ctx, result, r.Password)
 	}
 	if err != nil {
 		return nil, explainTakenAccountName(err)
 	}
+	s.logSecurity(ctx, registered, name)
 	return &chatpb.RegisterResponse{Account: &chatpb.Account{
 		Name: name, CreateTime: toTimestamp(result.TimeMs), Kind: chatpb.AccountKind_ACCOUNT_KIND_PERSON,
 	}}, nil
@@ -82,6 +89,41 @@ func (s accountService) requireOpenRegistration(ctx context.Context, operationID
 	return cmp.Or(s.waitLinearizableAnonymous(ctx), s.withView(check))
 }
 
+// requireFreeName returns ErrNameTaken if no new account can have a name,
+// unless the call is a retry. As in requireOpenRegistration, this saves a
+// password hash and a log entry.
+//
+// Taken names and retries create no account, so they have a rate of their own.
+// Above that rate, free names are refused too, because the answer would
+// otherwise still show which names exist. A shared address is the exception, so
+// that one client of a proxy cannot stop the registrations of all others.
+func (s accountService) requireFreeName(ctx context.Context, operationID, name, skeleton string) error {
+	id, _ := parseOperationID(operationID) // newCommand refuses an invalid one
+	var isRetry, isTaken bool
+	check := func(v *state.View) (err error) {
+		isRetry, _ = v.HasOperation(0, id) // the next read returns the error
+		isTaken, err = v.IsNameTaken(name, skeleton)
+		return err
+	}
+	err := s.withView(check)
+	if err == nil && isTaken && !isRetry { // the state of this node may be old
+		err = cmp.Or(s.waitLinearizableAnonymous(ctx), s.withView(check))
+	}
+	client, isFree := s.clientAddressOf(ctx), !isTaken && !isRetry
+	if err != nil || isFree && client.isShared {
+		return err
+	}
+	switch wait := s.passwords.takenNames.Take(client.network); {
+	case wait > 0:
+		return s.refuseRegistration(ctx, wait)
+	case isFree:
+		s.passwords.takenNames.Return(client.network)
+	case !isRetry:
+		return chaterr.ErrNameTaken
+	}
+	return nil
+}
+
 func (s accountService) Login(ctx context.Context, r *chatpb.LoginRequest) (*chatpb.LoginResponse, error) {
 	if err := s.requireSecureTransport(ctx); err != nil {
 		return nil, err
@@ -101,64 +143,143 @@ func (s accountService) Login(ctx context.Context, r *chatpb.LoginRequest) (*cha
 	if err := s.verifyPassword(ctx, a, r.Password); err != nil {
 		return nil, err
 	}
-	token := auth.NewToken()
+	token, client, replaced := auth.NewToken(), s.clientAddressOf(ctx), s.presentedSession(ctx, a.ID)
 	hash, _ := auth.HashToken(token)
 	result, err := s.proposeCommand(ctx, "", &state.CreateSession{
 		Account: a.ID, TokenHash: hash, PasswordVersion: a.PasswordVersion,
+		Replaces: replaced, Network: networkTag(a, client),
 	})
 	if errors.Is(err, chaterr.ErrPasswordChanged) || errors.Is(err, chaterr.ErrNoSuchUser) {
 		return nil, chaterr.ErrBadCredentials
 	}
+	if errors.Is(err, chaterr.ErrAccountDisabled) {
+		s.logSecurity(ctx, disabledLogin, name)
+	}
 	if err != nil {
 		return nil, err
 	}
-	s.lastLogins.add(s.clientAddressOf(ctx), a.ID)
+	if s.lastLogins.add(client, a.ID); a.Operator {
+		s.logSecurity(ctx, operatorLoggedIn, name)
+	} else {
+		s.logSecurity(ctx, loggedIn, name)
+	}
 	a.LoginTimeMS = result.TimeMs
-	return &chatpb.LoginResponse{Token: token, Account: toOwnAccount(a), ServerTime: toTimestamp(result.TimeMs)}, nil
+	return &chatpb.LoginResponse{
+		Token: token, Account: toOwnAccount(a), ServerTime: toTimestamp(result.TimeMs), ReplacedSession: replaced != 0,
+	}, nil
+}
+
+// presentedSession returns the session whose token a call has, if that session
+// belongs to this account. Otherwise it returns 0.
+func (s *Service) presentedSession(ctx context.Context, account uint64) uint64 {
+	_, hash, err := bearerToken(ctx)
+	if err != nil {
+		return 0
+	}
+	if session, _, err := s.readSession(hash); err == nil && session.Account == account {
+		return session.Session
+	}
+	return 0
 }
 
 func (s accountService) ChangePassword(
 	ctx context.Context, r *chatpb.ChangePasswordRequest,
 ) (*chatpb.ChangePasswordResponse, error) {
+	token, err := s.changePassword(ctx, r)
+	if errors.Is(err, chaterr.ErrUnauthenticated) { // an earlier attempt may have ended the session
+		token, err = s.findNextToken(ctx, r)
+	}
+	return &chatpb.ChangePasswordResponse{Token: token}, err
+}
+
+// changePassword changes the password of the caller, and returns the token that
+// the caller must use afterwards.
+func (s accountService) changePassword(ctx context.Context, r *chatpb.ChangePasswordRequest) (string, error) {
 	// The host program could not use the account again if the account had a
 	// password; see findHostAccount.
-	if _, local := localUser(ctx); local {
-		return nil, chaterr.ErrHostAccounts
+	if s.isIdentifiedByHost(ctx) {
+		return "", chaterr.ErrHostAccounts
 	}
 	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) {
 		return v.Account(callerFromContext(ctx).Account)
 	})
-	if a.Kind == state.Guest {
+	switch {
+	case err == nil && a.ID == 0: // see accessRotate
+		err = chaterr.ErrUnauthenticated
+	case a.Kind == state.Guest:
 		err = fmt.Errorf("%w: a guest has no password; register an account", chaterr.ErrNotAllowed)
 	}
 	if err := cmp.Or(err, checkPassword("new_password", r.NewPassword, a.Name)); err != nil {
-		return nil, err
+		return "", err
 	}
-	version, err := s.confirmPassword(ctx, r.OperationId, r.OldPassword)
+	if a, err = s.confirmPassword(ctx, r.OperationId, r.OldPassword); err != nil {
+		return "", err
+	}
+	phc, err := s.hashPassword(ctx, r.NewPassword)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	hash, err := s.hashPassword(ctx, r.NewPassword)
-	if err != nil {
-		return nil, err
-	}
+	token, _, _ := bearerToken(ctx) // it has authenticated the caller
+	next := auth.NextToken(token, phc)
+	hash, _ := auth.HashToken(next)
 	result, err := s.proposeCommand(ctx, r.OperationId, &state.ChangePassword{
-		PasswordHash: hash, PasswordVersion: version,
+		PasswordHash: phc, PasswordVersion: a.PasswordVersion, TokenHash: hash,
+	})
+	if err != nil {
+		return "", err
+	}
+	if result.Duplicate { // the caller has a token from after the change already
+		return token, s.checkRetriedPassword(ctx, result, r.NewPassword)
+	}
+	s.logSecurity(ctx, passwordChanged, a.Name)
+	return next, nil
+}
+
+// maxOperationOwners limits the search of findNextToken. Only an attacker who
+// knows an operation ID gives it to a second account.
+const maxOperationOwners = 16
+
+// findNextToken returns the token that an earlier attempt of a call has
+// created. The caller must have the old token, the operation ID and the new
+// password. Without the first two, the error is ErrUnauthenticated.
+func (s accountService) findNextToken(ctx context.Context, r *chatpb.ChangePasswordRequest) (next string, err error) {
+	token, _, err := bearerToken(ctx)
+	if err != nil {
+		return "", err
+	}
+	id, _ := parseOperationID(r.OperationId) // an invalid ID has no accounts
+	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) {
+		accounts, err := v.AccountsWithOperation(id, maxOperationOwners)
+		for _, account := range accounts {
+			a, _, _ := v.Account(account) // Session returns the error
+			next = auth.NextToken(token, a.PasswordHash)
+			hash, _ := auth.HashToken(next)
+			if _, ok, err := v.Session(hash); ok || err != nil {
+				return a, ok, err
+			}
+		}
+		return state.Account{}, false, cmp.Or(err, chaterr.ErrUnauthenticated)
 	})
 	if err == nil {
-		err = s.checkRetriedPassword(ctx, result, r.NewPassword)
+		err = s.requireSecureTransport(ctx)
 	}
-	return &chatpb.ChangePasswordResponse{}, err
+	if err != nil {
+		return "", err
+	}
+	return next, s.checkRetriedPassword(ctx, &state.Result{Account: a.ID, Duplicate: true}, r.NewPassword)
 }
 
 func (s accountService) DeleteAccount(
 	ctx context.Context, r *chatpb.DeleteAccountRequest,
 ) (*chatpb.DeleteAccountResponse, error) {
-	version, err := s.confirmPassword(ctx, r.OperationId, r.Password)
+	a, err := s.confirmPassword(ctx, r.OperationId, r.Password)
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.proposeCommand(ctx, r.OperationId, &state.DeleteAccount{PasswordVersion: version, Erase: r.Erase})
+	_, err = s.proposeCommand(ctx, r.OperationId, &state.DeleteAccount{PasswordVersion: a.PasswordVersion, Erase: r.Erase})
+	if err == nil {
+		s.logSecurity(ctx, accountDeleted, a.Name)
+	}
 	return &chatpb.DeleteAccountResponse{}, err
 }
 
@@ -278,37 +399,37 @@ func (s accountService) UpdateAccount(
 	})
 }
 
-// confirmPassword verifies the caller's password and returns the version of the
-// password. Guests and clients within the process need no password.
+// confirmPassword verifies the caller's password and returns the account.
+// Guests and clients within the process need no password.
 //
 // A retry of an operation that was already carried out is not verified either:
 // the password may have changed since, and the retry must get the result of the
 // first attempt.
-func (s accountService) confirmPassword(ctx context.Context, operationID, password string) (version uint64, err error) {
+func (s accountService) confirmPassword(ctx context.Context, operationID, password string) (a state.Account, err error) {
 	if err := s.requireSecureTransport(ctx); err != nil {
-		return 0, err
+		return a, err
 	}
 	if err := s.waitLinearizable(ctx); err != nil {
-		return 0, err
+		return a, err
 	}
 	id, err := parseOperationID(operationID)
 	if err != nil {
-		return 0, err
+		return a, err
 	}
 	var carriedOut bool
-	a, err := s.readAccount(func(v *state.View) (a state.Account, ok bool, err error) {
+	a, err = s.readAccount(func(v *state.View) (a state.Account, ok bool, err error) {
 		if carriedOut, err = v.HasOperation(callerFromContext(ctx).Account, id); err != nil {
 			return a, false, err
 		}
 		return v.Account(callerFromContext(ctx).Account)
 	})
 	if _, local := localUser(ctx); err != nil || carriedOut || local || a.Kind == state.Guest {
-		return a.PasswordVersion, err
+		return a, err
 	}
 	if s.options.Authenticator != nil {
-		return 0, chaterr.ErrHostAccounts
+		return a, chaterr.ErrHostAccounts
 	}
-	return a.PasswordVersion, s.verifyPassword(ctx, a, password)
+	return a, s.verifyPassword(ctx, a, password)
 }
 
 // checkRetriedPassword returns ErrOperationMismatch if a call is a retry, and

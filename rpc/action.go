@@ -259,7 +259,7 @@ func isTemporary(err error) bool {
 // the operation ID, in the place of the command. If the earlier attempt has
 // succeeded already, propose returns the result of that attempt.
 func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result, error) {
-	if err := s.checkStall(ctx); err != nil {
+	if err := cmp.Or(s.checkStall(ctx), s.requireRecentLogin(ctx, c)); err != nil {
 		return nil, err
 	}
 	var refusal error

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
@@ -83,12 +84,38 @@ func (s *Service) authorizeOperator(ctx context.Context, method string) (context
 	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.Account(caller.Account) })
 	if err == nil && !a.Operator {
 		err = errNoOperator
+		s.logSecurity(ctx, noOperator, a.Name, zap.String("method", method))
 	}
 	c := adminCaller{name: a.Name}
 	if addr := s.clientAddressOf(ctx).addr; addr.IsValid() {
 		c.address = addr.Unmap().String()
 	}
 	return context.WithValue(ctx, adminCallerKey{}, c), err
+}
+
+// maxOperatorLoginAge is how long after its login an operator's account may
+// make changes. A stolen token thus cannot take over other accounts for weeks.
+const maxOperatorLoginAge = time.Hour
+
+// requireRecentLogin returns ErrLoginTooOld if a command is a change by an
+// operator whose login is too old. A retry still gets its first result.
+func (s *Service) requireRecentLogin(ctx context.Context, c *state.Command) error {
+	caller, isAdminCall := ctx.Value(adminCallerKey{}).(adminCaller)
+	if !isAdminCall || caller.isTrusted {
+		return nil
+	}
+	err := s.withView(func(v *state.View) error {
+		isRetry, _ := v.HasOperation(c.Account, c.OperationId) // LoginAge returns the error
+		age, err := v.LoginAge(callerFromContext(ctx), time.Now().UnixMilli())
+		if err == nil && age > maxOperatorLoginAge && !isRetry {
+			err = chaterr.ErrLoginTooOld
+		}
+		return err
+	})
+	if errors.Is(err, chaterr.ErrLoginTooOld) {
+		s.logSecurity(ctx, oldOperatorLogin, caller.name)
+	}
+	return err
 }
 
 // logChange writes the request of a change to the audit log, unless err says

@@ -13,6 +13,11 @@ const (
 	// needs no session. So these methods work without a leader.
 	accessRead
 
+	// accessRotate is like accessSession for a method that replaces the token.
+	// A retry has the old token, so the handler also receives callers without a
+	// session, and must refuse them itself.
+	accessRotate
+
 	// accessPublic admits callers without a session. These methods create
 	// accounts and sessions, so they refuse callers whom the host program
 	// authenticates.
@@ -31,6 +36,8 @@ var methodAccess = map[string]access{
 	"/chat.v1.AccountService/CreateGuest": accessPublic,
 	"/chat.v1.ClusterService/GetStatus":   accessStatus,
 	"/chat.v1.ClusterService/GetSettings": accessStatus,
+
+	"/chat.v1.AccountService/ChangePassword": accessRotate,
 
 	"/chat.v1.AccountService/ListAccounts":        accessRead,
 	"/chat.v1.AccountService/GetOwnAccount":       accessRead,

@@ -3,6 +3,7 @@ package rpc
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -54,9 +55,11 @@ func (s *Service) isUserCall(ctx context.Context, method string) (isUser bool) {
 		if isUser = byHost; byHost || err != nil {
 			return err
 		}
-		hash, err := bearerTokenHash(ctx)
+		_, hash, err := bearerToken(ctx)
 		if err == nil {
-			_, isUser, err = s.readSession(hash)
+			var session state.Actor
+			session, _, err = s.readSession(hash)
+			isUser = session.Session != 0
 		}
 		return err
 	})
@@ -79,26 +82,29 @@ func (s *Service) authenticateCall(ctx context.Context, method string) (context.
 		return ctx, nil
 	}
 	caller, err := s.authenticateCaller(ctx, access)
+	if access == accessRotate && errors.Is(err, chaterr.ErrUnauthenticated) && !s.isIdentifiedByHost(ctx) {
+		return ctx, nil
+	}
 	if err != nil {
 		return nil, err
 	}
 	return context.WithValue(ctx, callerKey{}, caller), nil
 }
 
-// bearerTokenHash returns the hash of the session token in the metadata of a
-// call.
-func bearerTokenHash(ctx context.Context) (hash []byte, err error) {
+// bearerToken returns the session token in the metadata of a call, and its
+// hash.
+func bearerToken(ctx context.Context) (token string, hash []byte, err error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	values := md.Get(authorizationKey)
 	if len(values) == 0 {
-		return nil, chaterr.ErrUnauthenticated
+		return "", nil, chaterr.ErrUnauthenticated
 	}
 	scheme, token, _ := strings.Cut(values[0], " ")
 	hash, ok := auth.HashToken(token)
 	if len(values) > 1 || !ok || !strings.EqualFold(scheme, "Bearer") {
-		return nil, fmt.Errorf("%w: malformed token", chaterr.ErrUnauthenticated)
+		return "", nil, fmt.Errorf("%w: malformed token", chaterr.ErrUnauthenticated)
 	}
-	return hash, nil
+	return token, hash, nil
 }
 
 // authenticateCaller returns the account and the session of the caller, after
@@ -123,7 +129,7 @@ func (s *Service) authenticateCaller(ctx context.Context, access access) (state.
 		}
 		return s.ensureHostSession(ctx, user, access)
 	}
-	hash, err := bearerTokenHash(ctx)
+	_, hash, err := bearerToken(ctx)
 	if err != nil {
 		return state.Actor{}, err
 	}
@@ -144,14 +150,18 @@ func (s *Service) findSession(ctx context.Context, tokenHash []byte) (state.Acto
 	if err := s.checkNotCutOff(); err != nil {
 		return state.Actor{}, err
 	}
-	session, ok, err := s.readSession(tokenHash)
-	if err == nil && !ok {
+	session, overdue, err := s.readSession(tokenHash)
+	if err == nil && session.Session == 0 {
 		if err = s.waitLinearizableAnonymous(ctx); err == nil {
-			session, ok, err = s.readSession(tokenHash)
+			session, overdue, err = s.readSession(tokenHash)
 		}
 	}
-	if err == nil && !ok {
+	switch {
+	case err == nil && session.Session == 0:
+		s.logSecurity(ctx, unknownToken, "")
 		err = chaterr.ErrUnauthenticated
+	case err == nil && overdue: // the clock of the cluster decides
+		_, err = s.propose(ctx, newRenewal(session))
 	}
 	return session, err
 }
@@ -178,7 +188,7 @@ func (s *Service) checkSession(ctx context.Context, caller state.Actor) error {
 		return err
 	}
 	return s.withView(func(v *state.View) error {
-		s.renewGuest(v, caller)
+		s.renewSession(v, caller)
 		return requireSession(v, caller)
 	})
 }
@@ -208,13 +218,33 @@ func (s *Service) requireAccess(ctx context.Context, v *state.View) error {
 	return nil
 }
 
-// readSession looks up the session of a token in the state of this node.
-func (s *Service) readSession(tokenHash []byte) (session state.Actor, ok bool, err error) {
-	err = s.withView(func(v *state.View) error {
+// readSession looks up the session of a token in the state of this node. It
+// returns the zero Actor if there is none. overdue is as for renewSession.
+func (s *Service) readSession(tokenHash []byte) (session state.Actor, overdue bool, err error) {
+	err = s.withView(func(v *state.View) (err error) {
+		var ok bool
 		if session, ok, err = v.Session(tokenHash); ok {
-			s.renewGuest(v, session)
+			overdue = s.renewSession(v, session)
 		}
 		return err
 	})
-	return session, ok, err
+	return session, overdue, err
+}
+
+// renewSession postpones the expiry of a session that is in use, if a renewal
+// is due. It does not wait for the result, so that reads need no leader. If the
+// renewal fails, a later call tries again. overdue is true if the session has
+// expired by the clock of this node.
+func (s *Service) renewSession(v *state.View, caller state.Actor) (overdue bool) {
+	due, overdue := v.NeedsRenewal(caller, time.Now().UnixMilli())
+	if due && s.renewals.Take(caller) == 0 {
+		commands := []*state.Command{newRenewal(caller)}
+		s.options.Replica.Submit(context.Background(), commands, func(int, *state.Result, error) {})
+	}
+	return overdue
+}
+
+func newRenewal(caller state.Actor) *state.Command {
+	c, _ := state.NewCommand(caller, nil, &state.RenewSession{}) // cannot fail for an empty payload
+	return c
 }

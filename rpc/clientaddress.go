@@ -59,6 +59,7 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 // and this node can read a password in the call.
 func (s *Service) requireSecureTransport(ctx context.Context) error {
 	if !s.clientAddressOf(ctx).isPrivate {
+		s.logSecurity(ctx, plaintextRefused, "")
 		return fmt.Errorf("%w; if a proxy ends TLS, the server has to configure the source of client addresses",
 			chaterr.ErrTLSRequired)
 	}

@@ -380,7 +380,6 @@ func TestConnect_SessionEnds(t *testing.T) {
 				h := newTestHost(t, zap.NewNop())
 				bob := h.newUser("bob")
 				room := h.createLobby(bob)
-				h.withLock(func() { h.clockOffset = state.SessionLifetime / 2 })
 				alice := h.newUser("alice")
 				h.mustPropose(alice.Actor, &state.JoinRoom{Room: room})
 				c := h.openConnect(t, bob)
@@ -411,7 +410,7 @@ func TestConnect_SessionEnds(t *testing.T) {
 				if len(outcomes) != 2 || countReasons(outcomes)["UNAUTHENTICATED"] != 2 {
 					t.Errorf("got outcomes %v", outcomes)
 				}
-				if got := h.roomTexts(alice, room); strings.Join(got, ", ") != "before" {
+				if got := h.roomTexts(h.newSession(alice.Account), room); strings.Join(got, ", ") != "before" {
 					t.Errorf("the room has %q", got)
 				}
 				_, err = h.tryConnect(t.Context(), t, bob)

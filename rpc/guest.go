@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"strings"
-	"time"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
@@ -28,7 +27,7 @@ func (s accountService) CreateGuest(
 		return nil, err
 	}
 	if wait := s.newGuests.Take(s.clientAddressOf(ctx).network); wait > 0 {
-		return nil, &chaterr.RateError{Limit: "registrations", Scope: "address", Delay: wait}
+		return nil, s.refuseRegistration(ctx, wait)
 	}
 	if err := s.requireGuestsAllowed(ctx); err != nil {
 		return nil, err
@@ -48,6 +47,7 @@ func (s accountService) CreateGuest(
 		}
 		return nil, err
 	}
+	s.logSecurity(ctx, guestCreated, name)
 	a := state.Account{
 		Name:         name,
 		DisplayName:  r.DisplayName,
@@ -74,17 +74,6 @@ func (s *Service) requireGuestsAllowed(ctx context.Context) error {
 		}
 		return err
 	})
-}
-
-// renewGuest postpones the expiry of the caller's account, if the caller is a
-// guest and a renewal is due. It does not wait for the result, so that reads
-// need no leader. If the renewal fails, a later call tries again.
-func (s *Service) renewGuest(v *state.View, caller state.Actor) {
-	if v.NeedsRenewal(caller.Account, time.Now().UnixMilli()) && s.guestRenewals.Take(caller.Account) == 0 {
-		// NewCommand cannot fail for an empty payload.
-		c, _ := state.NewCommand(caller, nil, &state.RenewGuest{})
-		s.options.Replica.Submit(context.Background(), []*state.Command{c}, func(int, *state.Result, error) {})
-	}
 }
 
 // callerIsGuest reports whether the caller is a guest. If the state cannot be

@@ -260,6 +260,7 @@ func newTestHost(t testing.TB, log *zap.Logger, opts ...grpc.ServerOption) *test
 		},
 	})
 	h.Service.Register(h.server)
+	h.RegisterAdmin(h.server)
 	listener := h.network.Listen("host")
 	go func() { _ = h.server.Serve(listener) }() // ends with Stop
 	t.Cleanup(func() {

@@ -138,7 +138,7 @@ func (s *Service) ensureHostSession(ctx context.Context, user string, access acc
 	}
 	hash, _ := auth.HashToken(auth.NewToken())
 	result, err := s.proposeCommand(ctx, "", &state.CreateSession{
-		Account: account.ID, TokenHash: hash, PasswordVersion: account.PasswordVersion,
+		Account: account.ID, TokenHash: hash, PasswordVersion: account.PasswordVersion, ByHost: true,
 	})
 	if err != nil {
 		return state.Actor{}, err

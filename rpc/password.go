@@ -2,7 +2,10 @@ package rpc
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
+	"fmt"
 	"net/netip"
 	"runtime"
 	"strings"
@@ -28,6 +31,15 @@ const (
 	// maxWaitingPasswords is the number of calls that may wait for their turn
 	// to hash or verify a password.
 	maxWaitingPasswords = 64
+
+	// An account allows one wrong password in accountFailureInterval from all
+	// unknown networks together, and those of accountFailureBurst at once. The
+	// backoff keeps a single network below this rate.
+	accountFailureInterval, accountFailureBurst = time.Minute, 30 * time.Minute
+
+	// A client address may try one taken name per second, and those of
+	// takenNameBurst at once.
+	takenNameBurst = time.Minute
 )
 
 // checkPassword validates a new password for the account with a canonical name.
@@ -57,11 +69,13 @@ func checkPassword(field, password, name string) error {
 // of memory, and raft needs processor time too. Therefore hashes run on at most
 // half of the cores, and client addresses take turns.
 type passwords struct {
-	turns         *limit.Turns[netip.Prefix]
-	failures      *limit.Rates[netip.Prefix]
-	nameFailures  *limit.Backoff[loginTarget]
-	registrations *limit.Rates[netip.Prefix]
-	verify        func(password, phc string) (bool, error) // auth.VerifyPassword, except in tests
+	turns           *limit.Turns[netip.Prefix]
+	failures        *limit.Rates[netip.Prefix]
+	nameFailures    *limit.Backoff[loginTarget]
+	accountFailures *limit.Rates[guessers]
+	registrations   *limit.Rates[netip.Prefix]
+	takenNames      *limit.Rates[netip.Prefix]               // see requireFreeName
+	verify          func(password, phc string) (bool, error) // auth.VerifyPassword, except in tests
 }
 
 // loginTarget is the key for the backoff after a wrong password: the name of an
@@ -71,14 +85,38 @@ type loginTarget struct {
 	client netip.Prefix
 }
 
+// guessers is the key for the rate of wrong passwords for one account. With a
+// single rate, an attacker could lock the owner out. So each network from which
+// the account has logged in has a rate of its own, and so has each session. All
+// other callers share the key that has only the name.
+type guessers struct {
+	name    string
+	network uint32 // see networkTag
+	session uint64
+}
+
+// networkTag returns the number under which an account remembers that it has
+// logged in from the network of a client, or 0 for a shared address. The tag
+// has only 20 bits, so that thousands of addresses have the same tag, and the
+// state does not reveal where a user is.
+func networkTag(a state.Account, client clientAddress) uint32 {
+	if client.isShared {
+		return 0
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", a.ID, a.CreateTimeMS, client.network))
+	return 1 + binary.BigEndian.Uint32(sum[:])>>12
+}
+
 func newPasswords(o Options) *passwords {
 	cores := max(1, runtime.GOMAXPROCS(0)/2)
 	return &passwords{
-		turns:         limit.NewTurns[netip.Prefix](cores, cores, maxWaitingPasswords),
-		failures:      limit.NewRates[netip.Prefix](o.FailedLoginsPerMinute, time.Minute, 3*time.Minute),
-		nameFailures:  limit.NewBackoff[loginTarget](),
-		registrations: limit.NewRates[netip.Prefix](o.RegistrationsPerHour, time.Hour, time.Hour),
-		verify:        auth.VerifyPassword,
+		turns:           limit.NewTurns[netip.Prefix](cores, cores, maxWaitingPasswords),
+		failures:        limit.NewRates[netip.Prefix](o.FailedLoginsPerMinute, time.Minute, 3*time.Minute),
+		nameFailures:    limit.NewBackoff[loginTarget](),
+		accountFailures: limit.NewRates[guessers](min(o.FailedLoginsPerMinute, 1), accountFailureInterval, accountFailureBurst),
+		takenNames:      limit.NewRates[netip.Prefix](min(o.RegistrationsPerHour, 1), time.Second, takenNameBurst),
+		registrations:   limit.NewRates[netip.Prefix](o.RegistrationsPerHour, time.Hour, time.Hour),
+		verify:          auth.VerifyPassword,
 	}
 }
 
@@ -96,16 +134,36 @@ func (s *Service) hashPassword(ctx context.Context, password string) (phc string
 // name. The check then takes the same time, so that callers cannot find out
 // which names exist.
 func (s *Service) verifyPassword(ctx context.Context, a state.Account, password string) error {
-	if len(password) > maxPasswordBytes {
-		return chaterr.ErrBadCredentials
-	}
-	client := s.clientAddressOf(ctx)
-	return s.passwords.turns.Do(ctx, client.network, func() error {
-		if client.isShared {
-			return s.passwords.check(a, password)
+	client, who := s.clientAddressOf(ctx), guessers{name: a.Name, session: s.presentedSession(ctx, a.ID)}
+	err := s.withView(func(v *state.View) error {
+		tag := networkTag(a, client)
+		isKnown, err := v.HasLoggedInFrom(a.ID, tag)
+		if isKnown {
+			who = guessers{name: a.Name, network: tag}
 		}
-		return s.passwords.checkLimited(a, password, client.network)
+		return err
 	})
+	switch {
+	case err != nil:
+	case len(password) > maxPasswordBytes:
+		err = chaterr.ErrBadCredentials
+	default:
+		err = s.passwords.turns.Do(ctx, client.network, func() error {
+			if client.isShared {
+				return s.passwords.check(a, password)
+			}
+			return s.passwords.checkLimited(a, password, client.network, who)
+		})
+	}
+	if a.ID == 0 { // a name without an account may be a password in the wrong field
+		a.Name = ""
+	}
+	if errors.Is(err, chaterr.ErrBadCredentials) {
+		s.logSecurity(ctx, wrongPassword, a.Name)
+	} else if errors.Is(err, chaterr.ErrRateLimited) {
+		s.logSecurity(ctx, guessesLimited, a.Name)
+	}
+	return err
 }
 
 func (p *passwords) check(a state.Account, password string) error {
@@ -117,10 +175,10 @@ func (p *passwords) check(a state.Account, password string) error {
 }
 
 // checkLimited is like check, but limits the failures of a client address, for
-// each account and in total. It counts each check as a failure until the check
-// has succeeded. This does not hinder correct logins, because only a few checks
-// run at a time.
-func (p *passwords) checkLimited(a state.Account, password string, client netip.Prefix) error {
+// each account and in total, and the failures of who. It counts each check as a
+// failure until the check has succeeded. This does not hinder correct logins,
+// because only a few checks run at a time.
+func (p *passwords) checkLimited(a state.Account, password string, client netip.Prefix, who guessers) error {
 	target := loginTarget{a.Name, client}
 	if wait := p.nameFailures.Wait(target); wait > 0 {
 		return &chaterr.RateError{Limit: "failed_logins", Scope: "account", Delay: wait}
@@ -128,12 +186,17 @@ func (p *passwords) checkLimited(a state.Account, password string, client netip.
 	if wait := p.failures.Take(client); wait > 0 {
 		return &chaterr.RateError{Limit: "failed_logins", Scope: "address", Delay: wait}
 	}
+	if wait := p.accountFailures.Take(who); wait > 0 {
+		p.failures.Return(client)
+		return &chaterr.RateError{Limit: "failed_logins", Scope: "account", Delay: wait}
+	}
 	err := p.check(a, password)
 	if errors.Is(err, chaterr.ErrBadCredentials) {
 		p.nameFailures.Fail(target)
 		return err
 	}
 	p.failures.Return(client)
+	p.accountFailures.Return(who)
 	if err == nil {
 		p.nameFailures.Reset(target)
 	}
@@ -149,7 +212,14 @@ func (s *Service) takeRegistration(ctx context.Context) (undo func(), err error)
 		return func() {}, nil
 	}
 	if wait := s.passwords.registrations.Take(client.network); wait > 0 {
-		return nil, &chaterr.RateError{Limit: "registrations", Scope: "address", Delay: wait}
+		return nil, s.refuseRegistration(ctx, wait)
 	}
 	return func() { s.passwords.registrations.Return(client.network) }, nil
+}
+
+// refuseRegistration logs that an address registers too often, and returns the
+// error for the caller.
+func (s *Service) refuseRegistration(ctx context.Context, wait time.Duration) error {
+	s.logSecurity(ctx, registrationsLimited, "")
+	return &chaterr.RateError{Limit: "registrations", Scope: "address", Delay: wait}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/testenv"
@@ -150,6 +152,73 @@ func TestLogin_FailuresOfAddress(t *testing.T) {
 		time.Sleep(grpcerr.RetryDelay(err))
 		wantStatus(t, "after the delay", login(t.Context(), conn, "user-0", testPassword), codes.OK, "")
 		wantStatus(t, "another network", login(t.Context(), h.connectFrom("[2001:db8:1::1]:1"), "user-0", testPassword), codes.OK, "")
+	})
+}
+
+// TestLogin_ManyAddresses: 200 addresses try five passwords each. Few of them
+// are checked, and the owner still logs in from a known network or with a
+// session.
+func TestLogin_ManyAddresses(t *testing.T) {
+	testenv.UseCheapHashes()
+	synctest.Test(t, func(t *testing.T) {
+		h, checks := newPasswordHost(t)
+		h.options.ClientAddress = addressFromMetadata
+		accounts := chatpb.NewAccountServiceClient(h.conn)
+		first, err := accounts.Login(fromAddress(t, "198.51.100.1"), &chatpb.LoginRequest{Name: "user-0", Password: testPassword})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range []string{"user-0", "nobody"} {
+			checks.Store(0)
+			for i := range 1000 {
+				_ = login(fromAddress(t, fmt.Sprint("203.0.113.", i%200)), h.conn, name, "wrong")
+			}
+			if n := checks.Load(); n != 30 {
+				t.Errorf("%s: %d passwords were checked, want 30", name, n)
+			}
+		}
+		abroad := fromAddress(t, "198.51.100.2")
+		wantStatus(t, "a new address", login(abroad, h.conn, "user-0", testPassword), codes.ResourceExhausted, "RATE_LIMITED")
+		wantStatus(t, "another account", login(abroad, h.conn, "user-1", testPassword), codes.OK, "")
+		wantStatus(t, "with a session", login(testUser{token: first.Token}.withToken(abroad), h.conn, "user-0", testPassword), codes.OK, "")
+		wantStatus(t, "a known address", login(fromAddress(t, "198.51.100.1"), h.conn, "user-0", testPassword), codes.OK, "")
+
+		// One address cannot keep the owner from new addresses.
+		for end := time.Now().Add(3 * time.Hour); time.Now().Before(end); {
+			time.Sleep(grpcerr.RetryDelay(login(fromAddress(t, "203.0.113.250"), h.conn, "user-2", "wrong")))
+		}
+		wantStatus(t, "after one attacker", login(abroad, h.conn, "user-2", testPassword), codes.OK, "")
+	})
+}
+
+// addressFromMetadata is a ClientAddress for the calls of fromAddress.
+func addressFromMetadata(ctx context.Context) (netip.Addr, bool) {
+	addr, err := netip.ParseAddr(strings.Join(metadata.ValueFromIncomingContext(ctx, "test-address"), ""))
+	return addr, err == nil
+}
+
+func fromAddress(t *testing.T, addr string) context.Context {
+	return metadata.AppendToOutgoingContext(t.Context(), "test-address", addr)
+}
+
+// TestRegister_TakenName: a taken name costs no log entry, and an address can
+// try only so many. Behind an unknown proxy, free names continue to work.
+func TestRegister_TakenName(t *testing.T) {
+	testenv.UseCheapHashes()
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := newPasswordHost(t)
+		for addr, freeName := range map[string]string{"203.0.113.1:1": "RATE_LIMITED", "10.0.0.1:1": ""} {
+			conn, before, reasons := h.connectFrom(addr), h.Applied(), map[string]int{}
+			for i := range 100 {
+				reasons[grpcerr.Reason(register(t, conn, []string{"USER-0", "user-l"}[i%2]))]++
+			}
+			if reasons["NAME_TAKEN"] != 60 || reasons["RATE_LIMITED"] != 40 || h.Applied() != before {
+				t.Errorf("%s: got %v and %d log entries", addr, reasons, h.Applied()-before)
+			}
+			if err := register(t, conn, "free"+addr[:2]); grpcerr.Reason(err) != freeName {
+				t.Errorf("%s: a free name: got %v, want %q", addr, err, freeName)
+			}
+		}
 	})
 }
 

@@ -1,12 +1,14 @@
 package rpc
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 
+	"example.com/chat/internal/auth"
 	"example.com/chat/internal/testenv"
 	"example.com/chat/rpc/chatpb"
 )
@@ -41,8 +43,8 @@ func TestRetry_LeftRoom(t *testing.T) {
 }
 
 // TestRetry_Password: a retry of Register or ChangePassword succeeds only with
-// the same password. A retry of DeleteAccount fails, because the session has
-// ended.
+// the same password, and ChangePassword returns the same token each time. A
+// retry of DeleteAccount fails, because the session has ended.
 func TestRetry_Password(t *testing.T) {
 	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
@@ -62,14 +64,27 @@ func TestRetry_Password(t *testing.T) {
 			t.Fatal(err)
 		}
 		ctx := testUser{token: login.Token}.withToken(t.Context())
+		var tokens []string
 		change := func(operationID, password string) error {
-			_, err := accounts.ChangePassword(ctx, &chatpb.ChangePasswordRequest{OperationId: operationID, OldPassword: "first password", NewPassword: password})
+			resp, err := accounts.ChangePassword(ctx, &chatpb.ChangePasswordRequest{OperationId: operationID, OldPassword: "first password", NewPassword: password})
+			if err == nil {
+				tokens = append(tokens, resp.Token)
+			}
 			return err
 		}
 		id = newOperationID()
 		wantStatus(t, "ChangePassword", change(id, "second password"), codes.OK, "")
 		wantStatus(t, "the same", change(id, "second password"), codes.OK, "")
 		wantStatus(t, "another password", change(id, "other password"), codes.AlreadyExists, "OPERATION_MISMATCH")
+		wantStatus(t, "another ID", change(newOperationID(), "second password"), codes.Unauthenticated, "UNAUTHENTICATED")
+		wantStatus(t, "no ID", change("", "second password"), codes.Unauthenticated, "UNAUTHENTICATED")
+		ctx = testUser{token: auth.NewToken()}.withToken(t.Context())
+		wantStatus(t, "another token", change(id, "second password"), codes.Unauthenticated, "UNAUTHENTICATED")
+		ctx = testUser{token: tokens[0]}.withToken(t.Context())
+		wantStatus(t, "the new token", change(id, "second password"), codes.OK, "")
+		if len(slices.Compact(tokens)) != 1 || tokens[0] == login.Token {
+			t.Errorf("got the tokens %q, want one new token", tokens)
+		}
 
 		remove := &chatpb.DeleteAccountRequest{OperationId: newOperationID(), Password: "second password"}
 		_, err = accounts.DeleteAccount(ctx, remove)

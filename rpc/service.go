@@ -181,7 +181,8 @@ type Options struct {
 	// see. It must not block.
 	Status func() *chatpb.GetStatusResponse
 
-	// Logger receives unexpected errors and the audit log of operators.
+	// Logger receives unexpected errors, the audit log of operators, and
+	// security events.
 	Logger *zap.Logger
 
 	// ObserveRequest receives the duration of each unary call, for metrics. It
@@ -212,6 +213,7 @@ type Service struct {
 	hostUsers    hostUserCache
 	passwords    *passwords
 	lastLogins   lastLogins
+	securityLog  *securityLog
 	health       *healthReports
 
 	reads *limit.Turns[uint64] // lists and searches by account
@@ -227,7 +229,7 @@ type Service struct {
 	// address.
 	anonymousWaits *limit.Shares[netip.Prefix]
 	newGuests      *limit.Rates[netip.Prefix] // by client address
-	guestRenewals  *limit.Rates[uint64]       // by account
+	renewals       *limit.Rates[state.Actor]  // see renewSession
 	signalRates    *limit.Rates[uint64]       // by account
 
 	scans       *limit.Turns[uint64] // see withScanView
@@ -292,7 +294,8 @@ func New(o Options) *Service {
 		hostCalls:        limit.NewTurns[uint64](math.MaxInt, maxAccountHostCalls, maxWaitingHostCalls),
 		signalRates:      limit.NewRates[uint64](signalsPerSecond, time.Second, signalBurst),
 		newGuests:        limit.NewRates[netip.Prefix](guestsPerSecond, time.Second, 10*time.Second),
-		guestRenewals:    limit.NewRates[uint64](1, time.Minute, time.Minute),
+		securityLog:      &securityLog{log: o.Logger.Named("security")},
+		renewals:         limit.NewRates[state.Actor](1, time.Minute, time.Minute),
 		scans:            limit.NewTurns[uint64](max(1, runtime.GOMAXPROCS(0)/2), 1, maxWaitingReads),
 		searchCache:      search.NewCache(searchCacheBytes),
 	}
@@ -402,6 +405,7 @@ func (s *Service) servingContext() context.Context {
 func (s *Service) Drain(ctx context.Context) error {
 	s.Refuse(chaterr.ErrDraining)
 	s.health.shutdown()
+	defer s.securityLog.flush()
 	s.mu.Lock()
 	if s.idle == nil {
 		s.idle = make(chan struct{})

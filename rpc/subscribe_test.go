@@ -246,16 +246,15 @@ func TestSubscribe_Revoked(t *testing.T) {
 	for name, tt := range map[string]struct {
 		before int // number of unread messages
 		revoke func(h *testHost, u testUser)
-		ends   bool
 	}{
-		"logout":        {1, func(h *testHost, u testUser) { h.mustPropose(u.Actor, &state.RevokeSession{}) }, true},
-		"logout of all": {1, func(h *testHost, u testUser) { h.mustPropose(u.Actor, &state.RevokeSession{All: true}) }, true},
-		"deleted":       {1, func(h *testHost, u testUser) { h.mustPropose(u.Actor, &state.DeleteAccount{PasswordVersion: 1}) }, true},
-		"while slow":    {600, func(h *testHost, u testUser) { h.mustPropose(u.Actor, &state.RevokeSession{}) }, true},
-		"while lagging": {2500, func(h *testHost, u testUser) { h.mustPropose(u.Actor, &state.RevokeSession{}) }, true},
+		"logout":        {1, func(h *testHost, u testUser) { h.mustPropose(u.Actor, &state.RevokeSession{}) }},
+		"logout of all": {1, func(h *testHost, u testUser) { h.mustPropose(u.Actor, &state.RevokeSession{All: true}) }},
+		"deleted":       {1, func(h *testHost, u testUser) { h.mustPropose(u.Actor, &state.DeleteAccount{PasswordVersion: 1}) }},
+		"while slow":    {600, func(h *testHost, u testUser) { h.mustPropose(u.Actor, &state.RevokeSession{}) }},
+		"while lagging": {2500, func(h *testHost, u testUser) { h.mustPropose(u.Actor, &state.RevokeSession{}) }},
 		"the password is new": {1, func(h *testHost, u testUser) {
-			h.mustPropose(u.Actor, &state.ChangePassword{PasswordHash: "y", PasswordVersion: 1})
-		}, false},
+			h.mustPropose(u.Actor, &state.ChangePassword{PasswordHash: "y", PasswordVersion: 1, TokenHash: make([]byte, 32)})
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -277,16 +276,11 @@ func TestSubscribe_Revoked(t *testing.T) {
 					frame, err := s.Recv()
 					if err != nil {
 						wantStatus(t, "the end", err, codes.Unauthenticated, "UNAUTHENTICATED")
-						if !tt.ends {
-							t.Error("the stream of the session that changed the password has ended")
-						}
 						return
 					}
 					for _, seq := range messageSeqs(frame) {
 						if seq == secret {
-							if tt.ends {
-								t.Error("bob received a message that was sent after the end of his session")
-							}
+							t.Error("bob received a message that was sent after the end of his session")
 							return
 						}
 					}
@@ -302,14 +296,12 @@ func TestSubscribe_Expired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		bob := h.newUser("bob")
-		h.withLock(func() { h.clockOffset = state.SessionLifetime / 2 })
-		alice := h.newUser("alice")
 		s, _, err := h.subscribe(t.Context(), bob, "")
 		if err != nil {
 			t.Fatal(err)
 		}
 		h.withLock(func() { h.clockOffset = state.SessionLifetime + time.Second })
-		h.createLobby(alice) // log time advances only with entries
+		h.newUser("alice") // log time advances only with entries
 		start := time.Now()
 		for err == nil {
 			_, err = s.Recv()

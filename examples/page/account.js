@@ -5,7 +5,7 @@ import { $, setText } from "./dom.js";
 import { explain } from "./errors.js";
 import { isGuest } from "./person.js";
 import { downloadData, editProfile, showBlocked } from "./privacy.js";
-import { pushItem, stopPush } from "./push.js";
+import { continuePush, pushItem, stopPush } from "./push.js";
 import { describeDevice, showSessions } from "./sessions.js";
 
 // The session is in sessionStorage, so each tab has its own session, and two
@@ -106,18 +106,20 @@ const newPassword = {
   autocomplete: "new-password",
   minLength: 8,
   required: true,
-  hint: "At least 8 characters.",
+  hint: "At least 8 characters. Several unrelated words are a good choice.",
 };
 
-function changePassword({ chat }) {
+function changePassword(app) {
   const fields = [
     { name: "old", type: "password", label: "Current password", autocomplete: "current-password", required: true },
     newPassword,
   ];
   const text = "All your other sessions end.";
-  ask({ title: "Change password", text, fields, action: "Change password" }, ({ old, password }) =>
-    chat.accounts.changePassword({ oldPassword: old, newPassword: password }),
-  );
+  ask({ title: "Change password", text, fields, action: "Change password" }, async ({ old, password }) => {
+    await app.chat.accounts.changePassword({ oldPassword: old, newPassword: password });
+    sessionStorage.setItem(key, JSON.stringify({ ...remembered(), token: app.chat.token }));
+    continuePush(app);
+  });
 }
 
 function deleteAccount({ chat, mirror }) {

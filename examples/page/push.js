@@ -19,9 +19,13 @@ export function startPush(app, key) {
   if (!key || !navigator.serviceWorker || !globalThis.PushManager) return;
   serverKey = key;
   navigator.serviceWorker.onmessage = ({ data }) => app.mirror.get(data.roomId) && app.open(data.roomId);
-  if (!isOn(app)) return;
-  navigator.clearAppBadge?.().catch(() => {});
-  subscribe(app).catch((err) => console.warn("cannot continue the notifications:", err));
+  if (isOn(app)) navigator.clearAppBadge?.().catch(() => {});
+  continuePush(app);
+}
+
+/** continuePush gives the push token to a new session. */
+export function continuePush(app) {
+  if (isOn(app)) subscribe(app).catch((err) => console.warn("cannot continue the notifications:", err));
 }
 
 /**

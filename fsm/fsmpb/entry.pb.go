@@ -72,7 +72,7 @@ const (
 	Kind_KIND_SKIP_SINK_EVENTS             Kind = 40
 	Kind_KIND_TRIM_SINK_EVENTS             Kind = 41
 	Kind_KIND_CREATE_GUEST                 Kind = 42
-	Kind_KIND_RENEW_GUEST                  Kind = 43
+	Kind_KIND_RENEW_SESSION                Kind = 43
 	Kind_KIND_EXPIRE_GUEST                 Kind = 44
 	Kind_KIND_ADMIN_UPDATE_ACCOUNT         Kind = 45
 	Kind_KIND_ADMIN_CREATE_TOKEN           Kind = 46
@@ -133,7 +133,7 @@ var (
 		40: "KIND_SKIP_SINK_EVENTS",
 		41: "KIND_TRIM_SINK_EVENTS",
 		42: "KIND_CREATE_GUEST",
-		43: "KIND_RENEW_GUEST",
+		43: "KIND_RENEW_SESSION",
 		44: "KIND_EXPIRE_GUEST",
 		45: "KIND_ADMIN_UPDATE_ACCOUNT",
 		46: "KIND_ADMIN_CREATE_TOKEN",
@@ -191,7 +191,7 @@ var (
 		"KIND_SKIP_SINK_EVENTS":             40,
 		"KIND_TRIM_SINK_EVENTS":             41,
 		"KIND_CREATE_GUEST":                 42,
-		"KIND_RENEW_GUEST":                  43,
+		"KIND_RENEW_SESSION":                43,
 		"KIND_EXPIRE_GUEST":                 44,
 		"KIND_ADMIN_UPDATE_ACCOUNT":         45,
 		"KIND_ADMIN_CREATE_TOKEN":           46,
@@ -863,15 +863,17 @@ func (x *RegisterAccount) GetSkeleton() string {
 }
 
 // ChangePassword replaces the password hash and ends all sessions of the
-// account except that of the caller.
+// account, and creates a session in place of the caller's session.
 type ChangePassword struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	PasswordHash string                 `protobuf:"bytes,1,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
 	// Version of the password that was checked before the command was proposed.
 	// The command is refused if the password has changed since.
 	PasswordVersion uint64 `protobuf:"varint,2,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// SHA-256 of the new session's token.
+	TokenHash     []byte `protobuf:"bytes,3,opt,name=token_hash,json=tokenHash,proto3" json:"token_hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ChangePassword) Reset() {
@@ -916,6 +918,13 @@ func (x *ChangePassword) GetPasswordVersion() uint64 {
 		return x.PasswordVersion
 	}
 	return 0
+}
+
+func (x *ChangePassword) GetTokenHash() []byte {
+	if x != nil {
+		return x.TokenHash
+	}
+	return nil
 }
 
 // DeleteAccount deletes the caller's account: it holds back the name, ends all
@@ -1122,8 +1131,14 @@ type CreateSession struct {
 	TokenHash []byte `protobuf:"bytes,2,opt,name=token_hash,json=tokenHash,proto3" json:"token_hash,omitempty"`
 	// As in ChangePassword.
 	PasswordVersion uint64 `protobuf:"varint,3,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// A session of the account that the new session replaces, or 0.
+	Replaces uint64 `protobuf:"varint,4,opt,name=replaces,proto3" json:"replaces,omitempty"`
+	// As in Session.
+	ByHost bool `protobuf:"varint,5,opt,name=by_host,json=byHost,proto3" json:"by_host,omitempty"`
+	// Tag of the caller's network for Profile.login_networks, or 0.
+	Network       uint32 `protobuf:"varint,6,opt,name=network,proto3" json:"network,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CreateSession) Reset() {
@@ -1173,6 +1188,27 @@ func (x *CreateSession) GetTokenHash() []byte {
 func (x *CreateSession) GetPasswordVersion() uint64 {
 	if x != nil {
 		return x.PasswordVersion
+	}
+	return 0
+}
+
+func (x *CreateSession) GetReplaces() uint64 {
+	if x != nil {
+		return x.Replaces
+	}
+	return 0
+}
+
+func (x *CreateSession) GetByHost() bool {
+	if x != nil {
+		return x.ByHost
+	}
+	return false
+}
+
+func (x *CreateSession) GetNetwork() uint32 {
+	if x != nil {
+		return x.Network
 	}
 	return 0
 }
@@ -3673,27 +3709,28 @@ func (x *CreateGuest) GetSkeleton() string {
 	return ""
 }
 
-// RenewGuest stores that the caller, a guest, still uses its account.
-type RenewGuest struct {
+// RenewSession stores that the caller still uses its session. For a guest, it
+// postpones the expiry of the account.
+type RenewSession struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *RenewGuest) Reset() {
-	*x = RenewGuest{}
+func (x *RenewSession) Reset() {
+	*x = RenewSession{}
 	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *RenewGuest) String() string {
+func (x *RenewSession) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*RenewGuest) ProtoMessage() {}
+func (*RenewSession) ProtoMessage() {}
 
-func (x *RenewGuest) ProtoReflect() protoreflect.Message {
+func (x *RenewSession) ProtoReflect() protoreflect.Message {
 	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -3705,8 +3742,8 @@ func (x *RenewGuest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use RenewGuest.ProtoReflect.Descriptor instead.
-func (*RenewGuest) Descriptor() ([]byte, []int) {
+// Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
+func (*RenewSession) Descriptor() ([]byte, []int) {
 	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
 }
 
@@ -4598,10 +4635,12 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0fRegisterAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x1a\n" +
-	"\bskeleton\x18\x03 \x01(\tR\bskeleton\"`\n" +
+	"\bskeleton\x18\x03 \x01(\tR\bskeleton\"\x7f\n" +
 	"\x0eChangePassword\x12#\n" +
 	"\rpassword_hash\x18\x01 \x01(\tR\fpasswordHash\x12)\n" +
-	"\x10password_version\x18\x02 \x01(\x04R\x0fpasswordVersion\"P\n" +
+	"\x10password_version\x18\x02 \x01(\x04R\x0fpasswordVersion\x12\x1d\n" +
+	"\n" +
+	"token_hash\x18\x03 \x01(\fR\ttokenHash\"P\n" +
 	"\rDeleteAccount\x12)\n" +
 	"\x10password_version\x18\x01 \x01(\x04R\x0fpasswordVersion\x12\x14\n" +
 	"\x05erase\x18\x02 \x01(\bR\x05erase\"\xed\x02\n" +
@@ -4621,12 +4660,15 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x14_refuse_new_contacts\":\n" +
 	"\fBlockAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06remove\x18\x02 \x01(\bR\x06remove\"s\n" +
+	"\x06remove\x18\x02 \x01(\bR\x06remove\"\xc2\x01\n" +
 	"\rCreateSession\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1d\n" +
 	"\n" +
 	"token_hash\x18\x02 \x01(\fR\ttokenHash\x12)\n" +
-	"\x10password_version\x18\x03 \x01(\x04R\x0fpasswordVersion\";\n" +
+	"\x10password_version\x18\x03 \x01(\x04R\x0fpasswordVersion\x12\x1a\n" +
+	"\breplaces\x18\x04 \x01(\x04R\breplaces\x12\x17\n" +
+	"\aby_host\x18\x05 \x01(\bR\x06byHost\x12\x18\n" +
+	"\anetwork\x18\x06 \x01(\rR\anetwork\";\n" +
 	"\rRevokeSession\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\"g\n" +
@@ -4813,9 +4855,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
 	"token_hash\x18\x03 \x01(\fR\ttokenHash\x12\x1a\n" +
-	"\bskeleton\x18\x04 \x01(\tR\bskeleton\"\f\n" +
-	"\n" +
-	"RenewGuest\"'\n" +
+	"\bskeleton\x18\x04 \x01(\tR\bskeleton\"\x0e\n" +
+	"\fRenewSession\"'\n" +
 	"\vExpireGuest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\"*\n" +
 	"\vExpireNames\x12\x1b\n" +
@@ -4886,7 +4927,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0eretry_delay_ms\x18\n" +
 	" \x01(\x03R\fretryDelayMs\x12\x1f\n" +
 	"\vextra_bytes\x18\v \x01(\rR\n" +
-	"extraBytes*\xee\n" +
+	"extraBytes*\xf0\n" +
 	"\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
@@ -4933,8 +4974,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x11KIND_ADVANCE_SINK\x10'\x12\x19\n" +
 	"\x15KIND_SKIP_SINK_EVENTS\x10(\x12\x19\n" +
 	"\x15KIND_TRIM_SINK_EVENTS\x10)\x12\x15\n" +
-	"\x11KIND_CREATE_GUEST\x10*\x12\x14\n" +
-	"\x10KIND_RENEW_GUEST\x10+\x12\x15\n" +
+	"\x11KIND_CREATE_GUEST\x10*\x12\x16\n" +
+	"\x12KIND_RENEW_SESSION\x10+\x12\x15\n" +
 	"\x11KIND_EXPIRE_GUEST\x10,\x12\x1d\n" +
 	"\x19KIND_ADMIN_UPDATE_ACCOUNT\x10-\x12\x1b\n" +
 	"\x17KIND_ADMIN_CREATE_TOKEN\x10.\x12\x1d\n" +
@@ -5070,7 +5111,7 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*RemoveServers)(nil),              // 51: chat.fsm.v1.RemoveServers
 	(*KeepServers)(nil),                // 52: chat.fsm.v1.KeepServers
 	(*CreateGuest)(nil),                // 53: chat.fsm.v1.CreateGuest
-	(*RenewGuest)(nil),                 // 54: chat.fsm.v1.RenewGuest
+	(*RenewSession)(nil),               // 54: chat.fsm.v1.RenewSession
 	(*ExpireGuest)(nil),                // 55: chat.fsm.v1.ExpireGuest
 	(*ExpireNames)(nil),                // 56: chat.fsm.v1.ExpireNames
 	(*AdminUpdateAccount)(nil),         // 57: chat.fsm.v1.AdminUpdateAccount

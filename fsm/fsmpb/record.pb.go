@@ -401,7 +401,7 @@ type Account struct {
 	// Incremented by each change of the password.
 	PasswordVersion uint64 `protobuf:"varint,3,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"`
 	CreateTimeMs    int64  `protobuf:"varint,4,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
-	// For a guest, RenewGuest sets it, too.
+	// For a guest, RenewSession sets it, too.
 	LoginTimeMs int64 `protobuf:"varint,5,opt,name=login_time_ms,json=loginTimeMs,proto3" json:"login_time_ms,omitempty"`
 	// Whether the account is deleted. The messages that it sent refer to its
 	// record, which remains without name and password hash.
@@ -649,8 +649,11 @@ type Profile struct {
 	BlocksNumber uint32 `protobuf:"varint,7,opt,name=blocks_number,json=blocksNumber,proto3" json:"blocks_number,omitempty"`
 	// Day of the account's last report, counted from 1970, and the number of its
 	// reports on that day.
-	ReportDay     int64  `protobuf:"varint,8,opt,name=report_day,json=reportDay,proto3" json:"report_day,omitempty"`
-	Reports       uint32 `protobuf:"varint,9,opt,name=reports,proto3" json:"reports,omitempty"`
+	ReportDay int64  `protobuf:"varint,8,opt,name=report_day,json=reportDay,proto3" json:"report_day,omitempty"`
+	Reports   uint32 `protobuf:"varint,9,opt,name=reports,proto3" json:"reports,omitempty"`
+	// Tags of the last networks from which the account has logged in, oldest
+	// first. A tag is a hash that is too short to reveal the network.
+	LoginNetworks []uint32 `protobuf:"varint,15,rep,packed,name=login_networks,json=loginNetworks,proto3" json:"login_networks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -748,14 +751,24 @@ func (x *Profile) GetReports() uint32 {
 	return 0
 }
 
+func (x *Profile) GetLoginNetworks() []uint32 {
+	if x != nil {
+		return x.LoginNetworks
+	}
+	return nil
+}
+
 // Session is the session of an account. Its key is the hash of its token.
 type Session struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
-	Session       uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
-	CreateTimeMs  int64                  `protobuf:"varint,3,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
-	Label         string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
-	PushToken     string                 `protobuf:"bytes,5,opt,name=push_token,json=pushToken,proto3" json:"push_token,omitempty"`
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Account      uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	Session      uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
+	CreateTimeMs int64                  `protobuf:"varint,3,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
+	Label        string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
+	PushToken    string                 `protobuf:"bytes,5,opt,name=push_token,json=pushToken,proto3" json:"push_token,omitempty"`
+	// Whether the session belongs to a node, which uses it for a user of the host
+	// program. Nobody knows its token, so it has no idle timeout.
+	ByHost        bool `protobuf:"varint,6,opt,name=by_host,json=byHost,proto3" json:"by_host,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -823,6 +836,13 @@ func (x *Session) GetPushToken() string {
 		return x.PushToken
 	}
 	return ""
+}
+
+func (x *Session) GetByHost() bool {
+	if x != nil {
+		return x.ByHost
+	}
+	return false
 }
 
 // Room is a conversation.
@@ -2843,7 +2863,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0fAccountSkeleton\x12\x1a\n" +
 	"\baccounts\x18\x01 \x01(\x04R\baccounts\x12)\n" +
 	"\x0edelete_time_ms\x18\x02 \x01(\x03H\x00R\fdeleteTimeMs\x88\x01\x01B\x11\n" +
-	"\x0f_delete_time_ms\"\xa8\x02\n" +
+	"\x0f_delete_time_ms\"\xcf\x02\n" +
 	"\aProfile\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
@@ -2855,14 +2875,16 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rblocks_number\x18\a \x01(\rR\fblocksNumber\x12\x1d\n" +
 	"\n" +
 	"report_day\x18\b \x01(\x03R\treportDay\x12\x18\n" +
-	"\areports\x18\t \x01(\rR\areports\"\x98\x01\n" +
+	"\areports\x18\t \x01(\rR\areports\x12%\n" +
+	"\x0elogin_networks\x18\x0f \x03(\rR\rloginNetworks\"\xb1\x01\n" +
 	"\aSession\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12$\n" +
 	"\x0ecreate_time_ms\x18\x03 \x01(\x03R\fcreateTimeMs\x12\x14\n" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
-	"push_token\x18\x05 \x01(\tR\tpushToken\"\xc4\x03\n" +
+	"push_token\x18\x05 \x01(\tR\tpushToken\x12\x17\n" +
+	"\aby_host\x18\x06 \x01(\bR\x06byHost\"\xc4\x03\n" +
 	"\x04Room\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.chat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +

@@ -47,9 +47,10 @@ func (t *tx) addAccount(n newName, passwordHash string) (id uint64, a *fsmpb.Acc
 	return id, a, nil
 }
 
-// changePassword replaces the password hash and ends all other sessions of the
-// account. It is refused if the password was changed after the node had checked
-// the old one.
+// changePassword replaces the password hash and ends all sessions of the
+// account. A thief may have a copy of the actor's own token, so the actor gets
+// a new session, too. The command is refused if the password was changed after
+// the node had checked the old one.
 func (t *tx) changePassword(c *ChangePassword) *Result {
 	a := t.activeAccount(t.account)
 	switch {
@@ -62,9 +63,9 @@ func (t *tx) changePassword(c *ChangePassword) *Result {
 	}
 	a.PasswordHash = c.PasswordHash
 	a.PasswordVersion++
-	t.put(key(keyAccount, t.account), a)
-	t.endSessions(t.account, t.session)
-	return &Result{Account: t.account}
+	successor := t.successorOf(t.account, t.session)
+	t.endSessions(t.account)
+	return t.addSession(t.account, a, c.TokenHash, successor)
 }
 
 // updateAccount changes the profile and the privacy settings of the actor.
@@ -114,7 +115,7 @@ func (t *tx) deleteAccount(c *DeleteAccount) *Result {
 // to its record, which remains without personal data.
 func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result {
 	t.unlistGuest(account, a)
-	t.endSessions(account, 0)
+	t.endSessions(account)
 	for _, room := range t.roomIDs(account, false) { // an account may have very many direct rooms
 		if rec, m := t.room(room), t.member(account, room); rec != nil && m != nil && rec.Kind != DirectRoom {
 			t.removeMember(room, rec, account, m, a, RoleNone)

@@ -37,7 +37,17 @@ func TestChangePassword(t *testing.T) {
 	there := h.login(here.Account, 1)
 	h.checkRefused(here, nil, &ChangePassword{PasswordHash: "new", PasswordVersion: 2}, chaterr.ErrPasswordChanged)
 	h.checkRefused(here, nil, &ChangePassword{PasswordVersion: 1}, chaterr.ErrInvalid)
-	h.mustApply(here, &ChangePassword{PasswordHash: "new", PasswordVersion: 1})
+	h.checkRefused(here, nil, &ChangePassword{PasswordHash: "new", PasswordVersion: 1}, chaterr.ErrInvalid)
+	for range MaxSessions - 2 {
+		h.login(here.Account, 1)
+	}
+	h.mustApply(here, &UpdateSession{Label: new("phone"), PushToken: new("set by a thief")})
+	old := here
+	here.Session = h.mustApply(here, &ChangePassword{PasswordHash: "new", PasswordVersion: 1, TokenHash: tokenHash("new")}).Session
+	h.checkRefused(old, nil, &RevokeSession{}, chaterr.ErrUnauthenticated)
+	if got, err := h.newView().Sessions(here.Account); len(got) != 1 || got[0].Label != "phone" || got[0].PushToken != "" {
+		t.Errorf("got %+v, %v, want one session with only the label", got, err)
+	}
 	h.checkRefused(here, nil, &ChangePassword{PasswordHash: "newer", PasswordVersion: 1}, chaterr.ErrPasswordChanged)
 	h.checkRefused(there, nil, &RevokeSession{}, chaterr.ErrUnauthenticated)
 	// A login whose password was checked before the change makes no session

@@ -30,7 +30,7 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	}
 	// The kind determines whether sessions expire.
 	if c.EndSessions || c.GetDisabled() || c.PasswordHash != "" || kind != kindOf(a) {
-		t.endSessions(account, 0)
+		t.endSessions(account)
 	}
 	if kind != kindOf(a) {
 		t.unlistGuest(account, a)
@@ -67,7 +67,7 @@ func (t *tx) adminCreateToken(c *AdminCreateToken) *Result {
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
 	}
 	t.emitToSinks(Event{Kind: AccountChanged, Account: account})
-	return t.addSession(account, a, c.TokenHash, c.Label)
+	return t.addSession(account, a, c.TokenHash, &fsmpb.Session{Label: c.Label})
 }
 
 // adminDeleteAccount deletes any account.

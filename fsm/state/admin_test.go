@@ -50,7 +50,7 @@ func TestGuest_Expires(t *testing.T) {
 	if len(expired) != 3 {
 		t.Fatalf("%v have expired, %v", expired, err)
 	}
-	h.mustApply(guests["returns"], &RenewGuest{})
+	h.mustApply(guests["returns"], &RenewSession{})
 	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "promoted", Kind: Person, PasswordHash: "hash"})
 	for name, guest := range guests {
 		h.mustApply(Actor{}, &ExpireGuest{Account: guest.Account})

@@ -92,7 +92,7 @@ func contactAttempts(room uint64, alice Actor) (attempts []proto.Message) {
 		&OpenDirectRoom{Name: "alice"}, &SendMessage{Target: ToUser("alice"), Text: text}, &CreateRoom{Name: "alice"},
 		&SendMessage{Target: ToRoom(room), Text: text, MentionsEveryone: true}, &UpdateRoom{Room: room, Topic: &text},
 		&UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Level: NotifyAll}},
-		&BlockAccount{Name: "alice"}, &UpdateAccount{DisplayName: &text}, &UpdateSession{Label: &text}, &RecordRefusal{}, &RenewGuest{},
+		&BlockAccount{Name: "alice"}, &UpdateAccount{DisplayName: &text}, &UpdateSession{Label: &text}, &RecordRefusal{}, &RenewSession{},
 		&RevokeSession{Session: alice.Session}, &DeleteRoom{Room: room}, &LeaveRoom{Room: room}, &JoinRoom{Room: room},
 		&ChangePassword{PasswordHash: text, PasswordVersion: 1}, &DeleteAccount{PasswordVersion: 2},
 	)

@@ -1,15 +1,6 @@
 package state
 
-import (
-	"time"
-
-	"example.com/chat/fsm/fsmpb"
-)
-
-// guestRenewalInterval is the precision of the time at which a guest has last
-// used its account. Calls that only read create no log entry, so the node
-// proposes RenewGuest when the stored time is older than this.
-const guestRenewalInterval = 24 * time.Hour
+import "example.com/chat/fsm/fsmpb"
 
 // createGuest creates the account of a guest with its session.
 func (t *tx) createGuest(c *CreateGuest) *Result {
@@ -25,15 +16,7 @@ func (t *tx) createGuest(c *CreateGuest) *Result {
 	}
 	a.Kind = Guest
 	t.put(key(keyProfile, account), &fsmpb.Profile{DisplayName: c.DisplayName})
-	return t.addSession(account, a, c.TokenHash, "")
-}
-
-// renewGuest postpones the expiry of the actor's account.
-func (t *tx) renewGuest(*RenewGuest) *Result {
-	if a := t.activeAccount(t.account); kindOf(a) == Guest {
-		t.putLoginTime(t.account, a)
-	}
-	return &Result{}
+	return t.addSession(account, a, c.TokenHash, &fsmpb.Session{})
 }
 
 // expireGuest deletes the account of a guest. It has no effect if the guest has
@@ -46,7 +29,7 @@ func (t *tx) expireGuest(c *ExpireGuest) *Result {
 }
 
 func guestExpired(lastUseMS, nowMS int64) bool {
-	return isOlder(lastUseMS, nowMS, (GuestLifetime + guestRenewalInterval).Milliseconds())
+	return isOlder(lastUseMS, nowMS, (GuestLifetime + renewalInterval).Milliseconds())
 }
 
 // guestKey returns the entry of a guest in listGuests.
@@ -65,14 +48,6 @@ func (r *reader) isGuest(account uint64) bool { return kindOf(r.account(account)
 
 // IsGuest reports whether an account is that of a guest.
 func (v *View) IsGuest(account uint64) (bool, error) { return v.isGuest(account), v.err }
-
-// NeedsRenewal reports whether a node should propose [RenewGuest] for an
-// account that makes a call, so that the account of a guest does not expire
-// while it is in use.
-func (v *View) NeedsRenewal(account uint64, nowMS int64) bool {
-	a := v.account(account)
-	return kindOf(a) == Guest && max(nowMS, v.meta.TimeMs)-a.LoginTimeMs > guestRenewalInterval.Milliseconds()
-}
 
 // ExpiredGuests returns up to limit accounts of guests that have expired at
 // nowMS, so that the leader can propose [ExpireGuest] for them. nowMS may be

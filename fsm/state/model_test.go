@@ -264,8 +264,8 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return m.createSession(p, r)
 	case *RevokeSession, *ChangePassword, *DeleteAccount, *UpdateAccount, *BlockAccount, *UpdateSession:
 		r.Account = actor.Account
-		return m.changeAccount(actor, payload)
-	case *RecordRefusal, *RenewGuest, *ExpireGuest, *CleanRevocation:
+		return m.changeAccount(actor, payload, r)
+	case *RecordRefusal, *RenewSession, *ExpireGuest, *CleanRevocation:
 		return 0
 	case *ExpireNames:
 		maps.DeleteFunc(m.heldNames, func(_ string, deleteMS int64) bool { return deleteMS < p.BeforeMs })
@@ -402,12 +402,12 @@ func (m *model) createSession(p *CreateSession, r *Result) fsmpb.Reason {
 		return fsmpb.Reason_REASON_ACCOUNT_DISABLED
 	}
 	r.Account, r.Session = p.Account, m.newID()
-	a.sessions = append(a.sessions, r.Session)
+	a.sessions = append(slices.DeleteFunc(a.sessions, func(s uint64) bool { return s == p.Replaces }), r.Session)
 	a.sessions = a.sessions[max(0, len(a.sessions)-MaxSessions):]
 	return 0
 }
 
-func (m *model) changeAccount(actor Actor, payload proto.Message) fsmpb.Reason {
+func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsmpb.Reason {
 	a := m.accounts[actor.Account]
 	switch p := payload.(type) {
 	case *RevokeSession:
@@ -432,7 +432,8 @@ func (m *model) changeAccount(actor Actor, payload proto.Message) fsmpb.Reason {
 		}
 		a.passwordVersion++
 		a.hasPassword = true
-		a.sessions = []uint64{actor.Session}
+		r.Session = m.newID()
+		a.sessions = []uint64{r.Session}
 	case *DeleteAccount:
 		if p.PasswordVersion != a.passwordVersion {
 			return fsmpb.Reason_REASON_PASSWORD_CHANGED

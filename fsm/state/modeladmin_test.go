@@ -90,7 +90,7 @@ func (m *model) manageAccount(name string, payload proto.Message, r *Result) fsm
 		setIfPresent(&a.operator, p.Operator)
 		return 0
 	default:
-		return m.changeAccount(Actor{Account: r.Account}, &DeleteAccount{PasswordVersion: a.passwordVersion})
+		return m.changeAccount(Actor{Account: r.Account}, &DeleteAccount{PasswordVersion: a.passwordVersion}, r)
 	}
 }
 

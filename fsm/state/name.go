@@ -30,16 +30,25 @@ type newName struct {
 // takeAccountName gives a name to a new account. It returns false if the name
 // is taken.
 func (t *tx) takeAccountName(account uint64, a *fsmpb.Account, n newName) bool {
-	hash := skeletonHash(n.name, n.skeleton)
-	if t.has(nameKey(keyName, n.name)) || !n.hostUser && t.has(key(keySkeleton, hash)) {
+	if t.isNameTaken(n) {
 		return false
 	}
+	hash := skeletonHash(n.name, n.skeleton)
 	a.Name, a.SkeletonHash = n.name, hash
 	t.setID(nameKey(keyName, n.name), account)
 	rec := t.accountSkeleton(hash)
 	rec.Accounts++
 	t.putAccountSkeleton(hash, rec)
 	return true
+}
+
+// IsNameTaken reports whether [RegisterAccount] would find a name taken.
+func (v *View) IsNameTaken(name, skeleton string) (bool, error) {
+	return v.isNameTaken(newName{name: name, skeleton: skeleton}), v.err
+}
+
+func (r *reader) isNameTaken(n newName) bool {
+	return r.has(nameKey(keyName, n.name)) || !n.hostUser && r.has(key(keySkeleton, skeletonHash(n.name, n.skeleton)))
 }
 
 // holdAccountName removes the name of a deleted account, and keeps its skeleton

@@ -4,9 +4,16 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
+	"time"
 
 	"example.com/chat/fsm/fsmpb"
 )
+
+// renewalInterval is the precision of the time at which a session was last
+// used. Calls that only read create no log entry, so the node proposes
+// RenewSession when the stored time is older than this.
+const renewalInterval = 24 * time.Hour
 
 // createSession creates a session for a login. It is refused if the password
 // was changed after the node had checked it.
@@ -20,28 +27,82 @@ func (t *tx) createSession(c *CreateSession) *Result {
 	case a.PasswordVersion != c.PasswordVersion:
 		return newRefusal(fsmpb.Reason_REASON_PASSWORD_CHANGED)
 	}
-	return t.addSession(c.Account, a, c.TokenHash, "")
+	s := &fsmpb.Session{ByHost: c.ByHost}
+	if t.has(key(keySession, c.Account, c.Replaces)) {
+		s = t.successorOf(c.Account, c.Replaces)
+		t.endSession(c.Account, c.Replaces)
+	}
+	if c.Network != 0 {
+		t.addLoginNetwork(c.Account, c.Network)
+	}
+	return t.addSession(c.Account, a, c.TokenHash, s)
 }
 
-// addSession creates a session, and writes the record of its account.
-func (t *tx) addSession(account uint64, a *fsmpb.Account, tokenHash []byte, label string) *Result {
+// successorOf returns the record for a session that replaces an existing
+// session. It omits the push token, because a thief may have set that.
+func (r *reader) successorOf(account, session uint64) *fsmpb.Session {
+	var old fsmpb.Session
+	r.get(r.tokenKey(account, session), &old)
+	return &fsmpb.Session{Label: old.Label}
+}
+
+// addLoginNetwork makes a network the newest one from which an account has
+// logged in.
+func (t *tx) addLoginNetwork(account uint64, network uint32) {
+	p := t.profile(account)
+	others := slices.DeleteFunc(p.LoginNetworks, func(n uint32) bool { return n == network })
+	p.LoginNetworks = append(others[max(0, len(others)-MaxLoginNetworks+1):], network)
+	t.put(key(keyProfile, account), p)
+}
+
+// addSession completes and writes the record s of a new session, and writes the
+// record of its account.
+func (t *tx) addSession(account uint64, a *fsmpb.Account, tokenHash []byte, s *fsmpb.Session) *Result {
 	k := append([]byte{keyToken}, tokenHash...)
 	switch {
-	case len(tokenHash) != sha256.Size || t.has(k) || len(label) > MaxDisplayName:
+	case len(tokenHash) != sha256.Size || t.has(k) || len(s.Label) > MaxDisplayName:
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
 	case a.Disabled:
 		return newRefusal(fsmpb.Reason_REASON_ACCOUNT_DISABLED)
 	}
-	if sessions := t.sessionIDs(account); len(sessions) >= MaxSessions {
-		for _, s := range sessions[:len(sessions)-MaxSessions+1] {
-			t.endSession(account, s)
-		}
+	// A scan still finds the sessions that this command has ended.
+	sessions := slices.DeleteFunc(t.sessionIDs(account), func(id uint64) bool {
+		return !t.has(key(keySession, account, id))
+	})
+	for _, id := range sessions[:max(0, len(sessions)-MaxSessions+1)] {
+		t.endSession(account, id)
 	}
-	id := t.newID()
-	t.set(key(keySession, account, id), append(key(0, uint64(t.batch.meta.TimeMs))[1:], tokenHash...))
-	t.put(k, &fsmpb.Session{Account: account, Session: id, CreateTimeMs: t.batch.meta.TimeMs, Label: label})
+	s.Account, s.Session, s.CreateTimeMs = account, t.newID(), t.batch.meta.TimeMs
+	t.putExpiry(s, tokenHash)
+	t.put(k, s)
 	t.putLoginTime(account, a)
-	return &Result{Account: account, Session: id}
+	return &Result{Account: account, Session: s.Session}
+}
+
+// putExpiry writes the time at which a session expires if this is its last use.
+func (t *tx) putExpiry(s *fsmpb.Session, tokenHash []byte) {
+	value := binary.BigEndian.AppendUint64(nil, uint64(expiryAfterUse(s, t.batch.meta.TimeMs)))
+	t.set(key(keySession, s.Account, s.Session), append(value, tokenHash...))
+}
+
+func expiryAfterUse(s *fsmpb.Session, useMS int64) int64 {
+	latest := s.CreateTimeMs + SessionLifetime.Milliseconds()
+	if s.ByHost {
+		return latest
+	}
+	return min(latest, useMS+(SessionIdleTimeout+renewalInterval).Milliseconds())
+}
+
+// renewSession postpones the expiry of the actor's session, or that of the
+// account of a guest.
+func (t *tx) renewSession(*RenewSession) *Result {
+	k, s := t.tokenKey(t.account, t.session), &fsmpb.Session{}
+	if a := t.activeAccount(t.account); kindOf(a) == Guest {
+		t.putLoginTime(t.account, a)
+	} else if t.get(k, s) {
+		t.putExpiry(s, k[1:])
+	}
+	return &Result{}
 }
 
 // putLoginTime writes the record of an account with the current time as that of
@@ -69,7 +130,7 @@ func (t *tx) updateSession(c *UpdateSession) *Result {
 // revokeSession ends one session of the actor, or all sessions of the account.
 func (t *tx) revokeSession(c *RevokeSession) *Result {
 	if c.All {
-		t.endSessions(t.account, 0)
+		t.endSessions(t.account)
 	} else if session := cmp.Or(c.Session, t.session); t.has(key(keySession, t.account, session)) {
 		t.endSession(t.account, session)
 	}
@@ -85,12 +146,10 @@ func (r *reader) sessionIDs(account uint64) (sessions []uint64) {
 	return sessions
 }
 
-// endSessions ends all sessions of an account except one.
-func (t *tx) endSessions(account, except uint64) {
+// endSessions ends all sessions of an account.
+func (t *tx) endSessions(account uint64) {
 	for _, s := range t.sessionIDs(account) {
-		if s != except {
-			t.endSession(account, s)
-		}
+		t.endSession(account, s)
 	}
 }
 
@@ -110,20 +169,19 @@ func (r *reader) tokenKey(account, session uint64) []byte {
 	return k
 }
 
-// sessionActive reports whether a session exists and is not expired.
+// sessionActive reports whether a session exists and is not expired. The
+// sessions of guests and bots do not expire, because they cannot log in again.
 func (r *reader) sessionActive(a Actor, nowMS int64) bool {
-	var createdMS int64
-	found := r.readValue(r.lookupKey(keySession, a.Account, a.Session), func(v []byte) error {
-		createdMS = int64(binary.BigEndian.Uint64(v))
-		return nil
-	})
-	return found && !r.sessionExpired(a.Account, createdMS, nowMS)
+	expiryMS, found := r.sessionExpiry(a)
+	return found && (nowMS <= expiryMS || kindOf(r.account(a.Account)) != Person)
 }
 
-// sessionExpired is false for guests and bots, because they cannot log in
-// again.
-func (r *reader) sessionExpired(account uint64, createdMS, nowMS int64) bool {
-	return nowMS > createdMS+SessionLifetime.Milliseconds() && kindOf(r.account(account)) == Person
+func (r *reader) sessionExpiry(a Actor) (expiryMS int64, found bool) {
+	found = r.readValue(r.lookupKey(keySession, a.Account, a.Session), func(v []byte) error {
+		expiryMS = int64(binary.BigEndian.Uint64(v))
+		return nil
+	})
+	return expiryMS, found
 }
 
 // Session returns the actor that a token belongs to. tokenHash is the SHA-256
@@ -131,10 +189,47 @@ func (r *reader) sessionExpired(account uint64, createdMS, nowMS int64) bool {
 func (v *View) Session(tokenHash []byte) (a Actor, ok bool, err error) {
 	var s fsmpb.Session
 	if !v.get(append([]byte{keyToken}, tokenHash...), &s) ||
-		v.sessionExpired(s.Account, s.CreateTimeMs, v.meta.TimeMs) {
+		!v.sessionActive(Actor{s.Account, s.Session}, v.meta.TimeMs) {
 		return a, false, v.err
 	}
 	return Actor{s.Account, s.Session}, true, v.err
+}
+
+// NeedsRenewal reports whether a node should propose [RenewSession] for an
+// actor that makes a call, so that its session or its guest account does not
+// expire while it is in use. nowMS may be later than log time, which stands
+// still in an idle cluster. overdue is true if the session is expired at nowMS.
+// Only the result of the command then tells whether the session is still valid.
+func (v *View) NeedsRenewal(actor Actor, nowMS int64) (due, overdue bool) {
+	nowMS = max(nowMS, v.meta.TimeMs)
+	if a := v.account(actor.Account); kindOf(a) != Person {
+		return a.Kind == Guest && nowMS-a.LoginTimeMs > renewalInterval.Milliseconds(), false
+	}
+	expiryMS, found := v.sessionExpiry(actor)
+	if !found || expiryMS-nowMS >= SessionIdleTimeout.Milliseconds() {
+		return false, false
+	}
+	var s fsmpb.Session
+	overdue = nowMS > expiryMS
+	return overdue || v.get(v.tokenKey(actor.Account, actor.Session), &s) && expiryAfterUse(&s, nowMS) > expiryMS, overdue
+}
+
+// LoginAge returns the time since a person has entered the password for a
+// session. nowMS may be later than log time. The result is 0 for guests, bots
+// and users of the host program, because they cannot log in again.
+func (v *View) LoginAge(a Actor, nowMS int64) (time.Duration, error) {
+	var s fsmpb.Session
+	if !v.get(v.tokenKey(a.Account, a.Session), &s) || s.ByHost || kindOf(v.account(a.Account)) != Person {
+		return 0, v.err
+	}
+	return time.Duration(max(nowMS, v.meta.TimeMs)-s.CreateTimeMs) * time.Millisecond, v.err
+}
+
+// HasLoggedInFrom reports whether a network is among the last
+// [MaxLoginNetworks] from which an account has logged in. network is the tag in
+// [CreateSession].
+func (v *View) HasLoggedInFrom(account uint64, network uint32) (bool, error) {
+	return slices.Contains(v.profile(account).LoginNetworks, network), v.err
 }
 
 // SessionActive reports whether a session exists and is not expired.
@@ -153,7 +248,7 @@ type Session struct {
 func (v *View) Sessions(account uint64) (sessions []Session, err error) {
 	for _, id := range v.sessionIDs(account) {
 		var s fsmpb.Session
-		if v.get(v.tokenKey(account, id), &s) && !v.sessionExpired(account, s.CreateTimeMs, v.meta.TimeMs) {
+		if v.get(v.tokenKey(account, id), &s) && v.sessionActive(Actor{account, id}, v.meta.TimeMs) {
 			sessions = append(sessions, Session{id, s.CreateTimeMs, s.Label, s.PushToken})
 		}
 	}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"fmt"
 	"testing"
 
 	"example.com/chat/internal/chaterr"
@@ -67,7 +68,10 @@ func TestRevokeSession(t *testing.T) {
 func TestSession_Expires(t *testing.T) {
 	h := newHarness(t)
 	a := h.addUser("alice")
-	h.nowMS += SessionLifetime.Milliseconds()
+	for range SessionLifetime / SessionIdleTimeout {
+		h.nowMS += SessionIdleTimeout.Milliseconds()
+		h.mustApply(a, &RenewSession{})
+	}
 	h.mustApply(a, &CreateRoom{Name: "lobby"})
 	h.nowMS++
 	h.checkRefused(a, nil, &CreateRoom{Name: "bar"}, chaterr.ErrUnauthenticated)
@@ -77,4 +81,45 @@ func TestSession_Expires(t *testing.T) {
 	// the clock of a new leader is behind, but log time does not go back
 	h.nowMS -= SessionLifetime.Milliseconds()
 	h.checkRefused(a, nil, &CreateRoom{Name: "bar"}, chaterr.ErrUnauthenticated)
+}
+
+// TestSession_IdleTimeout: the session of a person ends without use, and needs
+// at most one renewal a day. The sessions of the host program have no such
+// timeout.
+func TestSession_IdleTimeout(t *testing.T) {
+	h := newHarness(t)
+	idle, busy := h.addUser("alice"), h.addUser("bob")
+	r := h.mustApply(Actor{}, &CreateSession{Account: idle.Account, TokenHash: tokenHash("host"), PasswordVersion: 1, ByHost: true})
+	host, renewals := Actor{r.Account, r.Session}, 0
+	for range 4 * 80 {
+		h.nowMS += renewalInterval.Milliseconds() / 4
+		if due, _ := h.newView().NeedsRenewal(busy, h.nowMS); due {
+			h.mustApply(busy, &RenewSession{})
+			renewals++
+		}
+	}
+	if renewals > 60 {
+		t.Errorf("%d renewals, want at most one a day, and none in the last 30 days", renewals)
+	}
+	if due, _ := h.newView().NeedsRenewal(host, h.nowMS); due {
+		t.Error("the session of the host program needs a renewal")
+	}
+	h.checkRefused(idle, nil, &RenewSession{}, chaterr.ErrUnauthenticated)
+	h.mustApply(busy, &CreateRoom{Name: "busy"})
+	h.mustApply(host, &CreateRoom{Name: "host"})
+}
+
+// TestSession_LoginNetworks: an account remembers the networks of its last
+// logins, and a frequent network does not displace the others.
+func TestSession_LoginNetworks(t *testing.T) {
+	h := newHarness(t)
+	alice := h.addUser("alice").Account
+	for i, network := range []uint32{1, 2, 3, 4, 5, 6, 7, 8, 1, 9, 9, 9} {
+		h.mustApply(Actor{}, &CreateSession{Account: alice, TokenHash: tokenHash(fmt.Sprint("net", i)), PasswordVersion: 1, Network: network})
+	}
+	for network, want := range map[uint32]bool{0: false, 1: true, 2: false, 3: true, 9: true} {
+		if got, err := h.newView().HasLoggedInFrom(alice, network); got != want || err != nil {
+			t.Errorf("network %d: got %v, %v, want %v", network, got, err, want)
+		}
+	}
 }

@@ -66,6 +66,10 @@ var (
 	// session has ended. Log in again.
 	ErrUnauthenticated = errors.New("not logged in")
 
+	// ErrLoginTooOld means that a change by an operator needs a more recent
+	// login. Log in again, and repeat the call.
+	ErrLoginTooOld = errors.New("changes by operators need a login within the last hour; log in again")
+
 	// ErrBadCredentials means that the account does not exist, or that the
 	// password is wrong. Ask the user for the name and the password again.
 	ErrBadCredentials = errors.New("wrong name or password")

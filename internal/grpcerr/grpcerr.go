@@ -52,6 +52,7 @@ var mappings = []mapping{
 	{chaterr.ErrOverloaded, codes.ResourceExhausted, "OVERLOADED", time.Second},
 	{chaterr.ErrBadCredentials, codes.Unauthenticated, "BAD_CREDENTIALS", 0},
 	{chaterr.ErrUnauthenticated, codes.Unauthenticated, "UNAUTHENTICATED", 0},
+	{chaterr.ErrLoginTooOld, codes.Unauthenticated, "LOGIN_TOO_OLD", 0},
 	{chaterr.ErrTLSRequired, codes.FailedPrecondition, "TLS_REQUIRED", 0},
 	{chaterr.ErrHostAccounts, codes.Unimplemented, "HOST_ACCOUNTS", 0},
 	{chaterr.ErrAccountDisabled, codes.PermissionDenied, "ACCOUNT_DISABLED", 0},

@@ -363,8 +363,8 @@ type CreateAccountRequest struct {
 	Name        string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// PERSON or BOT. UNSPECIFIED means PERSON.
 	Kind chatpb.AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=chat.v1.AccountKind" json:"kind,omitempty"`
-	// 8 to 1,024 bytes. Empty for an account to which nobody can log in with a
-	// password, and for a bot.
+	// As for chat.v1.AccountService.Register. Empty for an account to which
+	// nobody can log in with a password, and for a bot.
 	Password      string `protobuf:"bytes,4,opt,name=password,proto3" json:"password,omitempty"`
 	Operator      bool   `protobuf:"varint,5,opt,name=operator,proto3" json:"operator,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -486,7 +486,7 @@ type UpdateAccountRequest struct {
 	User        string                 `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
 	// PERSON or BOT. UNSPECIFIED keeps the kind.
 	Kind chatpb.AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=chat.v1.AccountKind" json:"kind,omitempty"`
-	// 8 to 1,024 bytes. Empty keeps the password.
+	// As for chat.v1.AccountService.Register. Empty keeps the password.
 	Password string `protobuf:"bytes,4,opt,name=password,proto3" json:"password,omitempty"`
 	Operator *bool  `protobuf:"varint,5,opt,name=operator,proto3,oneof" json:"operator,omitempty"`
 	Disabled *bool  `protobuf:"varint,6,opt,name=disabled,proto3,oneof" json:"disabled,omitempty"`

@@ -51,6 +51,11 @@ const (
 // the nodes may call all methods without an account, so they can create the
 // first operator.
 //
+// A person can make changes only within an hour after the login. Later changes
+// fail with LOGIN_TOO_OLD (UNAUTHENTICATED), while lists still work; log in
+// again. This does not apply to bots, or to users whom the host program
+// authenticates.
+//
 // Consistency: A user who has lost the rights of an operator must not read
 // anything on a node that lags behind. So all methods see everything that was
 // acknowledged before, and need a leader for that.
@@ -404,6 +409,11 @@ func (c *adminServiceClient) ListSinks(ctx context.Context, in *ListSinksRequest
 // (PERMISSION_DENIED). The host program and programs with the credentials of
 // the nodes may call all methods without an account, so they can create the
 // first operator.
+//
+// A person can make changes only within an hour after the login. Later changes
+// fail with LOGIN_TOO_OLD (UNAUTHENTICATED), while lists still work; log in
+// again. This does not apply to bots, or to users whom the host program
+// authenticates.
 //
 // Consistency: A user who has lost the rights of an operator must not read
 // anything on a node that lags behind. So all methods see everything that was

@@ -81,9 +81,10 @@ func (AccountKind) EnumDescriptor() ([]byte, []int) {
 type PresenceState int32
 
 const (
-	// The user does not exist, or the caller may not see the presence: one of the
-	// two users has set Privacy.hide_presence, the user blocks the caller, or the
-	// host program refuses it.
+	// The user does not exist, or the caller may not see the presence: the caller
+	// is a stranger (see Account), one of the two users has set
+	// Privacy.hide_presence, the user blocks the caller, or the host program
+	// refuses it.
 	PresenceState_PRESENCE_STATE_UNSPECIFIED PresenceState = 0
 	// The user has no stream.
 	PresenceState_PRESENCE_STATE_OFFLINE PresenceState = 1
@@ -136,7 +137,13 @@ func (PresenceState) EnumDescriptor() ([]byte, []int) {
 	return file_chat_v1_account_proto_rawDescGZIP(), []int{1}
 }
 
-// Account is the public information about a user.
+// Account is the information about a user that the caller may see.
+//
+// Strangers see neither data nor login_time, nor the Presence of the user. A
+// stranger is a caller who shares no room with the user. An invitation does not
+// count. Anybody can open a direct room, so such a room counts only after the
+// user has opened it, or has read or sent a message in it. For the host
+// program's own clients (Node.Client in Go), nobody is a stranger.
 type Account struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -149,7 +156,8 @@ type Account struct {
 	// same display name.
 	DisplayName string `protobuf:"bytes,4,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	AvatarUri   string `protobuf:"bytes,5,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
-	// Custom data, which the cluster stores and does not interpret.
+	// Custom data, which the cluster stores and does not interpret. Empty for
+	// strangers.
 	Data string `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`
 	// Only set for the caller's own account.
 	Privacy *Privacy    `protobuf:"bytes,7,opt,name=privacy,proto3" json:"privacy,omitempty"`
@@ -570,9 +578,11 @@ type LoginResponse struct {
 	Account *Account `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
 	// The clock of the cluster, with which nodes compare the timestamps of
 	// operation IDs.
-	ServerTime    *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=server_time,json=serverTime,proto3" json:"server_time,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ServerTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=server_time,json=serverTime,proto3" json:"server_time,omitempty"`
+	// Whether the login has ended the session whose token the call had.
+	ReplacedSession bool `protobuf:"varint,4,opt,name=replaced_session,json=replacedSession,proto3" json:"replaced_session,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *LoginResponse) Reset() {
@@ -624,6 +634,13 @@ func (x *LoginResponse) GetServerTime() *timestamppb.Timestamp {
 		return x.ServerTime
 	}
 	return nil
+}
+
+func (x *LoginResponse) GetReplacedSession() bool {
+	if x != nil {
+		return x.ReplacedSession
+	}
+	return false
 }
 
 type CreateGuestRequest struct {
@@ -893,7 +910,9 @@ func (x *ChangePasswordRequest) GetNewPassword() string {
 }
 
 type ChangePasswordResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The token for all later calls, as in LoginResponse.
+	Token         string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -926,6 +945,13 @@ func (x *ChangePasswordResponse) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ChangePasswordResponse.ProtoReflect.Descriptor instead.
 func (*ChangePasswordResponse) Descriptor() ([]byte, []int) {
 	return file_chat_v1_account_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ChangePasswordResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
 }
 
 type DeleteAccountRequest struct {
@@ -2440,12 +2466,13 @@ const file_chat_v1_account_proto_rawDesc = "" +
 	"\aaccount\x18\x01 \x01(\v2\x10.chat.v1.AccountR\aaccount\">\n" +
 	"\fLoginRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
-	"\bpassword\x18\x02 \x01(\tR\bpassword\"\x8e\x01\n" +
+	"\bpassword\x18\x02 \x01(\tR\bpassword\"\xb9\x01\n" +
 	"\rLoginResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12*\n" +
 	"\aaccount\x18\x02 \x01(\v2\x10.chat.v1.AccountR\aaccount\x12;\n" +
 	"\vserver_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"serverTime\"7\n" +
+	"serverTime\x12)\n" +
+	"\x10replaced_session\x18\x04 \x01(\bR\x0freplacedSession\"7\n" +
 	"\x12CreateGuestRequest\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\"\x94\x01\n" +
 	"\x13CreateGuestResponse\x12\x14\n" +
@@ -2462,8 +2489,9 @@ const file_chat_v1_account_proto_rawDesc = "" +
 	"\x15ChangePasswordRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12!\n" +
 	"\fold_password\x18\x02 \x01(\tR\voldPassword\x12!\n" +
-	"\fnew_password\x18\x03 \x01(\tR\vnewPassword\"\x18\n" +
-	"\x16ChangePasswordResponse\"k\n" +
+	"\fnew_password\x18\x03 \x01(\tR\vnewPassword\".\n" +
+	"\x16ChangePasswordResponse\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\"k\n" +
 	"\x14DeleteAccountRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x1a\n" +
 	"\bpassword\x18\x02 \x01(\tR\bpassword\x12\x14\n" +

@@ -60,10 +60,10 @@ const (
 // from Login in the metadata "authorization: Bearer TOKEN", or a caller whom
 // the host program authenticates by its own means.
 //
-// A session ends 90 days after its login, unless it belongs to a guest or a
-// bot. It also ends through Logout, DeleteAccount or a ChangePassword in
-// another session, when an operator ends it, and when the account has 32 newer
-// sessions.
+// A session ends 90 days after its login, or after 30 to 31 days without a call
+// or an open stream, unless it belongs to a guest or a bot. It also ends
+// through Logout, DeleteAccount or ChangePassword, when a Login replaces it,
+// when an operator ends it, and when the account has 32 newer sessions.
 //
 // If the host program authenticates with cookies, a login in one tab of a
 // browser changes the caller of all other tabs. To notice that, a client sends
@@ -79,7 +79,8 @@ const (
 // hours. The change takes effect only once, and a repetition after a success
 // returns the same result, with rooms and messages in their current state. If
 // the call has ended the session of the caller, a repetition fails with
-// UNAUTHENTICATED. Calls that only read can always be repeated.
+// UNAUTHENTICATED, except for ChangePassword. Calls that only read can always
+// be repeated.
 //
 // Visibility: The caller may be unable to see the result of its own change, for
 // example because of a ban or a block. The room in the response then has only
@@ -210,7 +211,9 @@ type AccountServiceClient interface {
 	// So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
 	// Greek letters.
 	//
-	// The password has 8 to 1,024 bytes.
+	// The password has at least 8 characters of any kind, and at most 1,024
+	// bytes. It is INVALID if it is the name, or one of the 21,000 most common
+	// passwords, in upper or lower case.
 	//
 	// Callers: everyone.
 	//
@@ -223,7 +226,7 @@ type AccountServiceClient interface {
 	//   - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
 	//     comes from another machine.
 	//   - RATE_LIMITED if too many accounts were created from the address of the
-	//     caller.
+	//     caller, or if it has tried too many taken names.
 	//   - REGISTRATION_CLOSED (PERMISSION_DENIED) with
 	//     Settings.registration_closed.
 	//
@@ -233,6 +236,9 @@ type AccountServiceClient interface {
 	// Login checks a password and creates a session. An account has at most 32
 	// sessions, and a further login ends the oldest session.
 	//
+	// If the call has the token of a session of the same account, the new session
+	// replaces that session, as with ChangePassword.
+	//
 	// Callers: everyone.
 	//
 	// Reasons:
@@ -240,7 +246,9 @@ type AccountServiceClient interface {
 	//   - BAD_CREDENTIALS (UNAUTHENTICATED) for an unknown name or a wrong
 	//     password.
 	//   - RATE_LIMITED after too many wrong passwords from the address of the
-	//     caller.
+	//     caller, or for the account. Wrong passwords from elsewhere do not
+	//     hinder the last eight networks from which the account has logged in,
+	//     nor a caller with a session of the account.
 	//   - HOST_ACCOUNTS and TLS_REQUIRED as for Register.
 	//
 	// Retry: possible, but each success creates a session.
@@ -276,9 +284,13 @@ type AccountServiceClient interface {
 	// Retry: safe. If the call has ended the session of the caller, a retry with
 	// the same token fails with UNAUTHENTICATED.
 	Logout(ctx context.Context, in *LogoutRequest, opts ...grpc.CallOption) (*LogoutResponse, error)
-	// ChangePassword replaces the password and ends all other sessions of the
-	// account. It requires the old password. The new password has 8 to 1,024
-	// bytes.
+	// ChangePassword replaces the password and ends all sessions of the
+	// account. It requires the old password. Register has the rules for the new
+	// password.
+	//
+	// A thief may have a copy of the caller's own token, so the caller gets a new
+	// session, too. Open streams end with UNAUTHENTICATED; resume them with the
+	// new token. The new session has the label of the old one, but no push token.
 	//
 	// Callers: users.
 	//
@@ -292,7 +304,8 @@ type AccountServiceClient interface {
 	//   - PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the
 	//     password.
 	//
-	// Retry: safe, as for Register.
+	// Retry: safe, as for Register. A retry may have the old token, and gets the
+	// same new token.
 	ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*ChangePasswordResponse, error)
 	// DeleteAccount deletes the account of the caller, and ends all its sessions.
 	// It requires the password, except for a guest. The messages of the account
@@ -316,8 +329,9 @@ type AccountServiceClient interface {
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
 	// ExportAccount returns one page of the data that the cluster stores about
 	// the caller; see ExportRecord. The export omits secrets (password hash,
-	// session tokens and push tokens), the messages of other users, and deleted
-	// rooms. The clients of this library write each record as a line of JSON.
+	// session tokens, push tokens, and short hashes of the networks of logins),
+	// the messages of other users, and deleted rooms. The clients of this library
+	// write each record as a line of JSON.
 	//
 	// The export has the messages that were sent before its first page was read.
 	// Each record appears once, in the state that it has when its page is read.
@@ -602,10 +616,10 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 // from Login in the metadata "authorization: Bearer TOKEN", or a caller whom
 // the host program authenticates by its own means.
 //
-// A session ends 90 days after its login, unless it belongs to a guest or a
-// bot. It also ends through Logout, DeleteAccount or a ChangePassword in
-// another session, when an operator ends it, and when the account has 32 newer
-// sessions.
+// A session ends 90 days after its login, or after 30 to 31 days without a call
+// or an open stream, unless it belongs to a guest or a bot. It also ends
+// through Logout, DeleteAccount or ChangePassword, when a Login replaces it,
+// when an operator ends it, and when the account has 32 newer sessions.
 //
 // If the host program authenticates with cookies, a login in one tab of a
 // browser changes the caller of all other tabs. To notice that, a client sends
@@ -621,7 +635,8 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 // hours. The change takes effect only once, and a repetition after a success
 // returns the same result, with rooms and messages in their current state. If
 // the call has ended the session of the caller, a repetition fails with
-// UNAUTHENTICATED. Calls that only read can always be repeated.
+// UNAUTHENTICATED, except for ChangePassword. Calls that only read can always
+// be repeated.
 //
 // Visibility: The caller may be unable to see the result of its own change, for
 // example because of a ban or a block. The room in the response then has only
@@ -752,7 +767,9 @@ type AccountServiceServer interface {
 	// So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
 	// Greek letters.
 	//
-	// The password has 8 to 1,024 bytes.
+	// The password has at least 8 characters of any kind, and at most 1,024
+	// bytes. It is INVALID if it is the name, or one of the 21,000 most common
+	// passwords, in upper or lower case.
 	//
 	// Callers: everyone.
 	//
@@ -765,7 +782,7 @@ type AccountServiceServer interface {
 	//   - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
 	//     comes from another machine.
 	//   - RATE_LIMITED if too many accounts were created from the address of the
-	//     caller.
+	//     caller, or if it has tried too many taken names.
 	//   - REGISTRATION_CLOSED (PERMISSION_DENIED) with
 	//     Settings.registration_closed.
 	//
@@ -775,6 +792,9 @@ type AccountServiceServer interface {
 	// Login checks a password and creates a session. An account has at most 32
 	// sessions, and a further login ends the oldest session.
 	//
+	// If the call has the token of a session of the same account, the new session
+	// replaces that session, as with ChangePassword.
+	//
 	// Callers: everyone.
 	//
 	// Reasons:
@@ -782,7 +802,9 @@ type AccountServiceServer interface {
 	//   - BAD_CREDENTIALS (UNAUTHENTICATED) for an unknown name or a wrong
 	//     password.
 	//   - RATE_LIMITED after too many wrong passwords from the address of the
-	//     caller.
+	//     caller, or for the account. Wrong passwords from elsewhere do not
+	//     hinder the last eight networks from which the account has logged in,
+	//     nor a caller with a session of the account.
 	//   - HOST_ACCOUNTS and TLS_REQUIRED as for Register.
 	//
 	// Retry: possible, but each success creates a session.
@@ -818,9 +840,13 @@ type AccountServiceServer interface {
 	// Retry: safe. If the call has ended the session of the caller, a retry with
 	// the same token fails with UNAUTHENTICATED.
 	Logout(context.Context, *LogoutRequest) (*LogoutResponse, error)
-	// ChangePassword replaces the password and ends all other sessions of the
-	// account. It requires the old password. The new password has 8 to 1,024
-	// bytes.
+	// ChangePassword replaces the password and ends all sessions of the
+	// account. It requires the old password. Register has the rules for the new
+	// password.
+	//
+	// A thief may have a copy of the caller's own token, so the caller gets a new
+	// session, too. Open streams end with UNAUTHENTICATED; resume them with the
+	// new token. The new session has the label of the old one, but no push token.
 	//
 	// Callers: users.
 	//
@@ -834,7 +860,8 @@ type AccountServiceServer interface {
 	//   - PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the
 	//     password.
 	//
-	// Retry: safe, as for Register.
+	// Retry: safe, as for Register. A retry may have the old token, and gets the
+	// same new token.
 	ChangePassword(context.Context, *ChangePasswordRequest) (*ChangePasswordResponse, error)
 	// DeleteAccount deletes the account of the caller, and ends all its sessions.
 	// It requires the password, except for a guest. The messages of the account
@@ -858,8 +885,9 @@ type AccountServiceServer interface {
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
 	// ExportAccount returns one page of the data that the cluster stores about
 	// the caller; see ExportRecord. The export omits secrets (password hash,
-	// session tokens and push tokens), the messages of other users, and deleted
-	// rooms. The clients of this library write each record as a line of JSON.
+	// session tokens, push tokens, and short hashes of the networks of logins),
+	// the messages of other users, and deleted rooms. The clients of this library
+	// write each record as a line of JSON.
 	//
 	// The export has the messages that were sent before its first page was read.
 	// Each record appears once, in the state that it has when its page is read.

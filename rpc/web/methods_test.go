@@ -231,6 +231,10 @@ func TestHandler_Methods(t *testing.T) {
 			if m.Name() == "Logout" || m.Name() == "DeleteAccount" {
 				header = func() []string { leavers++; return h.login(fmt.Sprint("leaver", leavers)) }
 			}
+			if m.Name() == "ChangePassword" { // retries have the old token, and get the same new one
+				changer := h.login("changer")
+				header = func() []string { return changer }
+			}
 			for _, r := range []proto.Message{newMessage(t, m.Input()), request} {
 				reference := want(m, r, header())
 				if r == request && reference.response == nil && m.Name() != "DeleteRoom" && m.Name() != "CreateGuest" {

@@ -44,10 +44,10 @@ tags:
       from Login in the metadata "authorization: Bearer TOKEN", or a caller whom
       the host program authenticates by its own means.
 
-      A session ends 90 days after its login, unless it belongs to a guest or a
-      bot. It also ends through Logout, DeleteAccount or a ChangePassword in
-      another session, when an operator ends it, and when the account has 32 newer
-      sessions.
+      A session ends 90 days after its login, or after 30 to 31 days without a call
+      or an open stream, unless it belongs to a guest or a bot. It also ends
+      through Logout, DeleteAccount or ChangePassword, when a Login replaces it,
+      when an operator ends it, and when the account has 32 newer sessions.
 
       If the host program authenticates with cookies, a login in one tab of a
       browser changes the caller of all other tabs. To notice that, a client sends
@@ -63,7 +63,8 @@ tags:
       hours. The change takes effect only once, and a repetition after a success
       returns the same result, with rooms and messages in their current state. If
       the call has ended the session of the caller, a repetition fails with
-      UNAUTHENTICATED. Calls that only read can always be repeated.
+      UNAUTHENTICATED, except for ChangePassword. Calls that only read can always
+      be repeated.
 
       Visibility: The caller may be unable to see the result of its own change, for
       example because of a ban or a block. The room in the response then has only
@@ -223,7 +224,9 @@ paths:
         So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
         Greek letters.
 
-        The password has 8 to 1,024 bytes.
+        The password has at least 8 characters of any kind, and at most 1,024
+        bytes. It is INVALID if it is the name, or one of the 21,000 most common
+        passwords, in upper or lower case.
 
         Callers: everyone.
 
@@ -236,7 +239,7 @@ paths:
           - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
             comes from another machine.
           - RATE_LIMITED if too many accounts were created from the address of the
-            caller.
+            caller, or if it has tried too many taken names.
           - REGISTRATION_CLOSED (PERMISSION_DENIED) with
             Settings.registration_closed.
 
@@ -267,6 +270,9 @@ paths:
         Login checks a password and creates a session. An account has at most 32
         sessions, and a further login ends the oldest session.
       description: |-
+        If the call has the token of a session of the same account, the new session
+        replaces that session, as with ChangePassword.
+
         Callers: everyone.
 
         Reasons:
@@ -274,7 +280,9 @@ paths:
           - BAD_CREDENTIALS (UNAUTHENTICATED) for an unknown name or a wrong
             password.
           - RATE_LIMITED after too many wrong passwords from the address of the
-            caller.
+            caller, or for the account. Wrong passwords from elsewhere do not
+            hinder the last eight networks from which the account has logged in,
+            nor a caller with a session of the account.
           - HOST_ACCOUNTS and TLS_REQUIRED as for Register.
 
         Retry: possible, but each success creates a session.
@@ -371,10 +379,14 @@ paths:
   /chat.v1.AccountService/ChangePassword:
     post:
       summary: |-
-        ChangePassword replaces the password and ends all other sessions of the
-        account. It requires the old password. The new password has 8 to 1,024
-        bytes.
+        ChangePassword replaces the password and ends all sessions of the
+        account. It requires the old password. Register has the rules for the new
+        password.
       description: |-
+        A thief may have a copy of the caller's own token, so the caller gets a new
+        session, too. Open streams end with UNAUTHENTICATED; resume them with the
+        new token. The new session has the label of the old one, but no push token.
+
         Callers: users.
 
         Reasons:
@@ -387,7 +399,8 @@ paths:
           - PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the
             password.
 
-        Retry: safe, as for Register.
+        Retry: safe, as for Register. A retry may have the old token, and gets the
+        same new token.
       operationId: AccountService_ChangePassword
       responses:
         "200":
@@ -451,8 +464,9 @@ paths:
       summary: |-
         ExportAccount returns one page of the data that the cluster stores about
         the caller; see ExportRecord. The export omits secrets (password hash,
-        session tokens and push tokens), the messages of other users, and deleted
-        rooms. The clients of this library write each record as a line of JSON.
+        session tokens, push tokens, and short hashes of the networks of logins),
+        the messages of other users, and deleted rooms. The clients of this library
+        write each record as a line of JSON.
       description: |-
         The export has the messages that were sent before its first page was read.
         Each record appears once, in the state that it has when its page is read.
@@ -1792,7 +1806,9 @@ definitions:
         type: string
       data:
         type: string
-        description: Custom data, which the cluster stores and does not interpret.
+        description: |-
+          Custom data, which the cluster stores and does not interpret. Empty for
+          strangers.
       privacy:
         $ref: '#/definitions/Privacy'
         description: Only set for the caller's own account.
@@ -1803,7 +1819,14 @@ definitions:
         description: |-
           Whether the user may call chat.admin.v1. Only set for the caller's own
           account.
-    description: Account is the public information about a user.
+    description: |-
+      Account is the information about a user that the caller may see.
+
+      Strangers see neither data nor login_time, nor the Presence of the user. A
+      stranger is a caller who shares no room with the user. An invitation does not
+      count. Anybody can open a direct room, so such a room counts only after the
+      user has opened it, or has read or sent a message in it. For the host
+      program's own clients (Node.Client in Go), nobody is a stranger.
   AccountKind:
     type: string
     enum:
@@ -1915,6 +1938,10 @@ definitions:
         type: string
   ChangePasswordResponse:
     type: object
+    properties:
+      token:
+        type: string
+        description: The token for all later calls, as in LoginResponse.
   CreateGuestRequest:
     type: object
     properties:
@@ -2425,6 +2452,10 @@ definitions:
         description: |-
           The clock of the cluster, with which nodes compare the timestamps of
           operation IDs.
+      replacedSession:
+        type: boolean
+        description: Whether the login has ended the session whose token the call
+          had.
   LogoutRequest:
     type: object
     properties:
@@ -2724,9 +2755,10 @@ definitions:
       - PRESENCE_STATE_ONLINE
     default: PRESENCE_STATE_UNSPECIFIED
     description: |2-
-       - PRESENCE_STATE_UNSPECIFIED: The user does not exist, or the caller may not see the presence: one of the
-      two users has set Privacy.hide_presence, the user blocks the caller, or the
-      host program refuses it.
+       - PRESENCE_STATE_UNSPECIFIED: The user does not exist, or the caller may not see the presence: the caller
+      is a stranger (see Account), one of the two users has set
+      Privacy.hide_presence, the user blocks the caller, or the host program
+      refuses it.
        - PRESENCE_STATE_OFFLINE: The user has no stream.
        - PRESENCE_STATE_AWAY: All streams of the user have SubscribeRequest.away.
        - PRESENCE_STATE_ONLINE: The user has a stream without SubscribeRequest.away.

@@ -352,7 +352,7 @@ func TestEvents_Signals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{})
 		alice, bob := h.login("alice"), h.login("bob")
-		h.send(alice, "bob", "hello")
+		h.send(bob, "alice", "hello")
 		res := h.do(h.newHTTPClient(1), "GET", h.url("events?room_signals=true&away&presence_users=alice&presence_users=bob&presence_users=%FF"), nil, alice...)
 		h.post("EventService/SendSignal", `{"target":{"user":"alice"},"name":"typing"}`, bob...)
 		time.Sleep(time.Second)

@@ -16,7 +16,12 @@ import (
 // readPasswordFor asks for a password. If the password is new and the terminal
 // hides the input, it asks twice, so that a typing error is noticed.
 func (s *session) readPasswordFor(isNew bool) (string, error) {
-	password, err := s.readPassword("password: ")
+	return s.askPassword("password: ", isNew)
+}
+
+// askPassword is readPasswordFor with another prompt.
+func (s *session) askPassword(prompt string, isNew bool) (string, error) {
+	password, err := s.readPassword(prompt)
 	if errors.Is(err, io.EOF) {
 		return "", usagef("no password; type it in a terminal, or pass it on standard input")
 	}
@@ -130,6 +135,25 @@ func logout(ctx context.Context, s *session, in arguments) error {
 	}
 	s.out.print(map[string]any{"logged_out": s.user}, "logged out")
 	s.endSession()
+	return nil
+}
+
+func changePassword(ctx context.Context, s *session, _ arguments) error {
+	if s.user == "" {
+		return client.ErrUnauthenticated
+	}
+	old, err := s.askPassword("current password: ", false)
+	if err != nil {
+		return err
+	}
+	password, err := s.askPassword("new password: ", true)
+	if err != nil {
+		return err
+	}
+	if err := s.client.ChangePassword(ctx, old, password); err != nil {
+		return err
+	}
+	s.out.print(map[string]any{"password_changed": s.user}, "the password is changed, and your other sessions have ended")
 	return nil
 }
 

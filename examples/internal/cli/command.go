@@ -57,6 +57,7 @@ func init() {
 				"guests answer users, and join rooms that invite them or have guests_allowed=true",
 			changes, loginAsGuest},
 		{"Account", "logout", "[SESSION]", "log out, or end another session", changes, logout},
+		{"Account", "password", "", "change your password, and end your other sessions", changes, changePassword},
 		{"Account", "sessions", "", "list the devices on which you are logged in", reads, listSessions},
 		{"Account", "profile", "[KEY=VALUE...]",
 			"show or change your display name and privacy settings", changes, showProfile},

@@ -69,7 +69,7 @@ func TestCommands(t *testing.T) {
 			{alice, "register alice", "registered alice"},
 			{bob, "/register Alice", "the name is taken, or looks like one that is; choose another name\n"},
 			{bob, "/register bob", "registered bob"},
-			{alice, "list b*", "bob  "},
+			{alice, "list b*", "bob\n"},
 			{alice, "list * 1 1", "/list * 2 shows more"},
 			{alice, "hi", `there is no command "hi"`},
 

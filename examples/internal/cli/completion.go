@@ -120,7 +120,7 @@ func containsPassword(words []string) bool {
 	switch strings.TrimPrefix(words[0], "/") {
 	case "register", "login":
 		return len(words) > 2
-	case "delete_account":
+	case "delete_account", "password":
 		return len(words) > 1
 	default:
 		return false

@@ -11,6 +11,8 @@ import { settingsSection } from "./settings.js";
 
 Object.assign(texts, {
   HOST_ACCOUNTS: "The host program authenticates its users itself, so accounts have neither passwords nor tokens.",
+  LOGIN_TOO_OLD:
+    "Changes need a login within the last hour. Go back to the chat, log out, log in again, and repeat the change.",
   NO_SUCH_MESSAGE: "There is no message with this ID.",
   NO_SUCH_REPORT: "This report has expired.",
   NO_SUCH_USER: "There is no account with this name.",

@@ -89,7 +89,13 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	}
 	if len(g.sessions) == 0 || g.IntN(12) == 0 {
 		a := pick(g, g.Accounts)
-		return 0, 0, &fsmpb.CreateSession{Account: a, TokenHash: g.tokenHash(), PasswordVersion: g.passwordVersion(a)}
+		c := &fsmpb.CreateSession{
+			Account: a, TokenHash: g.tokenHash(), PasswordVersion: g.passwordVersion(a), Network: uint32(g.IntN(12)),
+		}
+		if len(g.sessions) > 0 && g.IntN(3) == 0 {
+			c.Replaces = pick(g, g.sessions).id // often that of another account
+		}
+		return 0, 0, c
 	}
 	s := pick(g, g.sessions)
 	if g.endedSession.id != 0 && g.IntN(20) == 0 {
@@ -224,7 +230,9 @@ func (g *Generator) payload(account uint64) proto.Message {
 		}
 		fallthrough
 	case 2:
-		return &fsmpb.ChangePassword{PasswordHash: "another hash", PasswordVersion: g.passwordVersion(account)}
+		return &fsmpb.ChangePassword{
+			PasswordHash: "another hash", PasswordVersion: g.passwordVersion(account), TokenHash: g.tokenHash(),
+		}
 	case 3, 4:
 		name, skeleton := g.roomName()
 		return &fsmpb.CreateRoom{
@@ -303,7 +311,7 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 67, 68, 69:
 		return &fsmpb.ReportMessage{Room: room, Seq: seq(), Reason: text}
 	case 70:
-		return &fsmpb.RenewGuest{}
+		return &fsmpb.RenewSession{}
 	default:
 		return &fsmpb.SendMessage{Target: &fsmpb.SendMessage_Room{Room: room}, Text: text}
 	}
@@ -332,20 +340,24 @@ func (g *Generator) learn(c *fsmpb.Command, r *fsmpb.Result) {
 			g.addAccount(r.Account)
 		}
 		if p := new(fsmpb.AdminUpdateAccount); proto.Unmarshal(c.Payload, p) == nil && p.EndSessions {
-			g.dropSessions(r.Account, 0)
+			g.dropSessions(r.Account)
 		}
 	case fsmpb.Kind_KIND_CREATE_GUEST:
 		g.addAccount(r.Account)
 		fallthrough
 	case fsmpb.Kind_KIND_CREATE_SESSION, fsmpb.Kind_KIND_ADMIN_CREATE_TOKEN:
+		if p := new(fsmpb.CreateSession); c.Kind == fsmpb.Kind_KIND_CREATE_SESSION && proto.Unmarshal(c.Payload, p) == nil {
+			g.sessions = slices.DeleteFunc(g.sessions, func(s session) bool { return s == session{r.Account, p.Replaces} })
+		}
 		g.sessions = append(g.sessions, session{r.Account, r.Session})
 	case fsmpb.Kind_KIND_CHANGE_PASSWORD:
 		g.passwords[r.Account]++
-		g.dropSessions(c.Account, c.Session)
+		g.dropSessions(c.Account)
+		g.sessions = append(g.sessions, session{r.Account, r.Session})
 	case fsmpb.Kind_KIND_REVOKE_SESSION:
-		g.dropSessions(c.Account, 0)
+		g.dropSessions(c.Account)
 	case fsmpb.Kind_KIND_DELETE_ACCOUNT, fsmpb.Kind_KIND_ADMIN_DELETE_ACCOUNT:
-		g.dropSessions(r.Account, 0)
+		g.dropSessions(r.Account)
 		g.deletedAccounts = append(g.deletedAccounts, r.Account)
 		g.Accounts = slices.DeleteFunc(g.Accounts, func(a uint64) bool { return a == r.Account })
 	case fsmpb.Kind_KIND_CREATE_ROOM:
@@ -368,9 +380,9 @@ func (g *Generator) addAccount(account uint64) {
 
 // dropSessions drops the sessions of an account except one. They may not have
 // ended.
-func (g *Generator) dropSessions(account, except uint64) {
+func (g *Generator) dropSessions(account uint64) {
 	g.sessions = slices.DeleteFunc(g.sessions, func(s session) bool {
-		drop := s.account == account && s.id != except
+		drop := s.account == account
 		if drop {
 			g.endedSession = s
 		}

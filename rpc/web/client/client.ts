@@ -1,5 +1,6 @@
 import { toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
 import { createClient, type CallOptions, type Client as Service, type Transport } from "@connectrpc/connect";
+import { isAfter } from "./cursor.ts";
 import { EndpointList } from "./endpoints.ts";
 import { ChatError, reason } from "./errors.ts";
 import {
@@ -10,7 +11,7 @@ import {
   type LoginResponse,
 } from "./gen/chat/v1/account_pb.ts";
 import { ClusterService } from "./gen/chat/v1/cluster_pb.ts";
-import { EventService, type Event, type Signal } from "./gen/chat/v1/event_pb.ts";
+import { EventService, type Event, type Signal, type SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
 import { MessageService, type Message, type SearchMessagesRequestSchema } from "./gen/chat/v1/message_pb.ts";
 import { RoomService } from "./gen/chat/v1/room_pb.ts";
 import { createOperationId } from "./operation.ts";
@@ -153,6 +154,7 @@ export class Client {
 
   /**
    * The token of the session, or "" if there is none. Keep the token secret.
+   * accounts.changePassword replaces the token, so store it again afterwards.
    */
   get token(): string {
     return this.#session.token;
@@ -254,7 +256,9 @@ export class Client {
    * node at the same position.
    *
    * The subscription keeps the session that the client has at the time of this
-   * call, even after a later login. It throws an error when that session ends.
+   * call, even after a later login to another account. It throws an error when
+   * that session ends, unless this client has replaced the session, for example
+   * with accounts.changePassword.
    */
   events(o: EventOptions = {}): Subscription {
     const request = new SignalRequest((signals, isNewStream) =>
@@ -278,34 +282,42 @@ export class Client {
       if (now !== live) o.onLive?.(now);
       live = now;
     };
-    const open = (options: SubscriptionOptions) => subscribe(this.#transport, token, options);
     const options = {
       cursor: o.cursor,
       signal: o.signal ?? new AbortController().signal,
       request,
       onLost: () => setLive(false),
     };
-    let frames;
-    if (canShare() && (token || this.#session.user)) {
-      // An open tab may run another version of this client. The number in the
-      // name keeps such tabs apart: raise it when the protocol between the tabs
-      // changes.
-      const name = JSON.stringify(["chat", 2, token || this.#session.user, ...this.#endpoints.toSorted()]);
-      const stream = new SharedStream(name, open, options, (frame) => this.#session.updateFromFrame(frame));
-      frames = subscribeShared(stream, open, options);
-    } else {
-      frames = open(options);
-    }
     globalThis.document?.addEventListener("visibilitychange", updateAway);
     try {
-      for await (const frame of frames) {
-        setLive(true);
-        // A newer node may send kinds of events that this client does not know.
-        for (const event of frame.events) if (event.kind.case) yield event;
+      for (let cursor = o.cursor ?? ""; ; ) {
+        try {
+          for await (const frame of this.#readFrames(token, { ...options, cursor })) {
+            setLive(true);
+            // A newer node may send kinds of events that this client does not
+            // know.
+            for (const event of frame.events) if (event.kind.case) yield event;
+            if (!cursor || isAfter(frame.cursor, cursor)) cursor = frame.cursor;
+          }
+          return;
+        } catch (err) {
+          if (!(token = await this.#session.successor(token, err))) throw err;
+        }
       }
     } finally {
       globalThis.document?.removeEventListener("visibilitychange", updateAway);
     }
+  }
+
+  #readFrames(token: string, options: SubscriptionOptions): AsyncGenerator<SubscribeResponse> {
+    const open = (options: SubscriptionOptions) => subscribe(this.#transport, token, options);
+    if (!canShare() || !(token || this.#session.user)) return open(options);
+    // An open tab may run another version of this client. The number in the
+    // name keeps such tabs apart: raise it when the protocol between the tabs
+    // changes.
+    const name = JSON.stringify(["chat", 2, token || this.#session.user, ...this.#endpoints.toSorted()]);
+    const stream = new SharedStream(name, open, options, (frame) => this.#session.updateFromFrame(frame));
+    return subscribeShared(stream, open, options);
   }
 }
 

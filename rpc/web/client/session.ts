@@ -1,5 +1,6 @@
 import { timestampMs, type Timestamp } from "@bufbuild/protobuf/wkt";
 import { indexOf } from "./cursor.ts";
+import { reason } from "./errors.ts";
 import type { SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
 
 /** Session is the state that all calls of a client share. */
@@ -8,6 +9,9 @@ export class Session {
 
   /** The name of the user whom the cookies must authenticate, or "". */
   user = "";
+
+  /** The results of trackReplacement, by the old token. */
+  #successors = new Map<string, Promise<string>>();
 
   /** The log index of the newest state that this client has seen. */
   #lastIndex = 0;
@@ -21,6 +25,25 @@ export class Session {
    */
   get time(): number {
     return Date.now() + this.#clockOffset;
+  }
+
+  /**
+   * trackReplacement announces a call that may replace the session of a token.
+   * The promise has the new token, or "" if the session was not replaced.
+   */
+  trackReplacement(token: string, call: Promise<string>) {
+    const earlier = this.#successors.get(token);
+    const successor = call.catch(() => "").then(async (next) => next || ((await earlier) ?? ""));
+    this.#successors.set(token, successor);
+  }
+
+  /**
+   * successor returns the token with which to repeat a call that has failed
+   * with err, or "" if err has another cause than the replacement of the
+   * session. A node can refuse the old token before the new one has arrived.
+   */
+  async successor(token: string, err: unknown): Promise<string> {
+    return (reason(err) === "UNAUTHENTICATED" && (await this.#successors.get(token))) || "";
   }
 
   /**

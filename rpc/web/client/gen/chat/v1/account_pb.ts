@@ -16,10 +16,16 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/v1/account.proto.
  */
 export const file_chat_v1_account: GenFile = /*@__PURE__*/
-  fileDesc("ChVjaGF0L3YxL2FjY291bnQucHJvdG8SB2NoYXQudjEiiQIKB0FjY291bnQSDAoEbmFtZRgBIAEoCRIvCgtjcmVhdGVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKbG9naW5fdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoMZGlzcGxheV9uYW1lGAQgASgJEhIKCmF2YXRhcl91cmkYBSABKAkSDAoEZGF0YRgGIAEoCRIhCgdwcml2YWN5GAcgASgLMhAuY2hhdC52MS5Qcml2YWN5EiIKBGtpbmQYCCABKA4yFC5jaGF0LnYxLkFjY291bnRLaW5kEhAKCG9wZXJhdG9yGAkgASgIIlgKB1ByaXZhY3kSFQoNaGlkZV9wcmVzZW5jZRgBIAEoCBIZChFoaWRlX3JlYWRfbWFya2VycxgCIAEoCBIbChNyZWZ1c2VfbmV3X2NvbnRhY3RzGAMgASgIImYKB1Nlc3Npb24SCgoCaWQYASABKAkSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBWxhYmVsGAMgASgJEg8KB2N1cnJlbnQYBCABKAgiRwoPUmVnaXN0ZXJSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEhAKCHBhc3N3b3JkGAMgASgJIjUKEFJlZ2lzdGVyUmVzcG9uc2USIQoHYWNjb3VudBgBIAEoCzIQLmNoYXQudjEuQWNjb3VudCIuCgxMb2dpblJlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghwYXNzd29yZBgCIAEoCSJyCg1Mb2dpblJlc3BvbnNlEg0KBXRva2VuGAEgASgJEiEKB2FjY291bnQYAiABKAsyEC5jaGF0LnYxLkFjY291bnQSLwoLc2VydmVyX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIioKEkNyZWF0ZUd1ZXN0UmVxdWVzdBIUCgxkaXNwbGF5X25hbWUYASABKAkieAoTQ3JlYXRlR3Vlc3RSZXNwb25zZRINCgV0b2tlbhgBIAEoCRIhCgdhY2NvdW50GAIgASgLMhAuY2hhdC52MS5BY2NvdW50Ei8KC3NlcnZlcl90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJGCg1Mb2dvdXRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNhbGwYAiABKAgSEgoKc2Vzc2lvbl9pZBgDIAEoCSIQCg5Mb2dvdXRSZXNwb25zZSJZChVDaGFuZ2VQYXNzd29yZFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhQKDG9sZF9wYXNzd29yZBgCIAEoCRIUCgxuZXdfcGFzc3dvcmQYAyABKAkiGAoWQ2hhbmdlUGFzc3dvcmRSZXNwb25zZSJNChREZWxldGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEAoIcGFzc3dvcmQYAiABKAkSDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIioKFEV4cG9ydEFjY291bnRSZXF1ZXN0EhIKCnBhZ2VfdG9rZW4YASABKAkiWAoVRXhwb3J0QWNjb3VudFJlc3BvbnNlEiYKB3JlY29yZHMYASADKAsyFS5jaGF0LnYxLkV4cG9ydFJlY29yZBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAki8wIKDEV4cG9ydFJlY29yZBIjCgdhY2NvdW50GAEgASgLMhAuY2hhdC52MS5BY2NvdW50SAASIwoHc2Vzc2lvbhgCIAEoCzIQLmNoYXQudjEuU2Vzc2lvbkgAEh0KBHJvb20YAyABKAsyDS5jaGF0LnYxLlJvb21IABIjCgdtZXNzYWdlGAQgASgLMhAuY2hhdC52MS5NZXNzYWdlSAASLwoJcmVhY3Rpb25zGAUgASgLMhouY2hhdC52MS5FeHBvcnRlZFJlYWN0aW9uc0gAEisKDXNhdmVkX21lc3NhZ2UYBiABKAsyEi5jaGF0LnYxLk1lc3NhZ2VJZEgAEiwKDmhpZGRlbl9tZXNzYWdlGAcgASgLMhIuY2hhdC52MS5NZXNzYWdlSWRIABIWCgxibG9ja2VkX3VzZXIYCCABKAlIABIpCgZyZXBvcnQYCSABKAsyFy5jaGF0LnYxLkV4cG9ydGVkUmVwb3J0SABCBgoEa2luZCJJChFFeHBvcnRlZFJlYWN0aW9ucxImCgptZXNzYWdlX2lkGAEgASgLMhIuY2hhdC52MS5NZXNzYWdlSWQSDAoEa2V5cxgCIAMoCSJ5Cg5FeHBvcnRlZFJlcG9ydBImCgptZXNzYWdlX2lkGAEgASgLMhIuY2hhdC52MS5NZXNzYWdlSWQSDgoGcmVhc29uGAIgASgJEi8KC2NyZWF0ZV90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJNChNMaXN0QWNjb3VudHNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkiUwoUTGlzdEFjY291bnRzUmVzcG9uc2USIgoIYWNjb3VudHMYASADKAsyEC5jaGF0LnYxLkFjY291bnQSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIhYKFEdldE93bkFjY291bnRSZXF1ZXN0IjoKFUdldE93bkFjY291bnRSZXNwb25zZRIhCgdhY2NvdW50GAEgASgLMhAuY2hhdC52MS5BY2NvdW50IigKF0JhdGNoR2V0QWNjb3VudHNSZXF1ZXN0Eg0KBW5hbWVzGAEgAygJIj4KGEJhdGNoR2V0QWNjb3VudHNSZXNwb25zZRIiCghhY2NvdW50cxgBIAMoCzIQLmNoYXQudjEuQWNjb3VudCK6AgoUVXBkYXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhkKDGRpc3BsYXlfbmFtZRgCIAEoCUgAiAEBEhcKCmF2YXRhcl91cmkYAyABKAlIAYgBARIRCgRkYXRhGAQgASgJSAKIAQESGgoNaGlkZV9wcmVzZW5jZRgFIAEoCEgDiAEBEh4KEWhpZGVfcmVhZF9tYXJrZXJzGAYgASgISASIAQESIAoTcmVmdXNlX25ld19jb250YWN0cxgHIAEoCEgFiAEBQg8KDV9kaXNwbGF5X25hbWVCDQoLX2F2YXRhcl91cmlCBwoFX2RhdGFCEAoOX2hpZGVfcHJlc2VuY2VCFAoSX2hpZGVfcmVhZF9tYXJrZXJzQhYKFF9yZWZ1c2VfbmV3X2NvbnRhY3RzIjoKFVVwZGF0ZUFjY291bnRSZXNwb25zZRIhCgdhY2NvdW50GAEgASgLMhAuY2hhdC52MS5BY2NvdW50IkkKE0Jsb2NrQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDgoGcmVtb3ZlGAMgASgIIhYKFEJsb2NrQWNjb3VudFJlc3BvbnNlIhwKGkxpc3RCbG9ja2VkQWNjb3VudHNSZXF1ZXN0IiwKG0xpc3RCbG9ja2VkQWNjb3VudHNSZXNwb25zZRINCgV1c2VycxgBIAMoCSIVChNMaXN0U2Vzc2lvbnNSZXF1ZXN0IjoKFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiIKCHNlc3Npb25zGAEgAygLMhAuY2hhdC52MS5TZXNzaW9uInIKFFVwZGF0ZVNlc3Npb25SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRISCgVsYWJlbBgCIAEoCUgAiAEBEhcKCnB1c2hfdG9rZW4YAyABKAlIAYgBAUIICgZfbGFiZWxCDQoLX3B1c2hfdG9rZW4iFwoVVXBkYXRlU2Vzc2lvblJlc3BvbnNlIikKGEJhdGNoR2V0UHJlc2VuY2VzUmVxdWVzdBINCgV1c2VycxgBIAMoCSJBChlCYXRjaEdldFByZXNlbmNlc1Jlc3BvbnNlEiQKCXByZXNlbmNlcxgBIAMoCzIRLmNoYXQudjEuUHJlc2VuY2UidwoIUHJlc2VuY2USDAoEdXNlchgBIAEoCRIlCgVzdGF0ZRgCIAEoDjIWLmNoYXQudjEuUHJlc2VuY2VTdGF0ZRI2ChJsYXN0X2FjdGl2aXR5X3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wKnIKC0FjY291bnRLaW5kEhwKGEFDQ09VTlRfS0lORF9VTlNQRUNJRklFRBAAEhcKE0FDQ09VTlRfS0lORF9QRVJTT04QARIWChJBQ0NPVU5UX0tJTkRfR1VFU1QQAhIUChBBQ0NPVU5UX0tJTkRfQk9UEAMqfwoNUHJlc2VuY2VTdGF0ZRIeChpQUkVTRU5DRV9TVEFURV9VTlNQRUNJRklFRBAAEhoKFlBSRVNFTkNFX1NUQVRFX09GRkxJTkUQARIXChNQUkVTRU5DRV9TVEFURV9BV0FZEAISGQoVUFJFU0VOQ0VfU1RBVEVfT05MSU5FEAMy7wkKDkFjY291bnRTZXJ2aWNlEj8KCFJlZ2lzdGVyEhguY2hhdC52MS5SZWdpc3RlclJlcXVlc3QaGS5jaGF0LnYxLlJlZ2lzdGVyUmVzcG9uc2USNgoFTG9naW4SFS5jaGF0LnYxLkxvZ2luUmVxdWVzdBoWLmNoYXQudjEuTG9naW5SZXNwb25zZRJICgtDcmVhdGVHdWVzdBIbLmNoYXQudjEuQ3JlYXRlR3Vlc3RSZXF1ZXN0GhwuY2hhdC52MS5DcmVhdGVHdWVzdFJlc3BvbnNlEjkKBkxvZ291dBIWLmNoYXQudjEuTG9nb3V0UmVxdWVzdBoXLmNoYXQudjEuTG9nb3V0UmVzcG9uc2USUQoOQ2hhbmdlUGFzc3dvcmQSHi5jaGF0LnYxLkNoYW5nZVBhc3N3b3JkUmVxdWVzdBofLmNoYXQudjEuQ2hhbmdlUGFzc3dvcmRSZXNwb25zZRJOCg1EZWxldGVBY2NvdW50Eh0uY2hhdC52MS5EZWxldGVBY2NvdW50UmVxdWVzdBoeLmNoYXQudjEuRGVsZXRlQWNjb3VudFJlc3BvbnNlEk4KDUV4cG9ydEFjY291bnQSHS5jaGF0LnYxLkV4cG9ydEFjY291bnRSZXF1ZXN0Gh4uY2hhdC52MS5FeHBvcnRBY2NvdW50UmVzcG9uc2USSwoMTGlzdEFjY291bnRzEhwuY2hhdC52MS5MaXN0QWNjb3VudHNSZXF1ZXN0Gh0uY2hhdC52MS5MaXN0QWNjb3VudHNSZXNwb25zZRJOCg1HZXRPd25BY2NvdW50Eh0uY2hhdC52MS5HZXRPd25BY2NvdW50UmVxdWVzdBoeLmNoYXQudjEuR2V0T3duQWNjb3VudFJlc3BvbnNlElcKEEJhdGNoR2V0QWNjb3VudHMSIC5jaGF0LnYxLkJhdGNoR2V0QWNjb3VudHNSZXF1ZXN0GiEuY2hhdC52MS5CYXRjaEdldEFjY291bnRzUmVzcG9uc2USWgoRQmF0Y2hHZXRQcmVzZW5jZXMSIS5jaGF0LnYxLkJhdGNoR2V0UHJlc2VuY2VzUmVxdWVzdBoiLmNoYXQudjEuQmF0Y2hHZXRQcmVzZW5jZXNSZXNwb25zZRJOCg1VcGRhdGVBY2NvdW50Eh0uY2hhdC52MS5VcGRhdGVBY2NvdW50UmVxdWVzdBoeLmNoYXQudjEuVXBkYXRlQWNjb3VudFJlc3BvbnNlEksKDEJsb2NrQWNjb3VudBIcLmNoYXQudjEuQmxvY2tBY2NvdW50UmVxdWVzdBodLmNoYXQudjEuQmxvY2tBY2NvdW50UmVzcG9uc2USYAoTTGlzdEJsb2NrZWRBY2NvdW50cxIjLmNoYXQudjEuTGlzdEJsb2NrZWRBY2NvdW50c1JlcXVlc3QaJC5jaGF0LnYxLkxpc3RCbG9ja2VkQWNjb3VudHNSZXNwb25zZRJLCgxMaXN0U2Vzc2lvbnMSHC5jaGF0LnYxLkxpc3RTZXNzaW9uc1JlcXVlc3QaHS5jaGF0LnYxLkxpc3RTZXNzaW9uc1Jlc3BvbnNlEk4KDVVwZGF0ZVNlc3Npb24SHS5jaGF0LnYxLlVwZGF0ZVNlc3Npb25SZXF1ZXN0Gh4uY2hhdC52MS5VcGRhdGVTZXNzaW9uUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_chat_v1_message, file_chat_v1_room, file_google_protobuf_timestamp]);
+  fileDesc("ChVjaGF0L3YxL2FjY291bnQucHJvdG8SB2NoYXQudjEiiQIKB0FjY291bnQSDAoEbmFtZRgBIAEoCRIvCgtjcmVhdGVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKbG9naW5fdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoMZGlzcGxheV9uYW1lGAQgASgJEhIKCmF2YXRhcl91cmkYBSABKAkSDAoEZGF0YRgGIAEoCRIhCgdwcml2YWN5GAcgASgLMhAuY2hhdC52MS5Qcml2YWN5EiIKBGtpbmQYCCABKA4yFC5jaGF0LnYxLkFjY291bnRLaW5kEhAKCG9wZXJhdG9yGAkgASgIIlgKB1ByaXZhY3kSFQoNaGlkZV9wcmVzZW5jZRgBIAEoCBIZChFoaWRlX3JlYWRfbWFya2VycxgCIAEoCBIbChNyZWZ1c2VfbmV3X2NvbnRhY3RzGAMgASgIImYKB1Nlc3Npb24SCgoCaWQYASABKAkSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBWxhYmVsGAMgASgJEg8KB2N1cnJlbnQYBCABKAgiRwoPUmVnaXN0ZXJSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEhAKCHBhc3N3b3JkGAMgASgJIjUKEFJlZ2lzdGVyUmVzcG9uc2USIQoHYWNjb3VudBgBIAEoCzIQLmNoYXQudjEuQWNjb3VudCIuCgxMb2dpblJlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghwYXNzd29yZBgCIAEoCSKMAQoNTG9naW5SZXNwb25zZRINCgV0b2tlbhgBIAEoCRIhCgdhY2NvdW50GAIgASgLMhAuY2hhdC52MS5BY2NvdW50Ei8KC3NlcnZlcl90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIYChByZXBsYWNlZF9zZXNzaW9uGAQgASgIIioKEkNyZWF0ZUd1ZXN0UmVxdWVzdBIUCgxkaXNwbGF5X25hbWUYASABKAkieAoTQ3JlYXRlR3Vlc3RSZXNwb25zZRINCgV0b2tlbhgBIAEoCRIhCgdhY2NvdW50GAIgASgLMhAuY2hhdC52MS5BY2NvdW50Ei8KC3NlcnZlcl90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJGCg1Mb2dvdXRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNhbGwYAiABKAgSEgoKc2Vzc2lvbl9pZBgDIAEoCSIQCg5Mb2dvdXRSZXNwb25zZSJZChVDaGFuZ2VQYXNzd29yZFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhQKDG9sZF9wYXNzd29yZBgCIAEoCRIUCgxuZXdfcGFzc3dvcmQYAyABKAkiJwoWQ2hhbmdlUGFzc3dvcmRSZXNwb25zZRINCgV0b2tlbhgBIAEoCSJNChREZWxldGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEAoIcGFzc3dvcmQYAiABKAkSDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIioKFEV4cG9ydEFjY291bnRSZXF1ZXN0EhIKCnBhZ2VfdG9rZW4YASABKAkiWAoVRXhwb3J0QWNjb3VudFJlc3BvbnNlEiYKB3JlY29yZHMYASADKAsyFS5jaGF0LnYxLkV4cG9ydFJlY29yZBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAki8wIKDEV4cG9ydFJlY29yZBIjCgdhY2NvdW50GAEgASgLMhAuY2hhdC52MS5BY2NvdW50SAASIwoHc2Vzc2lvbhgCIAEoCzIQLmNoYXQudjEuU2Vzc2lvbkgAEh0KBHJvb20YAyABKAsyDS5jaGF0LnYxLlJvb21IABIjCgdtZXNzYWdlGAQgASgLMhAuY2hhdC52MS5NZXNzYWdlSAASLwoJcmVhY3Rpb25zGAUgASgLMhouY2hhdC52MS5FeHBvcnRlZFJlYWN0aW9uc0gAEisKDXNhdmVkX21lc3NhZ2UYBiABKAsyEi5jaGF0LnYxLk1lc3NhZ2VJZEgAEiwKDmhpZGRlbl9tZXNzYWdlGAcgASgLMhIuY2hhdC52MS5NZXNzYWdlSWRIABIWCgxibG9ja2VkX3VzZXIYCCABKAlIABIpCgZyZXBvcnQYCSABKAsyFy5jaGF0LnYxLkV4cG9ydGVkUmVwb3J0SABCBgoEa2luZCJJChFFeHBvcnRlZFJlYWN0aW9ucxImCgptZXNzYWdlX2lkGAEgASgLMhIuY2hhdC52MS5NZXNzYWdlSWQSDAoEa2V5cxgCIAMoCSJ5Cg5FeHBvcnRlZFJlcG9ydBImCgptZXNzYWdlX2lkGAEgASgLMhIuY2hhdC52MS5NZXNzYWdlSWQSDgoGcmVhc29uGAIgASgJEi8KC2NyZWF0ZV90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJNChNMaXN0QWNjb3VudHNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkiUwoUTGlzdEFjY291bnRzUmVzcG9uc2USIgoIYWNjb3VudHMYASADKAsyEC5jaGF0LnYxLkFjY291bnQSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIhYKFEdldE93bkFjY291bnRSZXF1ZXN0IjoKFUdldE93bkFjY291bnRSZXNwb25zZRIhCgdhY2NvdW50GAEgASgLMhAuY2hhdC52MS5BY2NvdW50IigKF0JhdGNoR2V0QWNjb3VudHNSZXF1ZXN0Eg0KBW5hbWVzGAEgAygJIj4KGEJhdGNoR2V0QWNjb3VudHNSZXNwb25zZRIiCghhY2NvdW50cxgBIAMoCzIQLmNoYXQudjEuQWNjb3VudCK6AgoUVXBkYXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhkKDGRpc3BsYXlfbmFtZRgCIAEoCUgAiAEBEhcKCmF2YXRhcl91cmkYAyABKAlIAYgBARIRCgRkYXRhGAQgASgJSAKIAQESGgoNaGlkZV9wcmVzZW5jZRgFIAEoCEgDiAEBEh4KEWhpZGVfcmVhZF9tYXJrZXJzGAYgASgISASIAQESIAoTcmVmdXNlX25ld19jb250YWN0cxgHIAEoCEgFiAEBQg8KDV9kaXNwbGF5X25hbWVCDQoLX2F2YXRhcl91cmlCBwoFX2RhdGFCEAoOX2hpZGVfcHJlc2VuY2VCFAoSX2hpZGVfcmVhZF9tYXJrZXJzQhYKFF9yZWZ1c2VfbmV3X2NvbnRhY3RzIjoKFVVwZGF0ZUFjY291bnRSZXNwb25zZRIhCgdhY2NvdW50GAEgASgLMhAuY2hhdC52MS5BY2NvdW50IkkKE0Jsb2NrQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDgoGcmVtb3ZlGAMgASgIIhYKFEJsb2NrQWNjb3VudFJlc3BvbnNlIhwKGkxpc3RCbG9ja2VkQWNjb3VudHNSZXF1ZXN0IiwKG0xpc3RCbG9ja2VkQWNjb3VudHNSZXNwb25zZRINCgV1c2VycxgBIAMoCSIVChNMaXN0U2Vzc2lvbnNSZXF1ZXN0IjoKFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiIKCHNlc3Npb25zGAEgAygLMhAuY2hhdC52MS5TZXNzaW9uInIKFFVwZGF0ZVNlc3Npb25SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRISCgVsYWJlbBgCIAEoCUgAiAEBEhcKCnB1c2hfdG9rZW4YAyABKAlIAYgBAUIICgZfbGFiZWxCDQoLX3B1c2hfdG9rZW4iFwoVVXBkYXRlU2Vzc2lvblJlc3BvbnNlIikKGEJhdGNoR2V0UHJlc2VuY2VzUmVxdWVzdBINCgV1c2VycxgBIAMoCSJBChlCYXRjaEdldFByZXNlbmNlc1Jlc3BvbnNlEiQKCXByZXNlbmNlcxgBIAMoCzIRLmNoYXQudjEuUHJlc2VuY2UidwoIUHJlc2VuY2USDAoEdXNlchgBIAEoCRIlCgVzdGF0ZRgCIAEoDjIWLmNoYXQudjEuUHJlc2VuY2VTdGF0ZRI2ChJsYXN0X2FjdGl2aXR5X3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wKnIKC0FjY291bnRLaW5kEhwKGEFDQ09VTlRfS0lORF9VTlNQRUNJRklFRBAAEhcKE0FDQ09VTlRfS0lORF9QRVJTT04QARIWChJBQ0NPVU5UX0tJTkRfR1VFU1QQAhIUChBBQ0NPVU5UX0tJTkRfQk9UEAMqfwoNUHJlc2VuY2VTdGF0ZRIeChpQUkVTRU5DRV9TVEFURV9VTlNQRUNJRklFRBAAEhoKFlBSRVNFTkNFX1NUQVRFX09GRkxJTkUQARIXChNQUkVTRU5DRV9TVEFURV9BV0FZEAISGQoVUFJFU0VOQ0VfU1RBVEVfT05MSU5FEAMy7wkKDkFjY291bnRTZXJ2aWNlEj8KCFJlZ2lzdGVyEhguY2hhdC52MS5SZWdpc3RlclJlcXVlc3QaGS5jaGF0LnYxLlJlZ2lzdGVyUmVzcG9uc2USNgoFTG9naW4SFS5jaGF0LnYxLkxvZ2luUmVxdWVzdBoWLmNoYXQudjEuTG9naW5SZXNwb25zZRJICgtDcmVhdGVHdWVzdBIbLmNoYXQudjEuQ3JlYXRlR3Vlc3RSZXF1ZXN0GhwuY2hhdC52MS5DcmVhdGVHdWVzdFJlc3BvbnNlEjkKBkxvZ291dBIWLmNoYXQudjEuTG9nb3V0UmVxdWVzdBoXLmNoYXQudjEuTG9nb3V0UmVzcG9uc2USUQoOQ2hhbmdlUGFzc3dvcmQSHi5jaGF0LnYxLkNoYW5nZVBhc3N3b3JkUmVxdWVzdBofLmNoYXQudjEuQ2hhbmdlUGFzc3dvcmRSZXNwb25zZRJOCg1EZWxldGVBY2NvdW50Eh0uY2hhdC52MS5EZWxldGVBY2NvdW50UmVxdWVzdBoeLmNoYXQudjEuRGVsZXRlQWNjb3VudFJlc3BvbnNlEk4KDUV4cG9ydEFjY291bnQSHS5jaGF0LnYxLkV4cG9ydEFjY291bnRSZXF1ZXN0Gh4uY2hhdC52MS5FeHBvcnRBY2NvdW50UmVzcG9uc2USSwoMTGlzdEFjY291bnRzEhwuY2hhdC52MS5MaXN0QWNjb3VudHNSZXF1ZXN0Gh0uY2hhdC52MS5MaXN0QWNjb3VudHNSZXNwb25zZRJOCg1HZXRPd25BY2NvdW50Eh0uY2hhdC52MS5HZXRPd25BY2NvdW50UmVxdWVzdBoeLmNoYXQudjEuR2V0T3duQWNjb3VudFJlc3BvbnNlElcKEEJhdGNoR2V0QWNjb3VudHMSIC5jaGF0LnYxLkJhdGNoR2V0QWNjb3VudHNSZXF1ZXN0GiEuY2hhdC52MS5CYXRjaEdldEFjY291bnRzUmVzcG9uc2USWgoRQmF0Y2hHZXRQcmVzZW5jZXMSIS5jaGF0LnYxLkJhdGNoR2V0UHJlc2VuY2VzUmVxdWVzdBoiLmNoYXQudjEuQmF0Y2hHZXRQcmVzZW5jZXNSZXNwb25zZRJOCg1VcGRhdGVBY2NvdW50Eh0uY2hhdC52MS5VcGRhdGVBY2NvdW50UmVxdWVzdBoeLmNoYXQudjEuVXBkYXRlQWNjb3VudFJlc3BvbnNlEksKDEJsb2NrQWNjb3VudBIcLmNoYXQudjEuQmxvY2tBY2NvdW50UmVxdWVzdBodLmNoYXQudjEuQmxvY2tBY2NvdW50UmVzcG9uc2USYAoTTGlzdEJsb2NrZWRBY2NvdW50cxIjLmNoYXQudjEuTGlzdEJsb2NrZWRBY2NvdW50c1JlcXVlc3QaJC5jaGF0LnYxLkxpc3RCbG9ja2VkQWNjb3VudHNSZXNwb25zZRJLCgxMaXN0U2Vzc2lvbnMSHC5jaGF0LnYxLkxpc3RTZXNzaW9uc1JlcXVlc3QaHS5jaGF0LnYxLkxpc3RTZXNzaW9uc1Jlc3BvbnNlEk4KDVVwZGF0ZVNlc3Npb24SHS5jaGF0LnYxLlVwZGF0ZVNlc3Npb25SZXF1ZXN0Gh4uY2hhdC52MS5VcGRhdGVTZXNzaW9uUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_chat_v1_message, file_chat_v1_room, file_google_protobuf_timestamp]);
 
 /**
- * Account is the public information about a user.
+ * Account is the information about a user that the caller may see.
+ *
+ * Strangers see neither data nor login_time, nor the Presence of the user. A
+ * stranger is a caller who shares no room with the user. An invitation does not
+ * count. Anybody can open a direct room, so such a room counts only after the
+ * user has opened it, or has read or sent a message in it. For the host
+ * program's own clients (Node.Client in Go), nobody is a stranger.
  *
  * @generated from message chat.v1.Account
  */
@@ -58,7 +64,8 @@ export type Account = Message<"chat.v1.Account"> & {
   avatarUri: string;
 
   /**
-   * Custom data, which the cluster stores and does not interpret.
+   * Custom data, which the cluster stores and does not interpret. Empty for
+   * strangers.
    *
    * @generated from field: string data = 6;
    */
@@ -274,6 +281,13 @@ export type LoginResponse = Message<"chat.v1.LoginResponse"> & {
    * @generated from field: google.protobuf.Timestamp server_time = 3;
    */
   serverTime?: Timestamp | undefined;
+
+  /**
+   * Whether the login has ended the session whose token the call had.
+   *
+   * @generated from field: bool replaced_session = 4;
+   */
+  replacedSession: boolean;
 };
 
 /**
@@ -408,6 +422,12 @@ export const ChangePasswordRequestSchema: GenMessage<ChangePasswordRequest> = /*
  * @generated from message chat.v1.ChangePasswordResponse
  */
 export type ChangePasswordResponse = Message<"chat.v1.ChangePasswordResponse"> & {
+  /**
+   * The token for all later calls, as in LoginResponse.
+   *
+   * @generated from field: string token = 1;
+   */
+  token: string;
 };
 
 /**
@@ -1128,9 +1148,10 @@ export const AccountKindSchema: GenEnum<AccountKind> = /*@__PURE__*/
  */
 export enum PresenceState {
   /**
-   * The user does not exist, or the caller may not see the presence: one of the
-   * two users has set Privacy.hide_presence, the user blocks the caller, or the
-   * host program refuses it.
+   * The user does not exist, or the caller may not see the presence: the caller
+   * is a stranger (see Account), one of the two users has set
+   * Privacy.hide_presence, the user blocks the caller, or the host program
+   * refuses it.
    *
    * @generated from enum value: PRESENCE_STATE_UNSPECIFIED = 0;
    */
@@ -1184,10 +1205,10 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  * from Login in the metadata "authorization: Bearer TOKEN", or a caller whom
  * the host program authenticates by its own means.
  *
- * A session ends 90 days after its login, unless it belongs to a guest or a
- * bot. It also ends through Logout, DeleteAccount or a ChangePassword in
- * another session, when an operator ends it, and when the account has 32 newer
- * sessions.
+ * A session ends 90 days after its login, or after 30 to 31 days without a call
+ * or an open stream, unless it belongs to a guest or a bot. It also ends
+ * through Logout, DeleteAccount or ChangePassword, when a Login replaces it,
+ * when an operator ends it, and when the account has 32 newer sessions.
  *
  * If the host program authenticates with cookies, a login in one tab of a
  * browser changes the caller of all other tabs. To notice that, a client sends
@@ -1203,7 +1224,8 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  * hours. The change takes effect only once, and a repetition after a success
  * returns the same result, with rooms and messages in their current state. If
  * the call has ended the session of the caller, a repetition fails with
- * UNAUTHENTICATED. Calls that only read can always be repeated.
+ * UNAUTHENTICATED, except for ChangePassword. Calls that only read can always
+ * be repeated.
  *
  * Visibility: The caller may be unable to see the result of its own change, for
  * example because of a ban or a block. The room in the response then has only
@@ -1338,7 +1360,9 @@ export const AccountService: GenService<{
    * So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
    * Greek letters.
    *
-   * The password has 8 to 1,024 bytes.
+   * The password has at least 8 characters of any kind, and at most 1,024
+   * bytes. It is INVALID if it is the name, or one of the 21,000 most common
+   * passwords, in upper or lower case.
    *
    * Callers: everyone.
    *
@@ -1351,7 +1375,7 @@ export const AccountService: GenService<{
    *   - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
    *     comes from another machine.
    *   - RATE_LIMITED if too many accounts were created from the address of the
-   *     caller.
+   *     caller, or if it has tried too many taken names.
    *   - REGISTRATION_CLOSED (PERMISSION_DENIED) with
    *     Settings.registration_closed.
    *
@@ -1369,6 +1393,9 @@ export const AccountService: GenService<{
    * Login checks a password and creates a session. An account has at most 32
    * sessions, and a further login ends the oldest session.
    *
+   * If the call has the token of a session of the same account, the new session
+   * replaces that session, as with ChangePassword.
+   *
    * Callers: everyone.
    *
    * Reasons:
@@ -1376,7 +1403,9 @@ export const AccountService: GenService<{
    *   - BAD_CREDENTIALS (UNAUTHENTICATED) for an unknown name or a wrong
    *     password.
    *   - RATE_LIMITED after too many wrong passwords from the address of the
-   *     caller.
+   *     caller, or for the account. Wrong passwords from elsewhere do not
+   *     hinder the last eight networks from which the account has logged in,
+   *     nor a caller with a session of the account.
    *   - HOST_ACCOUNTS and TLS_REQUIRED as for Register.
    *
    * Retry: possible, but each success creates a session.
@@ -1436,9 +1465,13 @@ export const AccountService: GenService<{
     output: typeof LogoutResponseSchema;
   },
   /**
-   * ChangePassword replaces the password and ends all other sessions of the
-   * account. It requires the old password. The new password has 8 to 1,024
-   * bytes.
+   * ChangePassword replaces the password and ends all sessions of the
+   * account. It requires the old password. Register has the rules for the new
+   * password.
+   *
+   * A thief may have a copy of the caller's own token, so the caller gets a new
+   * session, too. Open streams end with UNAUTHENTICATED; resume them with the
+   * new token. The new session has the label of the old one, but no push token.
    *
    * Callers: users.
    *
@@ -1452,7 +1485,8 @@ export const AccountService: GenService<{
    *   - PASSWORD_CHANGED (ABORTED) if a concurrent call has changed the
    *     password.
    *
-   * Retry: safe, as for Register.
+   * Retry: safe, as for Register. A retry may have the old token, and gets the
+   * same new token.
    *
    * @generated from rpc chat.v1.AccountService.ChangePassword
    */
@@ -1492,8 +1526,9 @@ export const AccountService: GenService<{
   /**
    * ExportAccount returns one page of the data that the cluster stores about
    * the caller; see ExportRecord. The export omits secrets (password hash,
-   * session tokens and push tokens), the messages of other users, and deleted
-   * rooms. The clients of this library write each record as a line of JSON.
+   * session tokens, push tokens, and short hashes of the networks of logins),
+   * the messages of other users, and deleted rooms. The clients of this library
+   * write each record as a line of JSON.
    *
    * The export has the messages that were sent before its first page was read.
    * Each record appears once, in the state that it has when its page is read.

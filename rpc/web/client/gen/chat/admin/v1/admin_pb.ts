@@ -218,8 +218,8 @@ export type CreateAccountRequest = Message<"chat.admin.v1.CreateAccountRequest">
   kind: AccountKind;
 
   /**
-   * 8 to 1,024 bytes. Empty for an account to which nobody can log in with a
-   * password, and for a bot.
+   * As for chat.v1.AccountService.Register. Empty for an account to which
+   * nobody can log in with a password, and for a bot.
    *
    * @generated from field: string password = 4;
    */
@@ -277,7 +277,7 @@ export type UpdateAccountRequest = Message<"chat.admin.v1.UpdateAccountRequest">
   kind: AccountKind;
 
   /**
-   * 8 to 1,024 bytes. Empty keeps the password.
+   * As for chat.v1.AccountService.Register. Empty keeps the password.
    *
    * @generated from field: string password = 4;
    */
@@ -990,6 +990,11 @@ export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE_
  * (PERMISSION_DENIED). The host program and programs with the credentials of
  * the nodes may call all methods without an account, so they can create the
  * first operator.
+ *
+ * A person can make changes only within an hour after the login. Later changes
+ * fail with LOGIN_TOO_OLD (UNAUTHENTICATED), while lists still work; log in
+ * again. This does not apply to bots, or to users whom the host program
+ * authenticates.
  *
  * Consistency: A user who has lost the rights of an operator must not read
  * anything on a node that lags behind. So all methods see everything that was

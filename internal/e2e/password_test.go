@@ -1,0 +1,60 @@
+package e2e
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// TestSession_Replaced changes the password and logs in again, while the same
+// client sends, reads and subscribes. It expects that a copy of the old token
+// is worthless, and that the client itself misses nothing.
+func TestSession_Replaced(t *testing.T) {
+	const newPassword = "another horse"
+	synctest.Test(t, func(t *testing.T) {
+		c, ctx := chattest.New(t, 3), t.Context()
+		alice := c.Client("alice")
+		room := client.ToRoom(mustGet(alice.CreateRoom(ctx, "lobby")).ID)
+		events := connect(t, alice)
+		expectError(t, alice.ChangePassword(ctx, chattest.Password, "Password123"), client.ErrInvalid)
+		for _, replace := range []func() error{
+			func() error { return alice.ChangePassword(ctx, chattest.Password, newPassword) },
+			func() error { return errorOf(alice.Login(ctx, "alice", newPassword)) },
+		} {
+			thief := mustGet(client.Dial(ctx, []string{c.Leader().Addr},
+				client.WithDialer(c.Dialer("thief")), client.WithToken(alice.Token())))
+			stolen := connect(t, thief)
+			var want []string
+			var calls sync.WaitGroup
+			calls.Go(func() {
+				for i := range 10 {
+					want = append(want, fmt.Sprint(i))
+					mustGet(alice.Send(ctx, room, client.Draft{Text: want[i]}))
+				}
+			})
+			calls.Go(func() {
+				for range 20 {
+					mustGet(alice.OwnAccount(ctx))
+				}
+			})
+			must(replace())
+			calls.Wait()
+			expectTexts(t, takeEvents(t, events), want...)
+			if sessions := mustGet(alice.Sessions(ctx)); len(sessions) != 1 {
+				t.Errorf("got %+v, want one session", sessions)
+			}
+			expectError(t, errorOf(thief.OwnAccount(ctx)), client.ErrUnauthenticated)
+			var err error
+			for err == nil {
+				_, err = stolen.Next(within(t, time.Second))
+			}
+			expectError(t, err, client.ErrUnauthenticated)
+			must(thief.Close())
+		}
+	})
+}

@@ -1,0 +1,75 @@
+package client
+
+import (
+	"context"
+	"errors"
+
+	"example.com/chat/internal/chaterr"
+)
+
+// sessionToken is the token of one session.
+//
+// ChangePassword replaces the session, and so does a second login to the same
+// account. A node then refuses the calls and streams with the old token,
+// perhaps before the new token has arrived. These calls and streams wait for
+// the new token, and continue with it.
+type sessionToken struct {
+	value string // empty without a session
+
+	// The mu of the Client guards the fields below.
+	successor *sessionToken // nil unless the session was replaced
+	replacing int           // calls in progress that may replace the session
+	settled   chan struct{} // closed when replacing returns to 0
+}
+
+func (c *Client) currentToken() *sessionToken {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.token
+}
+
+// replaceToken runs a call that may replace the session. call returns the new
+// token, or "" if the session was not replaced.
+func (c *Client) replaceToken(call func() string) {
+	c.mu.Lock()
+	old := c.token
+	if old.replacing++; old.replacing == 1 {
+		old.settled = make(chan struct{})
+	}
+	c.mu.Unlock()
+
+	value := call()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if value != "" {
+		if old.successor = (&sessionToken{value: value}); c.token == old {
+			c.token = old.successor
+		}
+	}
+	if old.replacing--; old.replacing == 0 {
+		close(old.settled)
+	}
+}
+
+// waitForSuccessor returns the token with which to repeat a call that has
+// failed with err and the token old. It returns nil if err has another cause
+// than the replacement of the session, or if ctx ends.
+func (c *Client) waitForSuccessor(ctx context.Context, old *sessionToken, err error) *sessionToken {
+	if !errors.Is(err, chaterr.ErrUnauthenticated) {
+		return nil
+	}
+	c.mu.Lock()
+	settled := old.settled
+	c.mu.Unlock()
+	if settled == nil {
+		return nil
+	}
+	select {
+	case <-settled:
+	case <-ctx.Done():
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return old.successor
+}
