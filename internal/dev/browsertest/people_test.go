@@ -220,7 +220,10 @@ func TestPage_Sessions(t *testing.T) {
 // receives only its own, also after the tab with the connection has closed. The
 // user is away only while all tabs are hidden.
 func TestTabs_Presence(t *testing.T) {
-	ann, ben := register(t, "ann"), register(t, "ben")
+	ann, ben, room := registerPair(t)
+	dave := person{openClient(t, newProfile(t), "dave"), t, "dave"}
+	dave.run(`await chat.rooms.joinRoom({ room: { case: "name", value: "room-%s" } })`, ann.name)
+	defer dave.run(`await chat.rooms.leaveRoom({ roomId: %q })`, room)
 	watch := func(a person, user string) {
 		a.run(`globalThis.states = {};
 		  const onSignal = ({ kind }) => kind.case === "presence" && (states[kind.value.user] = PresenceState[kind.value.state]);
@@ -258,4 +261,21 @@ func TestTabs_Presence(t *testing.T) {
 	expect(tabs[1], ben.name, "ONLINE")
 	tabs[2].run(`states = {}; events.watchPresence([%q])`, ben.name)
 	expect(tabs[2], ben.name, "ONLINE")
+}
+
+// TestClient_NewToken: the events and the calls of a client continue after a
+// new password or a second login has replaced its token.
+func TestClient_NewToken(t *testing.T) {
+	ann := register(t, "ann")
+	ann.run(`globalThis.texts = [];
+	  await new Promise(async (onLive) => {
+	    for await (const { kind } of chat.events({ onLive })) if (kind.case === "message") texts.push(kind.value.text);
+	  });
+	  const send = (text) => chat.messages.send({ target: { to: { case: "user", value: %[1]q } }, text });
+	  const tokens = new Set([chat.token]);
+	  await Promise.all([chat.accounts.changePassword({ oldPassword: "correct horse", newPassword: "another horse" }), send("a")]);
+	  tokens.add(chat.token);
+	  await Promise.all([chat.login(%[1]q, "another horse"), send("b")]);
+	  await send("tokens: " + tokens.add(chat.token).size)`, ann.name)
+	waitFor(t, ann, `texts.join() === "a,b,tokens: 3"`)
 }
