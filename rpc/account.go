@@ -276,7 +276,9 @@ func (s accountService) DeleteAccount(
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.proposeCommand(ctx, r.OperationId, &state.DeleteAccount{PasswordVersion: a.PasswordVersion, Erase: r.Erase})
+	_, err = s.proposeCommand(ctx, r.OperationId, &state.DeleteAccount{
+		PasswordVersion: a.PasswordVersion, Erase: r.Erase,
+	})
 	if err == nil {
 		s.logSecurity(ctx, accountDeleted, a.Name)
 	}
@@ -405,7 +407,9 @@ func (s accountService) UpdateAccount(
 // A retry of an operation that was already carried out is not verified either:
 // the password may have changed since, and the retry must get the result of the
 // first attempt.
-func (s accountService) confirmPassword(ctx context.Context, operationID, password string) (a state.Account, err error) {
+func (s accountService) confirmPassword(
+	ctx context.Context, operationID, password string,
+) (a state.Account, err error) {
 	if err := s.requireSecureTransport(ctx); err != nil {
 		return a, err
 	}

@@ -110,13 +110,14 @@ func networkTag(a state.Account, client clientAddress) uint32 {
 func newPasswords(o Options) *passwords {
 	cores := max(1, runtime.GOMAXPROCS(0)/2)
 	return &passwords{
-		turns:           limit.NewTurns[netip.Prefix](cores, cores, maxWaitingPasswords),
-		failures:        limit.NewRates[netip.Prefix](o.FailedLoginsPerMinute, time.Minute, 3*time.Minute),
-		nameFailures:    limit.NewBackoff[loginTarget](),
-		accountFailures: limit.NewRates[guessers](min(o.FailedLoginsPerMinute, 1), accountFailureInterval, accountFailureBurst),
-		takenNames:      limit.NewRates[netip.Prefix](min(o.RegistrationsPerHour, 1), time.Second, takenNameBurst),
-		registrations:   limit.NewRates[netip.Prefix](o.RegistrationsPerHour, time.Hour, time.Hour),
-		verify:          auth.VerifyPassword,
+		turns:        limit.NewTurns[netip.Prefix](cores, cores, maxWaitingPasswords),
+		failures:     limit.NewRates[netip.Prefix](o.FailedLoginsPerMinute, time.Minute, 3*time.Minute),
+		nameFailures: limit.NewBackoff[loginTarget](),
+		accountFailures: limit.NewRates[guessers](
+			min(o.FailedLoginsPerMinute, 1), accountFailureInterval, accountFailureBurst),
+		takenNames:    limit.NewRates[netip.Prefix](min(o.RegistrationsPerHour, 1), time.Second, takenNameBurst),
+		registrations: limit.NewRates[netip.Prefix](o.RegistrationsPerHour, time.Hour, time.Hour),
+		verify:        auth.VerifyPassword,
 	}
 }
 

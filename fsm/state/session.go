@@ -209,9 +209,11 @@ func (v *View) NeedsRenewal(actor Actor, nowMS int64) (due, overdue bool) {
 	if !found || expiryMS-nowMS >= SessionIdleTimeout.Milliseconds() {
 		return false, false
 	}
+	if nowMS > expiryMS {
+		return true, true
+	}
 	var s fsmpb.Session
-	overdue = nowMS > expiryMS
-	return overdue || v.get(v.tokenKey(actor.Account, actor.Session), &s) && expiryAfterUse(&s, nowMS) > expiryMS, overdue
+	return v.get(v.tokenKey(actor.Account, actor.Session), &s) && expiryAfterUse(&s, nowMS) > expiryMS, false
 }
 
 // LoginAge returns the time since a person has entered the password for a

@@ -83,7 +83,8 @@ func (g *plaintextGuard) GetRequestMetadata(ctx context.Context, _ ...string) (m
 	if len(md.Get("authorization")) == 0 && !slices.Contains(credentialMethods, info.Method) {
 		return nil, nil
 	}
-	err := fmt.Errorf("%w: %s is another machine, so nothing was sent; dial with WithTLS", chaterr.ErrTLSRequired, g.addr)
+	err := fmt.Errorf("%w: %s is another machine, so nothing was sent; dial with WithTLS",
+		chaterr.ErrTLSRequired, g.addr)
 	if g.isOptional {
 		err = fmt.Errorf("%w: %v", chaterr.ErrNoLeader, err) //nolint:errorlint // It must not count as a refusal.
 	}

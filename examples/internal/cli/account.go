@@ -153,7 +153,8 @@ func changePassword(ctx context.Context, s *session, _ arguments) error {
 	if err := s.client.ChangePassword(ctx, old, password); err != nil {
 		return err
 	}
-	s.out.print(map[string]any{"password_changed": s.user}, "the password is changed, and your other sessions have ended")
+	s.out.print(map[string]any{"password_changed": s.user},
+		"the password is changed, and your other sessions have ended")
 	return nil
 }
 

@@ -346,8 +346,10 @@ func (g *Generator) learn(c *fsmpb.Command, r *fsmpb.Result) {
 		g.addAccount(r.Account)
 		fallthrough
 	case fsmpb.Kind_KIND_CREATE_SESSION, fsmpb.Kind_KIND_ADMIN_CREATE_TOKEN:
-		if p := new(fsmpb.CreateSession); c.Kind == fsmpb.Kind_KIND_CREATE_SESSION && proto.Unmarshal(c.Payload, p) == nil {
-			g.sessions = slices.DeleteFunc(g.sessions, func(s session) bool { return s == session{r.Account, p.Replaces} })
+		p := new(fsmpb.CreateSession)
+		if c.Kind == fsmpb.Kind_KIND_CREATE_SESSION && proto.Unmarshal(c.Payload, p) == nil {
+			replaced := session{r.Account, p.Replaces}
+			g.sessions = slices.DeleteFunc(g.sessions, func(s session) bool { return s == replaced })
 		}
 		g.sessions = append(g.sessions, session{r.Account, r.Session})
 	case fsmpb.Kind_KIND_CHANGE_PASSWORD:
