@@ -33,7 +33,8 @@ const adminHelp = `standalone admin COMMAND
 Commands:
 %s
 ROOM is an ID such as r7, or a name such as '#lobby'. MESSAGE is a room and a
-number, such as r7:5. PATTERN is a part of a name or display name; * matches any text.
+number, such as r7:5. PATTERN is a part of a name or display name, in which *
+matches any text.
 ROLE is banned, none, reader, member, moderator or owner.
 
 Flags and arguments: standalone admin COMMAND --help
@@ -58,7 +59,7 @@ var adminCommands = []adminCommand{
 		"change or disable an account, or end its sessions", updateAccount},
 	{"create-token", "NAME [--label TEXT]", "print a new token for a bot", createToken},
 	{"delete-account", "NAME [--erase] [--yes]", "delete an account", deleteAccount},
-	{"release-name", "NAME", "free the name of a deleted account before its 30 days have passed", releaseName},
+	{"release-name", "NAME", "free the name of a deleted account early", releaseName},
 	{"list-rooms", "[PATTERN] [--user NAME]", "list public and private rooms, or the rooms of a user", listRooms},
 	{"list-members", "ROOM [--role ROLE]", "list the members of a room", listRoomMembers},
 	{"set-role", "ROOM NAME ROLE [--yes]", "add, remove or ban a member, or change the role", setRole},
