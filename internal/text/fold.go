@@ -83,13 +83,17 @@ type char struct {
 
 const charsPerPage = 128
 
+// firstRareChar begins the planes of Unicode that have only rare ideographs,
+// invisible characters, and characters for private use.
+const firstRareChar = 0x20000
+
 // charPages holds the properties of the characters in the first two planes of
 // Unicode, because computing them takes a hundred times as long as reading
 // them. A page is computed at its first use. All pages together have 4 MiB.
-var charPages [0x20000 / charsPerPage]atomic.Pointer[[charsPerPage]char]
+var charPages [firstRareChar / charsPerPage]atomic.Pointer[[charsPerPage]char]
 
 func lookupChar(r rune) char {
-	if int(r) >= len(charPages)*charsPerPage {
+	if r >= firstRareChar {
 		return newChar(r)
 	}
 	page := charPages[r/charsPerPage].Load()
@@ -112,6 +116,10 @@ func newChar(r rune) char {
 		// The compatibility form of ™ would be letters, and that of the Korean
 		// letters ㅋㅠ would be one syllable.
 		return char{string(r), class}
+	case r >= firstRareChar:
+		// No page holds the result, so a text of these characters would make
+		// each search slow. They have neither case nor accents.
+		return char{norm.NFKC.String(string(r)), class}
 	}
 	var folded string
 	for _, part := range norm.NFKC.String(string(r)) {
@@ -163,6 +171,11 @@ var keyboardVariants = strings.NewReplacer(
 	"\u0649", "\u064a", "\u06cc", "\u064a", // alef maksura, Farsi yeh: yeh
 	"\u06a9", "\u0643", // keheh: kaf
 	"\u0901", "\u0902", // candrabindu: anusvara
+	// Older keyboards write the chillus of Malayalam and the khanda ta of
+	// Bengali as a consonant, a virama and a joiner (Unicode, chapter 12).
+	"\u0d7a", "\u0d23\u0d4d", "\u0d7b", "\u0d28\u0d4d", "\u0d7c", "\u0d30\u0d4d",
+	"\u0d7d", "\u0d32\u0d4d", "\u0d7e", "\u0d33\u0d4d", "\u0d7f", "\u0d15\u0d4d",
+	"\u09ce", "\u09a4\u09cd",
 	"‘", "'", "’", "'", "ʻ", "'", "ʼ", "'",
 )
 

@@ -42,3 +42,29 @@ func FuzzFold(f *testing.F) {
 		}
 	})
 }
+
+// TestFold_OldKeyboards: a letter that Unicode added late equals the sequence
+// that stood for it before.
+func TestFold_OldKeyboards(t *testing.T) {
+	for letter, sequence := range map[string]string{
+		"ൺ": "ണ്\u200d", "അവൻ": "അവന്\u200d", "ർ": "ര്\u200d", "ൽ": "ല്\u200d", "ൾ": "ള്\u200d", "ൿ": "ക്\u200d",
+		"হঠাৎ": "হঠাত্\u200d",
+	} {
+		if a, b := Fold(letter), Fold(sequence); a != b {
+			t.Errorf("%+q is folded to %+q, but %+q to %+q", letter, a, sequence, b)
+		}
+	}
+}
+
+// TestFold_RareChars: the characters that no page holds are folded with little
+// work, because each search computes them again.
+func TestFold_RareChars(t *testing.T) {
+	for r, want := range map[rune]string{'𠮷': "𠮷", 0x2f800: "丽", 0xe0100: "", 0xf0000: "\U000f0000"} {
+		if got := lookupChar(r).folded; got != want {
+			t.Errorf("%U: got %+q, want %+q", r, got, want)
+		}
+	}
+	if n := testing.AllocsPerRun(10, func() { lookupChar('𠮷') }); n > 3 {
+		t.Errorf("a rare ideograph needs %v allocations", n)
+	}
+}

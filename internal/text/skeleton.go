@@ -20,7 +20,10 @@ import (
 func Skeleton(name string) string {
 	var previous rune
 	return strings.Map(func(r rune) rune {
-		const dotAbove = '\u0307'
+		const dotAbove, dotlessJ = '\u0307', '\u0237'
+		if r == dotlessJ { // UTS 39 maps only the dotless i to its letter
+			r = 'j'
+		}
 		if r == previous && unicode.Is(unicode.Mn, r) || r == dotAbove && unicode.Is(unicode.Soft_Dotted, previous) {
 			return -1
 		}

@@ -10,7 +10,7 @@ func TestSkeleton(t *testing.T) {
 		{"casey", "\u0441\u0430\u0455\u0435\u0443"}, {"alice", "\u0430\u04cf\u0456\u0441\u0435"},
 		{"admin", "\u0251dmin"}, {"admin", "adrnin"}, {"admin", "admi\u0307n"}, {"admin", "adm\u0131n"},
 		{"payroll", "p\u0430yroll"}, {"bob", "b\u03bfb"}, {"userl", "user1"}, {"zoé", "zo\u0435\u0301\u0301"},
-		{"力", "カ"},
+		{"力", "カ"}, {"jo", "\u0237\u0307o"},
 	} {
 		if a, b := Skeleton(pair[0]), Skeleton(pair[1]); a != b {
 			t.Errorf("%+q have the skeletons %+q and %+q", pair, a, b)
