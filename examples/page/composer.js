@@ -1,10 +1,9 @@
-import { MemberRole, timestampDate } from "/chat/client.js";
+import { findRoomMentions, MemberRole, timestampDate } from "/chat/client.js";
 import { lastOwn } from "./actions.js";
 import { $, avatar, h, iconButton, isTouch, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
 import { typingText } from "./person.js";
 import { isDirect, may, title } from "./room.js";
-import { mentionsIn } from "./text.js";
 
 /** The largest number of names that are suggested for a mention. */
 const maxNames = 6;
@@ -28,6 +27,7 @@ export class Composer {
    * The names of the room's members. They are loaded when a mention needs them.
    */
   #members = null;
+  #sent = Promise.resolve(); // keeps messages in order while mentions load
   #timer = 0; // of the next #drawPause
 
   constructor(app, view) {
@@ -131,21 +131,25 @@ export class Composer {
     const { room } = this.view;
     const text = this.#input.value.trim();
     if (!text || $("button.primary", this.#form).disabled) return;
-    const names = mentionsIn(text);
-    const content = {
+    const { key } = this.view;
+    const content = findRoomMentions(app.chat, room.threadRoot?.roomId ?? room.id, text).then((found) => ({
       text,
-      mentions: names.filter((n) => n !== "everyone").slice(0, 50),
-      mentionsEveryone: names.includes("everyone") && may(room, "mentionEveryone"),
-    };
+      mentions: found.mentions,
+      mentionsEveryone: found.mentionsEveryone && may(room, "mentionEveryone"),
+    }));
     const subject = this.#subject;
     const { message, isEdit } = subject ?? {};
     if (!isEdit) {
-      app.mirror.send(this.view.key, { ...content, replyTo: message?.seq });
-      this.view.messages.toEnd();
+      this.#sent = this.#sent
+        .then(async () => {
+          app.mirror.send(key, { ...(await content), replyTo: message?.seq });
+          if (this.view.key === key) this.view.messages.toEnd();
+        })
+        .catch((err) => setText(this.view.$(".hint"), explain(err)));
     } else if (text !== message.text) {
       const { roomId, seq, attachments, data, revision } = message;
       try {
-        await app.chat.messages.updateMessage({ roomId, seq, attachments, data, revision, ...content });
+        await app.chat.messages.updateMessage({ roomId, seq, attachments, data, revision, ...(await content) });
         app.mirror.refresh(roomId);
       } catch (err) {
         if (this.#subject === subject) setText(this.view.$(".hint"), explain(err));

@@ -1,27 +1,32 @@
+import { findMentions } from "/chat/client.js";
 import { h } from "./dom.js";
 
-const link = /https?:\/\/[^\s<>"\p{Bidi_Control}]+/u;
-const name = /(?<![\p{L}\p{N}@._-])@[\p{L}\p{N}][\p{L}\p{N}._-]*/u;
-const tokens = new RegExp(`${link.source}|${name.source}`, "gu");
+const link = /https?:\/\/[^\s<>"\p{Bidi_Control}]+/gu;
 
 /**
  * render returns the text of a message as nodes, with links and marked
  * mentions. The text itself stays the same.
  */
 export function render(text, mentions, me) {
+  const links = [...text.matchAll(link)].map(({ 0: found, index: start }) => {
+    const href = trim(found);
+    return { start, end: start + href.length, node: anchor(href) };
+  });
+  const members = mentions.map((name) => ({ name }));
+  const marks = (members.length ? findMentions(text, members).ranges : [])
+    .filter(({ name }) => mentions.includes(name))
+    .map((r) => ({ ...r, node: mention(text.slice(r.start, r.end), r.name, me) }));
   const nodes = [];
   let end = 0;
-  for (const { 0: found, index } of text.matchAll(tokens)) {
-    const token = trim(found);
-    const node = token.startsWith("@") ? mention(token, mentions, me) : anchor(token);
-    if (!node) continue;
-    nodes.push(text.slice(end, index), node);
-    end = index + token.length;
+  for (const part of [...links, ...marks].sort((a, b) => a.start - b.start)) {
+    if (!part.node || part.start < end) continue;
+    nodes.push(text.slice(end, part.start), part.node);
+    end = part.end;
   }
   return [...nodes, text.slice(end)];
 }
 
-/** trim removes the punctuation after a link or a name. */
+/** trim removes the punctuation after a link. */
 function trim(token) {
   let end = token.length;
   // A regular expression would take quadratic time here.
@@ -34,18 +39,9 @@ function anchor(href) {
   return URL.canParse(href) && h("a", { href, dir: "ltr", target: "_blank", rel: "noopener noreferrer" }, href);
 }
 
-function mention(token, mentions, me) {
-  const name = token.slice(1).toLowerCase();
-  return (
-    mentions.includes(name) &&
-    h("span", { className: name === me || name === "everyone" ? "mention own" : "mention" }, token)
-  );
+function mention(token, name, me) {
+  return h("span", { className: name === me || name === "everyone" ? "mention own" : "mention" }, token);
 }
-
-/** mentionsIn returns the names that a text mentions. */
-export const mentionsIn = (text) => [
-  ...new Set([...text.matchAll(new RegExp(name, "gu"))].map(([found]) => trim(found).slice(1).toLowerCase())),
-];
 
 /**
  * fileLink returns a link to an attachment. If the address could run a script,

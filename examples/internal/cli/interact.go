@@ -325,7 +325,7 @@ func (s *session) executeLine(ctx context.Context, text string) error {
 	if strings.HasPrefix(text, "//") {
 		text = text[1:]
 	}
-	err := s.send(ctx, client.ToRoom(open.room.ID), placeName(open.room), newDraft(text))
+	err := s.send(ctx, client.ToRoom(open.room.ID), placeName(open.room), client.Draft{Text: text})
 	if err != nil {
 		s.out.hint("%s", typed)
 	}

@@ -13,24 +13,6 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// newDraft returns a message with a text. Each word of the form @name mentions
-// that user, and @everyone mentions all members.
-func newDraft(text string) client.Draft {
-	d := client.Draft{Text: text}
-	for word := range strings.FieldsSeq(text) {
-		name, ok := strings.CutPrefix(word, "@")
-		name = strings.TrimRight(name, ".,:;!?)")
-		switch {
-		case !ok || name == "":
-		case name == "everyone":
-			d.MentionsEveryone = true
-		case len(d.Mentions) < 50: // the limit of the cluster
-			d.Mentions = append(d.Mentions, name)
-		}
-	}
-	return d
-}
-
 func sendMessage(ctx context.Context, s *session, in arguments) error {
 	to := client.ToUser(in.args[0])
 	if strings.HasPrefix(in.args[0], roomMark) {
@@ -41,7 +23,7 @@ func sendMessage(ctx context.Context, s *session, in arguments) error {
 		to = client.ToRoom(r.ID)
 	}
 	if in.args[1] != "-" || s.readLine == nil {
-		return s.send(ctx, to, in.args[0], newDraft(in.args[1]))
+		return s.send(ctx, to, in.args[0], client.Draft{Text: in.args[1]})
 	}
 	for {
 		text, err := callWithContext(ctx, s.readLine)
@@ -49,7 +31,7 @@ func sendMessage(ctx context.Context, s *session, in arguments) error {
 			return nil
 		}
 		if err == nil && strings.TrimSpace(text) != "" {
-			err = s.send(ctx, to, in.args[0], newDraft(text))
+			err = s.send(ctx, to, in.args[0], client.Draft{Text: text})
 		}
 		if err != nil {
 			return err
@@ -65,6 +47,7 @@ func (s *session) send(ctx context.Context, to client.Target, name string, d cli
 		slow := time.AfterFunc(answerTimeout, func() { out.hint("the message is not confirmed yet; Ctrl-C gives up") })
 		defer slow.Stop()
 	}
+	d.Mentions, d.MentionsEveryone = s.client.FindMentions(ctx, to, d.Text)
 	r, err := s.client.Send(ctx, to, d)
 	if err != nil {
 		return err
@@ -103,7 +86,8 @@ func editMessage(ctx context.Context, s *session, in arguments) error {
 		if len(old) == 0 {
 			return client.ErrNoSuchMessage
 		}
-		d := newDraft(in.args[1])
+		d := client.Draft{Text: in.args[1]}
+		d.Mentions, d.MentionsEveryone = s.client.FindMentions(ctx, client.ToRoom(room), d.Text)
 		// Edit replaces the whole content, so the draft must repeat what stays.
 		// The revision protects against a concurrent edit.
 		d.Attachments, d.Data, d.Revision = old[0].Attachments, old[0].Data, &old[0].Revision
@@ -192,7 +176,7 @@ func replyToMessage(ctx context.Context, s *session, in arguments) error {
 	if err != nil {
 		return err
 	}
-	d := newDraft(in.args[1])
+	d := client.Draft{Text: in.args[1]}
 	d.ReplyTo = seq
 	return s.send(ctx, client.ToRoom(room), placeName(s.room(ctx, room)), d)
 }

@@ -57,7 +57,7 @@ func openThread(ctx context.Context, s *session, in arguments) error {
 		if parent.Kind == client.Thread {
 			return usagef("a thread cannot contain threads; /reply ID TEXT quotes a message")
 		}
-		return s.send(ctx, client.ToThread(room, seq), messageID(placeName(parent), seq), newDraft(text))
+		return s.send(ctx, client.ToThread(room, seq), messageID(placeName(parent), seq), client.Draft{Text: text})
 	}
 	thread, err := s.findThread(ctx, in.args[0])
 	if err == nil && s.interactive && thread.Notifications.Level == client.NotifyNone {

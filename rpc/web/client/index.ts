@@ -15,6 +15,7 @@
  */
 export { Client, type EventOptions, type Options, type Subscription } from "./client.ts";
 export { reason, retryable } from "./errors.ts";
+export { findMentions, findRoomMentions, type Mentions } from "./mention.ts";
 export { Mirror, type MirrorOptions } from "./mirror.ts";
 export { isFollowed, threadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
 export type { Draft } from "./outbox.ts";
