@@ -56,7 +56,7 @@ func randomValue(r *rand.Rand, f protoreflect.FieldDescriptor) protoreflect.Valu
 		return protoreflect.ValueOfEnum(protoreflect.EnumNumber(int32(n)))
 	case protoreflect.Uint32Kind:
 		return protoreflect.ValueOfUint32(uint32(n))
-	case protoreflect.Uint64Kind:
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
 		return protoreflect.ValueOfUint64(n)
 	case protoreflect.Int64Kind:
 		return protoreflect.ValueOfInt64(int64(n))

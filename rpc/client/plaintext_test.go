@@ -91,7 +91,9 @@ func TestPlaintext_OtherNode(t *testing.T) {
 			return nil
 		}
 		cl := c.newClient(local)
-		cl.Prefer(remote.addr)
+		if err := cl.Prefer(remote.addr); err != nil {
+			t.Fatal(err)
+		}
 		if err := cl.Logout(t.Context()); err != nil {
 			t.Error(err)
 		}
