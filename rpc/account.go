@@ -299,9 +299,8 @@ func (s accountService) ListAccounts(
 	page, next := matchPage[*chatpb.Account]{size: p.size, visibility: s.newVisibility(ctx)}, ""
 	if s.hasDirectory(ctx) {
 		err = s.withViewInTurn(ctx, func(v *state.View) (err error) {
-			viewer := viewerOf(ctx, v)
 			next, err = v.Accounts(p.after, maxExaminedRecords, pattern.Matches, func(a state.Account) bool {
-				return page.add(toAccount(viewer, a), encodePageToken(a.Name))
+				return page.add(toAccount(viewerOf(ctx, v), a), encodePageToken(a.Name))
 			})
 			return err
 		})
@@ -362,7 +361,6 @@ func (s accountService) BatchGetAccounts(
 // caller may see. It skips names that have no account.
 func (s accountService) readAccounts(ctx context.Context, names []string) (accounts []*chatpb.Account, err error) {
 	err = s.withViewInTurn(ctx, func(v *state.View) error {
-		viewer := viewerOf(ctx, v)
 		for _, name := range names {
 			name, _ = canonicalName("names", name) // no account has an empty name
 			a, found, err := v.AccountByName(name)
@@ -370,7 +368,7 @@ func (s accountService) readAccounts(ctx context.Context, names []string) (accou
 				return err
 			}
 			if found {
-				accounts = append(accounts, toAccount(viewer, a))
+				accounts = append(accounts, toAccount(viewerOf(ctx, v), a))
 			}
 		}
 		return nil

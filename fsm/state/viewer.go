@@ -1,20 +1,12 @@
 package state
 
-import "slices"
-
 // Viewer decides what one account may know about other accounts. Anybody can
 // create an account and guess names, so strangers learn only what they need to
-// recognize a user. A Viewer is valid as long as its View. Use one Viewer for
-// all accounts of a call, because it reads the rooms of the viewer once.
+// recognize a user. A Viewer is valid as long as its View.
 type Viewer struct {
 	view    *View
 	account uint64
 	isHost  bool
-
-	// rooms has the public and private rooms of the viewer in ascending order,
-	// once hasRooms is true.
-	rooms    []uint64
-	hasRooms bool
 }
 
 // Viewer returns the Viewer for an account. isHost is true if the host program
@@ -53,26 +45,22 @@ func (w *Viewer) sharesDirectRoom(account uint64) bool {
 
 // sharesNamedRoom reports whether the viewer and an account are members of the
 // same public or private room. An account may have very many records of direct
-// and former rooms. So the search follows the rooms of the viewer, which are at
-// most MaxRooms, and each list skips ahead to the next room of the other one.
+// and former rooms, so each list skips ahead to the next room of the other one.
 func (w *Viewer) sharesNamedRoom(account uint64) bool {
 	v := w.view
-	if !w.hasRooms {
-		w.rooms, w.hasRooms = v.roomIDs(w.account, false), true
-	}
-	for own := w.rooms; len(own) > 0; {
-		room := v.nextRoom(account, own[0])
-		if room == 0 {
+	for room := v.nextRoom(account, 1); room != 0; {
+		own := v.nextRoom(w.account, room)
+		if own == 0 {
 			return false
 		}
-		i, found := slices.BinarySearch(own, room)
-		if found {
-			if rec := v.room(room); rec.GetKind() != DirectRoom && checkMember(rec, v.member(account, room)) == nil {
+		if own == room {
+			if rec := v.room(room); rec.GetKind() != DirectRoom &&
+				checkMember(rec, v.member(account, room)) == nil && checkMember(rec, v.member(w.account, room)) == nil {
 				return true
 			}
-			i++
+			own++
 		}
-		own = own[i:]
+		room = v.nextRoom(account, own)
 	}
 	return false
 }
