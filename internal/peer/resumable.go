@@ -20,8 +20,10 @@ const (
 
 	// ackInterval is the time after which a reader acknowledges the next frame
 	// that it reads. On a fast link, the reader acknowledges earlier, after
-	// each quarter of the window.
-	ackInterval = time.Second
+	// each quarter of the window. On a slow link, the writer sees no progress
+	// for this time and the time of the next frame, and a leader that sees none
+	// for seconds steps down. So the interval is a small part of a second.
+	ackInterval = 200 * time.Millisecond
 
 	// ackSize is the size in bytes of the acknowledgment at the start of each
 	// frame: the number of frames that the sender of the frame has read. A

@@ -99,6 +99,28 @@ func TestResumableConn_Resets(t *testing.T) {
 	})
 }
 
+// On a slow link, the writer learns of each frame that arrives. Otherwise a
+// leader would take the link for a dead one.
+func TestResumableConn_Progress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const frames, frameTime = 40, 500 * time.Millisecond
+		p := newResumablePair(t, nil)
+		p.net.SetBandwidth("a", "b", int(frameSize*8*time.Second/frameTime))
+		go func() { _, _ = io.Copy(io.Discard, p.accepted) }() // ends with the test
+		if _, err := p.dialed.Write(make([]byte, frames*frameSize)); err != nil {
+			t.Fatal(err)
+		}
+		reports := map[time.Time]bool{}
+		for end := time.Now().Add(frames * frameTime); time.Now().Before(end); time.Sleep(frameTime / 10) {
+			reports[p.dialed.(*resumableConn).lastProgress()] = true
+		}
+		// gRPC joins some frames, which then arrive together.
+		if len(reports) < frames*2/3 {
+			t.Errorf("progress was reported %d times for %d frames", len(reports), frames)
+		}
+	})
+}
+
 // A writer waits for a reader that does not read, and memory stays limited.
 func TestResumableConn_Window(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
