@@ -73,7 +73,8 @@ func hasUnknownFields[M proto.Message](m M) bool {
 		nested = m.Settings != nil && hasUnknownFields(m.Settings)
 	case *Message:
 		nested = slices.ContainsFunc(m.Attachments, hasUnknownFields) ||
-			slices.ContainsFunc(m.Reactions, hasUnknownFields)
+			slices.ContainsFunc(m.Reactions, hasUnknownFields) ||
+			slices.ContainsFunc(m.MentionHistory, hasUnknownFields)
 	case *Operation:
 		nested = m.Result != nil && hasUnknownFields(m.Result)
 	case *SinkEvents:

@@ -873,7 +873,9 @@ type Room struct {
 	Parent  uint64 `protobuf:"varint,13,opt,name=parent,proto3" json:"parent,omitempty"`
 	RootSeq uint64 `protobuf:"varint,14,opt,name=root_seq,json=rootSeq,proto3" json:"root_seq,omitempty"`
 	// Set for a deleted room.
-	DeleteTimeMs  int64 `protobuf:"varint,16,opt,name=delete_time_ms,json=deleteTimeMs,proto3" json:"delete_time_ms,omitempty"`
+	DeleteTimeMs int64 `protobuf:"varint,16,opt,name=delete_time_ms,json=deleteTimeMs,proto3" json:"delete_time_ms,omitempty"`
+	// Number of the last edit that has added a mention; see FirstMention.
+	LastEdit      uint64 `protobuf:"varint,20,opt,name=last_edit,json=lastEdit,proto3" json:"last_edit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1009,6 +1011,13 @@ func (x *Room) GetRootSeq() uint64 {
 func (x *Room) GetDeleteTimeMs() int64 {
 	if x != nil {
 		return x.DeleteTimeMs
+	}
+	return 0
+}
+
+func (x *Room) GetLastEdit() uint64 {
+	if x != nil {
+		return x.LastEdit
 	}
 	return 0
 }
@@ -1182,7 +1191,9 @@ type Member struct {
 	InviterOffset int64 `protobuf:"varint,22,opt,name=inviter_offset,json=inviterOffset,proto3" json:"inviter_offset,omitempty"`
 	// Highest role that has imposed the ban or the role ROLE_READER. ROLE_NOBODY
 	// stands for an operator. Unspecified with all other roles.
-	RestrictedBy  Role `protobuf:"varint,23,opt,name=restricted_by,json=restrictedBy,proto3,enum=chat.fsm.v1.Role" json:"restricted_by,omitempty"`
+	RestrictedBy Role `protobuf:"varint,23,opt,name=restricted_by,json=restrictedBy,proto3,enum=chat.fsm.v1.Role" json:"restricted_by,omitempty"`
+	// Room.last_edit at the time at which the account has last read the room.
+	ReadEdit      uint64 `protobuf:"varint,13,opt,name=read_edit,json=readEdit,proto3" json:"read_edit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1371,6 +1382,13 @@ func (x *Member) GetRestrictedBy() Role {
 	return Role_ROLE_UNSPECIFIED
 }
 
+func (x *Member) GetReadEdit() uint64 {
+	if x != nil {
+		return x.ReadEdit
+	}
+	return 0
+}
+
 // Message is a message in a room. Its key contains the room and the number of
 // the message.
 type Message struct {
@@ -1407,8 +1425,11 @@ type Message struct {
 	ThreadReplyTimeMs int64  `protobuf:"varint,22,opt,name=thread_reply_time_ms,json=threadReplyTimeMs,proto3" json:"thread_reply_time_ms,omitempty"`
 	// How often a moderator has removed a reaction of all accounts.
 	ReactionGeneration uint64 `protobuf:"varint,23,opt,name=reaction_generation,json=reactionGeneration,proto3" json:"reaction_generation,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// All accounts that the message has ever mentioned. Empty until an edit
+	// changes the mentions.
+	MentionHistory []*FirstMention `protobuf:"bytes,28,rep,name=mention_history,json=mentionHistory,proto3" json:"mention_history,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
@@ -1602,6 +1623,69 @@ func (x *Message) GetReactionGeneration() uint64 {
 	return 0
 }
 
+func (x *Message) GetMentionHistory() []*FirstMention {
+	if x != nil {
+		return x.MentionHistory
+	}
+	return nil
+}
+
+// FirstMention says since when a message mentions an account.
+type FirstMention struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 0 for the mention of everyone.
+	Account uint64 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	// Number of the edit among the edits of the room that have added mentions. 0
+	// if the message was sent with the mention.
+	Edit          uint64 `protobuf:"varint,2,opt,name=edit,proto3" json:"edit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FirstMention) Reset() {
+	*x = FirstMention{}
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FirstMention) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FirstMention) ProtoMessage() {}
+
+func (x *FirstMention) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FirstMention.ProtoReflect.Descriptor instead.
+func (*FirstMention) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *FirstMention) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *FirstMention) GetEdit() uint64 {
+	if x != nil {
+		return x.Edit
+	}
+	return 0
+}
+
 // Reaction counts the accounts with the same reaction to a message.
 type Reaction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1615,7 +1699,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1627,7 +1711,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1640,7 +1724,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{11}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Reaction) GetKey() string {
@@ -1678,7 +1762,7 @@ type Reactions struct {
 
 func (x *Reactions) Reset() {
 	*x = Reactions{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1690,7 +1774,7 @@ func (x *Reactions) String() string {
 func (*Reactions) ProtoMessage() {}
 
 func (x *Reactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1703,7 +1787,7 @@ func (x *Reactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reactions.ProtoReflect.Descriptor instead.
 func (*Reactions) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Reactions) GetKeys() []string {
@@ -1737,7 +1821,7 @@ type RoomEvent struct {
 
 func (x *RoomEvent) Reset() {
 	*x = RoomEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1749,7 +1833,7 @@ func (x *RoomEvent) String() string {
 func (*RoomEvent) ProtoMessage() {}
 
 func (x *RoomEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1762,7 +1846,7 @@ func (x *RoomEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomEvent.ProtoReflect.Descriptor instead.
 func (*RoomEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RoomEvent) GetChange() isRoomEvent_Change {
@@ -1848,7 +1932,7 @@ type AccountEvent struct {
 
 func (x *AccountEvent) Reset() {
 	*x = AccountEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1860,7 +1944,7 @@ func (x *AccountEvent) String() string {
 func (*AccountEvent) ProtoMessage() {}
 
 func (x *AccountEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1873,7 +1957,7 @@ func (x *AccountEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountEvent.ProtoReflect.Descriptor instead.
 func (*AccountEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *AccountEvent) GetChange() isAccountEvent_Change {
@@ -1955,7 +2039,7 @@ type Hidden struct {
 
 func (x *Hidden) Reset() {
 	*x = Hidden{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1967,7 +2051,7 @@ func (x *Hidden) String() string {
 func (*Hidden) ProtoMessage() {}
 
 func (x *Hidden) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1980,7 +2064,7 @@ func (x *Hidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hidden.ProtoReflect.Descriptor instead.
 func (*Hidden) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Hidden) GetRoom() uint64 {
@@ -2028,7 +2112,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2040,7 +2124,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2053,7 +2137,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Report) GetTimeMs() int64 {
@@ -2147,7 +2231,7 @@ type Sinks struct {
 
 func (x *Sinks) Reset() {
 	*x = Sinks{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2159,7 +2243,7 @@ func (x *Sinks) String() string {
 func (*Sinks) ProtoMessage() {}
 
 func (x *Sinks) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2172,7 +2256,7 @@ func (x *Sinks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sinks.ProtoReflect.Descriptor instead.
 func (*Sinks) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Sinks) GetSinks() []*Sink {
@@ -2214,7 +2298,7 @@ type Sink struct {
 
 func (x *Sink) Reset() {
 	*x = Sink{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2226,7 +2310,7 @@ func (x *Sink) String() string {
 func (*Sink) ProtoMessage() {}
 
 func (x *Sink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2239,7 +2323,7 @@ func (x *Sink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sink.ProtoReflect.Descriptor instead.
 func (*Sink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Sink) GetName() string {
@@ -2296,7 +2380,7 @@ type SinkEvents struct {
 
 func (x *SinkEvents) Reset() {
 	*x = SinkEvents{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2308,7 +2392,7 @@ func (x *SinkEvents) String() string {
 func (*SinkEvents) ProtoMessage() {}
 
 func (x *SinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2321,7 +2405,7 @@ func (x *SinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvents.ProtoReflect.Descriptor instead.
 func (*SinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SinkEvents) GetTimeMs() int64 {
@@ -2355,7 +2439,7 @@ type SinkEvent struct {
 
 func (x *SinkEvent) Reset() {
 	*x = SinkEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2367,7 +2451,7 @@ func (x *SinkEvent) String() string {
 func (*SinkEvent) ProtoMessage() {}
 
 func (x *SinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2380,7 +2464,7 @@ func (x *SinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvent.ProtoReflect.Descriptor instead.
 func (*SinkEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SinkEvent) GetNumber() uint32 {
@@ -2432,7 +2516,7 @@ type Operation struct {
 
 func (x *Operation) Reset() {
 	*x = Operation{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2444,7 +2528,7 @@ func (x *Operation) String() string {
 func (*Operation) ProtoMessage() {}
 
 func (x *Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2457,7 +2541,7 @@ func (x *Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Operation.ProtoReflect.Descriptor instead.
 func (*Operation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Operation) GetIntent() []byte {
@@ -2486,7 +2570,7 @@ type RemovedServers struct {
 
 func (x *RemovedServers) Reset() {
 	*x = RemovedServers{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2498,7 +2582,7 @@ func (x *RemovedServers) String() string {
 func (*RemovedServers) ProtoMessage() {}
 
 func (x *RemovedServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2511,7 +2595,7 @@ func (x *RemovedServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServers.ProtoReflect.Descriptor instead.
 func (*RemovedServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RemovedServers) GetServers() []*RemovedServer {
@@ -2535,7 +2619,7 @@ type RemovedServer struct {
 
 func (x *RemovedServer) Reset() {
 	*x = RemovedServer{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2547,7 +2631,7 @@ func (x *RemovedServer) String() string {
 func (*RemovedServer) ProtoMessage() {}
 
 func (x *RemovedServer) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2560,7 +2644,7 @@ func (x *RemovedServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServer.ProtoReflect.Descriptor instead.
 func (*RemovedServer) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RemovedServer) GetServerId() string {
@@ -2611,7 +2695,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2623,7 +2707,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2636,7 +2720,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Snapshot) GetFormat() uint32 {
@@ -2713,7 +2797,7 @@ type Report_Copy struct {
 
 func (x *Report_Copy) Reset() {
 	*x = Report_Copy{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2725,7 +2809,7 @@ func (x *Report_Copy) String() string {
 func (*Report_Copy) ProtoMessage() {}
 
 func (x *Report_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2738,7 +2822,7 @@ func (x *Report_Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report_Copy.ProtoReflect.Descriptor instead.
 func (*Report_Copy) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17, 0}
 }
 
 func (x *Report_Copy) GetSeq() uint64 {
@@ -2766,7 +2850,7 @@ type Snapshot_File struct {
 
 func (x *Snapshot_File) Reset() {
 	*x = Snapshot_File{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2778,7 +2862,7 @@ func (x *Snapshot_File) String() string {
 func (*Snapshot_File) ProtoMessage() {}
 
 func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2791,7 +2875,7 @@ func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot_File.ProtoReflect.Descriptor instead.
 func (*Snapshot_File) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25, 0}
 }
 
 func (x *Snapshot_File) GetName() string {
@@ -2884,7 +2968,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
 	"push_token\x18\x05 \x01(\tR\tpushToken\x12\x17\n" +
-	"\aby_host\x18\x06 \x01(\bR\x06byHost\"\xc4\x03\n" +
+	"\aby_host\x18\x06 \x01(\bR\x06byHost\"\xe1\x03\n" +
 	"\x04Room\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.chat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -2903,7 +2987,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05rules\x18\f \x01(\v2\x12.chat.fsm.v1.RulesR\x05rules\x12\x16\n" +
 	"\x06parent\x18\r \x01(\x04R\x06parent\x12\x19\n" +
 	"\broot_seq\x18\x0e \x01(\x04R\arootSeq\x12$\n" +
-	"\x0edelete_time_ms\x18\x10 \x01(\x03R\fdeleteTimeMs\"\xae\x02\n" +
+	"\x0edelete_time_ms\x18\x10 \x01(\x03R\fdeleteTimeMs\x12\x1b\n" +
+	"\tlast_edit\x18\x14 \x01(\x04R\blastEdit\"\xae\x02\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -2914,7 +2999,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rchange_number\x18\x06 \x01(\rR\fchangeNumber\x12#\n" +
 	"\rinvite_losses\x18\a \x03(\x03R\finviteLosses\x12!\n" +
 	"\fnext_invited\x18\b \x01(\x04R\vnextInvited\x12#\n" +
-	"\rskeleton_hash\x18\t \x01(\x06R\fskeletonHash\"\xa3\x06\n" +
+	"\rskeleton_hash\x18\t \x01(\x06R\fskeletonHash\"\xc0\x06\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -2944,7 +3029,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x15invitation_generation\x18\x14 \x01(\x03R\x14invitationGeneration\x124\n" +
 	"\finviter_role\x18\x15 \x01(\x0e2\x11.chat.fsm.v1.RoleR\vinviterRole\x12%\n" +
 	"\x0einviter_offset\x18\x16 \x01(\x03R\rinviterOffset\x126\n" +
-	"\rrestricted_by\x18\x17 \x01(\x0e2\x11.chat.fsm.v1.RoleR\frestrictedBy\"\x89\x06\n" +
+	"\rrestricted_by\x18\x17 \x01(\x0e2\x11.chat.fsm.v1.RoleR\frestrictedBy\x12\x1b\n" +
+	"\tread_edit\x18\r \x01(\x04R\breadEdit\"\xcd\x06\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -2969,7 +3055,11 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06thread\x18\x14 \x01(\x04R\x06thread\x12%\n" +
 	"\x0ethread_replies\x18\x15 \x01(\x04R\rthreadReplies\x12/\n" +
 	"\x14thread_reply_time_ms\x18\x16 \x01(\x03R\x11threadReplyTimeMs\x12/\n" +
-	"\x13reaction_generation\x18\x17 \x01(\x04R\x12reactionGeneration\"R\n" +
+	"\x13reaction_generation\x18\x17 \x01(\x04R\x12reactionGeneration\x12B\n" +
+	"\x0fmention_history\x18\x1c \x03(\v2\x19.chat.fsm.v1.FirstMentionR\x0ementionHistory\"<\n" +
+	"\fFirstMention\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x12\n" +
+	"\x04edit\x18\x02 \x01(\x04R\x04edit\"R\n" +
 	"\bReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x1e\n" +
@@ -3084,7 +3174,7 @@ func file_chat_fsm_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(SinkEventKind)(0),           // 0: chat.fsm.v1.SinkEventKind
 	(*Meta)(nil),                 // 1: chat.fsm.v1.Meta
@@ -3098,56 +3188,58 @@ var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(*RoomDetails)(nil),          // 9: chat.fsm.v1.RoomDetails
 	(*Member)(nil),               // 10: chat.fsm.v1.Member
 	(*Message)(nil),              // 11: chat.fsm.v1.Message
-	(*Reaction)(nil),             // 12: chat.fsm.v1.Reaction
-	(*Reactions)(nil),            // 13: chat.fsm.v1.Reactions
-	(*RoomEvent)(nil),            // 14: chat.fsm.v1.RoomEvent
-	(*AccountEvent)(nil),         // 15: chat.fsm.v1.AccountEvent
-	(*Hidden)(nil),               // 16: chat.fsm.v1.Hidden
-	(*Report)(nil),               // 17: chat.fsm.v1.Report
-	(*Sinks)(nil),                // 18: chat.fsm.v1.Sinks
-	(*Sink)(nil),                 // 19: chat.fsm.v1.Sink
-	(*SinkEvents)(nil),           // 20: chat.fsm.v1.SinkEvents
-	(*SinkEvent)(nil),            // 21: chat.fsm.v1.SinkEvent
-	(*Operation)(nil),            // 22: chat.fsm.v1.Operation
-	(*RemovedServers)(nil),       // 23: chat.fsm.v1.RemovedServers
-	(*RemovedServer)(nil),        // 24: chat.fsm.v1.RemovedServer
-	(*Snapshot)(nil),             // 25: chat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 26: chat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 27: chat.fsm.v1.Snapshot.File
-	(Kind)(0),                    // 28: chat.fsm.v1.Kind
-	(AccountKind)(0),             // 29: chat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 30: chat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 31: chat.fsm.v1.Rules
-	(Role)(0),                    // 32: chat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 33: chat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 34: chat.fsm.v1.Attachment
-	(*Result)(nil),               // 35: chat.fsm.v1.Result
+	(*FirstMention)(nil),         // 12: chat.fsm.v1.FirstMention
+	(*Reaction)(nil),             // 13: chat.fsm.v1.Reaction
+	(*Reactions)(nil),            // 14: chat.fsm.v1.Reactions
+	(*RoomEvent)(nil),            // 15: chat.fsm.v1.RoomEvent
+	(*AccountEvent)(nil),         // 16: chat.fsm.v1.AccountEvent
+	(*Hidden)(nil),               // 17: chat.fsm.v1.Hidden
+	(*Report)(nil),               // 18: chat.fsm.v1.Report
+	(*Sinks)(nil),                // 19: chat.fsm.v1.Sinks
+	(*Sink)(nil),                 // 20: chat.fsm.v1.Sink
+	(*SinkEvents)(nil),           // 21: chat.fsm.v1.SinkEvents
+	(*SinkEvent)(nil),            // 22: chat.fsm.v1.SinkEvent
+	(*Operation)(nil),            // 23: chat.fsm.v1.Operation
+	(*RemovedServers)(nil),       // 24: chat.fsm.v1.RemovedServers
+	(*RemovedServer)(nil),        // 25: chat.fsm.v1.RemovedServer
+	(*Snapshot)(nil),             // 26: chat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 27: chat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 28: chat.fsm.v1.Snapshot.File
+	(Kind)(0),                    // 29: chat.fsm.v1.Kind
+	(AccountKind)(0),             // 30: chat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 31: chat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 32: chat.fsm.v1.Rules
+	(Role)(0),                    // 33: chat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 34: chat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 35: chat.fsm.v1.Attachment
+	(*Result)(nil),               // 36: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_record_proto_depIdxs = []int32{
 	2,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
-	28, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
-	29, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
-	30, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
-	31, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
-	32, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
-	33, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
-	32, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
-	32, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
-	34, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
-	12, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
-	26, // 11: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
-	19, // 12: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
-	21, // 13: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
-	0,  // 14: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
-	35, // 15: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
-	24, // 16: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
-	27, // 17: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
-	11, // 18: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
-	19, // [19:19] is the sub-list for method output_type
-	19, // [19:19] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	29, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
+	30, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
+	31, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
+	32, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
+	33, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
+	34, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
+	33, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
+	33, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
+	35, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	13, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
+	12, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
+	27, // 12: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
+	20, // 13: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
+	22, // 14: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
+	0,  // 15: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
+	36, // 16: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
+	25, // 17: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
+	28, // 18: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
+	11, // 19: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
+	20, // [20:20] is the sub-list for method output_type
+	20, // [20:20] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_chat_fsm_v1_record_proto_init() }
@@ -3157,12 +3249,12 @@ func file_chat_fsm_v1_record_proto_init() {
 	}
 	file_chat_fsm_v1_entry_proto_init()
 	file_chat_fsm_v1_record_proto_msgTypes[4].OneofWrappers = []any{}
-	file_chat_fsm_v1_record_proto_msgTypes[13].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[14].OneofWrappers = []any{
 		(*RoomEvent_Message)(nil),
 		(*RoomEvent_Member)(nil),
 		(*RoomEvent_Room)(nil),
 	}
-	file_chat_fsm_v1_record_proto_msgTypes[14].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[15].OneofWrappers = []any{
 		(*AccountEvent_Settings)(nil),
 		(*AccountEvent_Account)(nil),
 		(*AccountEvent_Blocks)(nil),
@@ -3173,7 +3265,7 @@ func file_chat_fsm_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_record_proto_rawDesc), len(file_chat_fsm_v1_record_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

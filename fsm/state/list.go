@@ -1,6 +1,10 @@
 package state
 
-import "example.com/chat/fsm/fsmpb"
+import (
+	"slices"
+
+	"example.com/chat/fsm/fsmpb"
+)
 
 // A list contains messages with a property. Its entries are keys that end with
 // the number of the message, without a value. Lists of an account contain
@@ -33,6 +37,12 @@ const (
 	// listReacted belongs to an account, and has the messages to which it has
 	// reacted. See reactedKey.
 	listReacted
+
+	// listAddedEveryone and listAddedMentions are listEveryone and listMentions
+	// for the mentions that edits have added. The number of the edit is before
+	// that of the message.
+	listAddedEveryone
+	listAddedMentions
 )
 
 // listKeys returns the entries of a message in all lists except listSaved and
@@ -52,6 +62,15 @@ func listKeys(room, seq uint64, m *fsmpb.Message) (keys [][]byte) {
 	}
 	for _, account := range m.Mentions {
 		keys = append(keys, key(keyList, account, listMentions, room, seq))
+	}
+	for _, first := range m.MentionHistory {
+		switch {
+		case first.Edit == 0:
+		case first.Account == everyone && m.MentionsEveryone:
+			keys = append(keys, key(keyList, room, listAddedEveryone, first.Edit, seq))
+		case slices.Contains(m.Mentions, first.Account):
+			keys = append(keys, key(keyList, first.Account, listAddedMentions, room, first.Edit, seq))
+		}
 	}
 	return keys
 }

@@ -2,9 +2,6 @@ package state
 
 import (
 	"cmp"
-	"encoding/binary"
-	"maps"
-	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -266,36 +263,4 @@ func (v *View) SavedMessages(account uint64, after SavedMessage, limit int) (sav
 		return len(saved) < limit
 	})
 	return saved, v.err
-}
-
-// maxUncounted is the number of messages in a list that countUnread examines.
-const maxUncounted = 1000
-
-// countUnread returns the number of unread messages of a member, and how many
-// of them mention the account or everyone. It does not count messages that are
-// silent, deleted or hidden by the account.
-func (v *View) countUnread(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) (unread, mentions uint64) {
-	read := max(m.ReadSeq, firstSeq(rec)-1) // removed messages count as read
-	if rec.LastSeq == read {
-		return 0, 0
-	}
-	// unreadIn returns the unread messages in lists. The last number in their
-	// prefixes is before that of the message.
-	unreadIn := func(prefixes ...[]byte) map[uint64]bool {
-		found := map[uint64]bool{}
-		for _, prefix := range prefixes {
-			n := 0
-			lower, upper := binary.BigEndian.AppendUint64(slices.Clone(prefix), read+1), prefixEnd(prefix)
-			v.scan(lower, upper, func(k, _ []byte) bool {
-				found[lastNumber(k)] = true
-				n++
-				return n < maxUncounted
-			})
-		}
-		return found
-	}
-	uncounted := unreadIn(key(keyList, room, listUncounted), key(keyHide, account, room))
-	mentioned := unreadIn(key(keyList, room, listEveryone), key(keyList, account, listMentions, room))
-	maps.DeleteFunc(mentioned, func(seq uint64, _ bool) bool { return uncounted[seq] })
-	return rec.LastSeq - read - uint64(len(uncounted)), uint64(len(mentioned))
 }

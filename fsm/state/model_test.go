@@ -74,9 +74,12 @@ type modelMember struct {
 	restrictedBy Role
 	read         uint64
 	hidden       map[uint64]bool
+	added        []uint64 // messages to which an edit has added it since it has read the room
 	level        NotificationLevel
 	marked       bool // as unread
 }
+
+func (m *modelMember) markRead(seq uint64) { m.read, m.added = max(m.read, seq), nil }
 
 func (r *modelRoom) role(account uint64) Role {
 	if m := r.top().members[account]; m != nil {
@@ -190,6 +193,7 @@ type modelMessage struct {
 	pinned            bool
 	replyTo           uint64
 	mentions          []uint64
+	everMentioned     []uint64 // 0 stands for everyone
 	everyone, hasFile bool
 	reactions         map[string][]uint64 // accounts by key
 	thread            uint64
@@ -207,6 +211,9 @@ func (m *model) setContent(room *modelRoom, msg *modelMessage, c content) {
 		if a := m.accountIDs[name]; room.role(a) >= RoleReader && !m.accounts[a].blocks[msg.sender] {
 			msg.mentions = append(msg.mentions, a)
 		}
+	}
+	if msg.everMentioned = append(msg.everMentioned, msg.mentions...); msg.everyone {
+		msg.everMentioned = append(msg.everMentioned, 0)
 	}
 }
 
@@ -518,7 +525,12 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 				role = RoleReader
 			}
 			room.setRole(account, role)
-			room.members[account].read = last
+			room.members[account].markRead(last)
+			for _, thread := range m.rooms {
+				if thread.parent == room && thread.member(account).role != RoleNone {
+					thread.member(account).markRead(uint64(len(thread.messages)))
+				}
+			}
 		}
 		return 0
 	case *LeaveRoom:
@@ -591,9 +603,11 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 			return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 		}
 		if member.role == RoleNone { // it does not follow the thread
-			member.read = last
+			r.Seq = last
+			return 0
 		}
-		member.read, member.marked = max(member.read, p.Seq), false
+		member.markRead(p.Seq)
+		member.marked = false
 		r.Seq = member.read
 	case *SendMessage:
 		if role < room.sendRule() {
@@ -617,7 +631,8 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		m.setContent(room, &msg, p)
 		room.messages = append(room.messages, msg)
 		room.addFollowers(last, append([]uint64{account}, msg.mentions...)...)
-		member.read, member.marked = last+1, false
+		member.markRead(last + 1)
+		member.marked = false
 		r.Seq = last + 1
 	case *DeleteMessages:
 		return m.changeMessage(room, account, p.Seqs[0], payload)
@@ -688,15 +703,20 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 	switch p := payload.(type) {
 	case *UpdateMessage:
 		switch {
-		case msg.sender != account || role < room.sendRule():
+		case msg.sender != account || role < room.sendRule(), p.MentionsEveryone && !msg.everyone && role < RoleModerator:
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		case m.isOlder(msg, m.settings.GetEditWindowMs()):
 			return fsmpb.Reason_REASON_TOO_LATE
 		}
-		before := msg.mentions
+		before, everBefore := msg.mentions, msg.everMentioned
 		m.setContent(room, msg, p)
 		if !slices.Equal(before, msg.mentions) { // there is at most one
 			room.addFollowers(seq-1, msg.mentions...)
+		}
+		for a, member := range room.members {
+			if msg.notifies(a) && !slices.Contains(everBefore, a) && !slices.Contains(everBefore, 0) {
+				member.added = append(member.added, seq)
+			}
 		}
 		msg.revision++
 	case *React:
@@ -847,13 +867,17 @@ func (m *model) checkMember(h *harness, v *View, account uint64, r Room) {
 		return
 	}
 	var unread, mentions uint64
-	for i := max(member.read, room.first-1); i < uint64(len(room.messages)); i++ {
-		if msg := room.messages[i]; !msg.deleted && !msg.silent && !member.hidden[i+1] {
+	for i, msg := range room.messages {
+		seq := uint64(i + 1)
+		isUnread := seq > member.read || slices.Contains(member.added, seq) && msg.notifies(account)
+		canRead := seq >= room.first && !msg.deleted && !member.hidden[seq] && !m.accounts[account].blocks[msg.sender]
+		if isUnread && canRead && !msg.silent && msg.sender != account {
 			if unread++; msg.notifies(account) {
 				mentions++
 			}
 		}
 	}
+	unread, mentions = min(unread, MaxUnread), min(mentions, MaxUnread)
 	if r.ReadSeq != member.read || r.Unread != unread || r.UnreadMentions != mentions {
 		h.t.Fatalf("account %d has read room %d to %d, %d unread, %d mentions, want %d, %d, %d",
 			account, id, r.ReadSeq, r.Unread, r.UnreadMentions, member.read, unread, mentions)
@@ -961,20 +985,26 @@ func TestModel(t *testing.T) {
 	}
 }
 
+// applyBoth returns a function that applies a command to a state and to the
+// model, and compares the results.
+func (m *model) applyBoth(h *harness, seed uint64) func(Actor, proto.Message) *Result {
+	return func(actor Actor, payload proto.Message) *Result {
+		op := h.newULID()
+		got, want := proto.CloneOf(h.apply(actor, op, payload)), m.apply(actor, op, payload)
+		if got.Index, got.Number, got.TimeMs = 0, 0, 0; !proto.Equal(got, want) {
+			h.t.Fatalf("seed %d, %T %v by %v: got %v, want %v", seed, payload, payload, actor, got, want)
+		}
+		return got
+	}
+}
+
 // TestModel_Rights is TestModel for one room in which roles, rules and
 // reactions change all the time. The commands of TestModel seldom form such
 // long chains.
 func TestModel_Rights(t *testing.T) {
 	for seed := range heavy.Choose[uint64](4, 20) {
 		h, m, g := newHarness(t), newModel(), statetest.NewGenerator(seed)
-		apply := func(actor Actor, payload proto.Message) *Result {
-			op := h.newULID()
-			got, want := proto.CloneOf(h.apply(actor, op, payload)), m.apply(actor, op, payload)
-			if got.Index, got.Number, got.TimeMs = 0, 0, 0; !proto.Equal(got, want) {
-				t.Fatalf("seed %d, %T %v by %v: got %v, want %v", seed, payload, payload, actor, got, want)
-			}
-			return got
-		}
+		apply := m.applyBoth(h, seed)
 		users := make([]Actor, 6)
 		login := func(i int) {
 			c := &CreateSession{Account: users[i].Account, TokenHash: tokenHash(fmt.Sprint(h.index)), PasswordVersion: 1}
@@ -1011,6 +1041,63 @@ func TestModel_Rights(t *testing.T) {
 				apply(actor, &SetRole{Room: room, Name: name, Role: role, EndBan: endBan})
 			}
 			if g.IntN(10) == 0 {
+				m.checkViews(h)
+			}
+		}
+	}
+}
+
+// TestModel_Unread is TestModel for one room and its threads, with only the
+// commands that change unread counts.
+func TestModel_Unread(t *testing.T) {
+	for seed := range heavy.Choose[uint64](2, 20) {
+		h, m, g := newHarness(t), newModel(), statetest.NewGenerator(seed)
+		apply := m.applyBoth(h, seed)
+		users := make([]Actor, 4)
+		for i := range users {
+			users[i].Account = apply(Actor{}, &RegisterAccount{Name: fmt.Sprint("user", i), PasswordHash: "hash"}).Account
+			c := &CreateSession{Account: users[i].Account, TokenHash: tokenHash(fmt.Sprint(i)), PasswordVersion: 1}
+			users[i].Session = apply(Actor{}, c).Session
+		}
+		rooms := []uint64{apply(users[0], &CreateRoom{Name: "room"}).Room}
+		for range 500 {
+			actor, name := users[g.IntN(len(users))], fmt.Sprint("user", g.IntN(len(users)))
+			room := rooms[g.IntN(len(rooms))*g.IntN(2)]
+			messages := m.rooms[room].messages
+			seq := uint64(max(1, len(messages)-g.IntN(5)))
+			mentions, everyone := []string{name}[:g.IntN(2)], g.IntN(5) == 0
+			send := &SendMessage{
+				Target: ToRoom(room), Text: "x", Mentions: mentions, MentionsEveryone: everyone, Silent: g.IntN(6) == 0,
+			}
+			switch n := g.IntN(40); {
+			case n < 1:
+				apply(actor, &LeaveRoom{Room: room})
+			case n < 6:
+				apply(actor, &JoinRoom{Room: rooms[0]})
+			case n < 8:
+				apply(actor, &BlockAccount{Name: name, Remove: g.IntN(3) > 0})
+			case n < 9:
+				apply(actor, &HideMessages{Room: room, Seqs: []uint64{seq}})
+			case n < 11:
+				apply(actor, &DeleteMessages{Room: room, Seqs: []uint64{seq}})
+			case n < 12:
+				apply(Actor{}, &TrimRoom{Room: room, FirstSeq: seq})
+			case n < 13:
+				apply(actor, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Level: NotifyNone}})
+			case n < 17:
+				apply(actor, &MarkRead{Room: room, Seq: seq})
+			case n < 28 && len(messages) > 0:
+				sender := slices.IndexFunc(users, func(a Actor) bool { return a.Account == messages[seq-1].sender })
+				apply(users[sender], &UpdateMessage{Room: room, Seq: seq, Text: "y", Mentions: mentions, MentionsEveryone: everyone})
+			case n < 30:
+				send.Target, send.ThreadRoot = ToRoom(rooms[0]), 1+g.Uint64N(4)
+				if r := apply(actor, send); r.Room != 0 && !slices.Contains(rooms, r.Room) {
+					rooms = append(rooms, r.Room)
+				}
+			default:
+				apply(actor, send)
+			}
+			if g.IntN(5) == 0 {
 				m.checkViews(h)
 			}
 		}

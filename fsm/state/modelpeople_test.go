@@ -29,7 +29,8 @@ func (r *modelRoom) member(account uint64) *modelMember {
 func (r *modelRoom) addFollowers(read uint64, accounts ...uint64) {
 	for _, a := range accounts {
 		if m := r.member(a); r.role(a) >= RoleReader && m.role == RoleNone {
-			m.role, m.read, m.level = RoleMember, max(m.read, read), 0
+			m.role, m.level = RoleMember, 0
+			m.markRead(read)
 		}
 	}
 }
@@ -53,11 +54,13 @@ func (m *model) sendToThread(account uint64, p *SendMessage, r *Result) fsmpb.Re
 	if reason := m.changeRoom(account, nil, &Result{Room: r.Room}); reason != fsmpb.Reason_REASON_NO_SUCH_MESSAGE {
 		return reason // the account cannot read the room
 	}
-	if p.ThreadRoot < room.first || p.ThreadRoot > uint64(len(room.messages)) {
+	if p.ThreadRoot > uint64(len(room.messages)) {
 		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 	}
 	root := &room.messages[p.ThreadRoot-1]
 	switch r.Room = root.thread; {
+	case p.ThreadRoot < room.first && (root.thread == 0 || m.rooms[root.thread].deleted):
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 	case room.parent != nil:
 		return fsmpb.Reason_REASON_INVALID
 	case root.thread != 0:
@@ -123,7 +126,7 @@ func (m *model) checkThread(h *harness, v *View, id uint64) {
 		member := thread.member(account)
 		stored := member.read
 		if member.role == RoleNone {
-			member.read = uint64(len(thread.messages))
+			member.markRead(uint64(len(thread.messages)))
 		}
 		if r.Role != thread.role(account) || r.RootSeq != thread.rootSeq || m.rooms[r.Parent] != thread.parent {
 			h.t.Fatalf("thread %d for account %d: %+v, want %+v", id, account, r, thread)

@@ -14,7 +14,7 @@ const (
 	maxMembersDefaultAll, maxMembersAll = 100, 1000
 	// maxBadge is the number at which Badge stops counting. After maxBadgeReads
 	// records, it examines no further room.
-	maxBadge, maxBadgeReads = 100, 5000
+	maxBadge, maxBadgeReads = 100, 3 * maxCountCost
 )
 
 // Recipient is an account to notify of a message.

@@ -23,6 +23,7 @@ type View struct {
 
 	blocksOwner uint64 // see cachedBlocks
 	ownerBlocks Blocks
+	countCost   int // of all unread counts so far; see limitCounts
 }
 
 // NewView returns a view of the current state in a store. release is called

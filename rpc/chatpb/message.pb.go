@@ -690,9 +690,10 @@ type Target_User struct {
 
 type Target_ThreadRoot struct {
 	// The thread of this message, which the first reply creates; see
-	// ROOM_KIND_THREAD. A send fails with NO_SUCH_MESSAGE if the message has
-	// expired, or is deleted and has no thread. A message in a thread cannot
-	// have a thread of its own, so a send then fails with INVALID.
+	// ROOM_KIND_THREAD. A thread works until its last reply has expired. A send
+	// fails with NO_SUCH_MESSAGE if the message is deleted or has expired, and
+	// has no thread. A message in a thread cannot have a thread of its own, so
+	// a send then fails with INVALID.
 	ThreadRoot *MessageId `protobuf:"bytes,3,opt,name=thread_root,json=threadRoot,proto3,oneof"`
 }
 

@@ -227,7 +227,8 @@ type MessageServiceClient interface {
 	// Retry: safe.
 	HideMessages(ctx context.Context, in *HideMessagesRequest, opts ...grpc.CallOption) (*HideMessagesResponse, error)
 	// MarkRead moves the read marker of the caller forward. It never moves the
-	// marker back. It also clears NotificationSettings.marked_unread. In a
+	// marker back. It also clears NotificationSettings.marked_unread, and the
+	// mentions that edits have added before the marker; see Room.unread. In a
 	// thread, only followers have a marker.
 	//
 	// Callers: members of the room.
@@ -579,7 +580,8 @@ type MessageServiceServer interface {
 	// Retry: safe.
 	HideMessages(context.Context, *HideMessagesRequest) (*HideMessagesResponse, error)
 	// MarkRead moves the read marker of the caller forward. It never moves the
-	// marker back. It also clears NotificationSettings.marked_unread. In a
+	// marker back. It also clears NotificationSettings.marked_unread, and the
+	// mentions that edits have added before the marker; see Room.unread. In a
 	// thread, only followers have a marker.
 	//
 	// Callers: members of the room.

@@ -263,17 +263,21 @@ type Room struct {
 	LastSeq uint64 `protobuf:"varint,7,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
 	// The read marker of the caller. Messages up to this sequence number count as
 	// read. Joining the room or sending a message moves the marker to the last
-	// message.
+	// message. Joining also moves the markers in the threads of the room.
 	ReadSeq uint64 `protobuf:"varint,8,opt,name=read_seq,json=readSeq,proto3" json:"read_seq,omitempty"`
-	// The number of messages after read_seq. Messages that are silent, deleted or
-	// hidden by the caller do not count. The node subtracts at most 1,000 silent
-	// or deleted messages and 1,000 hidden messages, so beyond that the number is
-	// too high.
+	// The number of unread messages. It stops at 100, so show "99+" then.
 	//
-	// No event has the counts, so a client counts the messages after read_seq in
-	// the same way. If the client lacks some of these messages, such as the
-	// messages of blocked users, it calls GetRoom. A message of the caller moves
-	// read_seq without the event marker_moved.
+	// A message is unread if it comes after read_seq. An earlier message becomes
+	// unread when an edit makes it mention the caller for the first time, until
+	// the caller calls MarkRead or sends a message. Messages that are silent,
+	// deleted, expired, hidden by the caller or from blocked users do not count.
+	// The node looks no further back than 10,000 such messages, or 10 MiB of
+	// messages if the caller blocks somebody.
+	//
+	// No event has the counts, so a client counts new messages in the same way.
+	// It calls GetRoom after an event that can change the counts in another way,
+	// such as an edit or a deletion. A message of the caller moves read_seq
+	// without the event marker_moved.
 	Unread uint64 `protobuf:"varint,9,opt,name=unread,proto3" json:"unread,omitempty"`
 	// What the room is about.
 	Topic     string `protobuf:"bytes,10,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -290,7 +294,8 @@ type Room struct {
 	DeleteTime *timestamppb.Timestamp `protobuf:"bytes,17,opt,name=delete_time,json=deleteTime,proto3" json:"delete_time,omitempty"`
 	// The role of the caller.
 	Role MemberRole `protobuf:"varint,18,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
-	// The number of unread messages that mention the caller or everyone.
+	// The number of unread messages that mention the caller or everyone. It stops
+	// at 100.
 	UnreadMentions uint64 `protobuf:"varint,19,opt,name=unread_mentions,json=unreadMentions,proto3" json:"unread_mentions,omitempty"`
 	// The name for display, such as "Support Team". If it is empty, show name.
 	DisplayName string `protobuf:"bytes,21,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`

@@ -11,8 +11,7 @@ import (
 // from seeing when this user is online.
 //
 // This user neither receives nor lists the messages of the blocked user in any
-// room. These messages still count as unread, and they count as mentions if
-// they mention everyone.
+// room. These messages do not count as unread.
 //
 // Errors: [ErrNoSuchUser], [ErrInvalid] for the name of this user, [ErrLimit]
 // if this user already blocks 1,000 users.

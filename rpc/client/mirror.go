@@ -18,6 +18,9 @@ import (
 // time.
 const maxRoomLoads = 16
 
+// maxUnread is the number at which a node stops the counts of a room.
+const maxUnread = 100
+
 // MirrorOptions configures a [Mirror].
 type MirrorOptions struct {
 	// Recent is the number of newest messages that the mirror holds for each
@@ -60,8 +63,7 @@ type MirrorOptions struct {
 //   - A room to which this user is invited keeps the fields that it had at the
 //     time of the invitation.
 //   - [Room.LastMessage] and [Message.Quoted] are always nil.
-//   - Messages of blocked users count as unread only once another message
-//     follows them.
+//   - [Room.LastSeq] may omit the newest messages of blocked users.
 //   - The name of a deleted account remains until the mirror reads the room
 //     again.
 //
@@ -376,24 +378,38 @@ func (m *Mirror) apply(e *Event) {
 	isStale := e.Kind == RoomChanged // the event does not have the fields of this user
 	switch e.Kind {
 	case MessageSent:
-		isStale = e.Message.Seq > r.LastSeq+1 // the messages in between are from blocked users
 		r.addMessage(e.Message, m.user)
 	case SettingsChanged:
 		r.Notifications = e.Room.Notifications
 	case MessageChanged:
 		r.replaceMessage(e.Message, e.Reactions, m.user)
-		// An edited or deleted message may no longer count as unread.
-		isStale = e.Message.Seq > r.ReadSeq && (e.Message.Revision > 0 || !e.Message.DeleteTime.IsZero())
+		isStale = r.mayChangeCounts(e, m.user)
 	case MarkerMoved:
-		if seq := e.Seqs[0]; seq == r.LastSeq {
+		if seq := e.Seqs[0]; seq > r.ReadSeq && seq >= r.LastSeq {
 			r.markRead(seq)
-		} else {
-			isStale = seq > r.ReadSeq
+		} else { // also a marker that stays clears the mentions that edits have added
+			isStale = r.Unread > 0 || seq > r.ReadSeq
 		}
 	}
 	if isStale {
 		m.stale[e.RoomID] = m.stale[e.RoomID] || false // keeps true
 	}
+}
+
+// mayChangeCounts reports whether the change of a message may have changed the
+// unread counts. Only the node knows whether an edit has mentioned the user for
+// the first time.
+func (r *mirroredRoom) mayChangeCounts(e *Event, user string) bool {
+	m, reactor := &e.Message, e.Reactions.User
+	// An event with the user's own reactions may stand for several changes.
+	if m.Revision == 0 && m.DeleteTime.IsZero() || reactor != "" && reactor != user {
+		return false
+	}
+	return m.Seq > r.ReadSeq || r.UnreadMentions > 0 || isMentioned(m, user)
+}
+
+func isMentioned(m *Message, user string) bool {
+	return m.MentionsEveryone || slices.Contains(m.Mentions, user)
 }
 
 func (r *mirroredRoom) lastTime() time.Time {
@@ -420,10 +436,10 @@ func (r *mirroredRoom) addMessage(m Message, user string) {
 	r.LastSeq = m.Seq
 	if m.Sender == user {
 		r.markRead(m.Seq)
-	} else if !m.Silent {
-		r.Unread++
-		if m.MentionsEveryone || slices.Contains(m.Mentions, user) {
-			r.UnreadMentions++
+	} else if !m.Silent && m.DeleteTime.IsZero() {
+		r.Unread = min(r.Unread+1, maxUnread)
+		if isMentioned(&m, user) {
+			r.UnreadMentions = min(r.UnreadMentions+1, maxUnread)
 		}
 	}
 }
@@ -448,4 +464,7 @@ func (r *mirroredRoom) replaceMessage(m Message, reactions UserReactions, user s
 	r.messages[i] = m
 }
 
-func (r *mirroredRoom) markRead(seq uint64) { r.ReadSeq, r.Unread, r.UnreadMentions = seq, 0, 0 }
+// markRead moves the read marker to the last message, whose number is seq.
+func (r *mirroredRoom) markRead(seq uint64) {
+	r.LastSeq, r.ReadSeq, r.Unread, r.UnreadMentions = seq, seq, 0, 0
+}

@@ -632,13 +632,10 @@ paths:
         A blocked user cannot send or react in the direct room with the caller,
         react to the messages of the caller, invite or mention the caller, or see
         when the caller is online. The caller neither receives nor lists the
-        messages of the blocked user in any room.
+        messages of the blocked user in any room, and they do not count as unread.
 
         A block has these limits:
 
-          - The messages of the blocked user still count as unread, and as mentions
-            if they mention everyone. To clear the counts, call MarkRead with
-            Room.last_seq.
           - Earlier reactions of the blocked user remain visible, and so do
             reactions to the messages of others.
           - A blocked moderator can still change the role of the caller, in a room
@@ -1204,7 +1201,8 @@ paths:
     post:
       summary: |-
         MarkRead moves the read marker of the caller forward. It never moves the
-        marker back. It also clears NotificationSettings.marked_unread. In a
+        marker back. It also clears NotificationSettings.marked_unread, and the
+        mentions that edits have added before the marker; see Room.unread. In a
         thread, only followers have a marker.
       description: |-
         Callers: members of the room.
@@ -2934,20 +2932,24 @@ definitions:
         description: |-
           The read marker of the caller. Messages up to this sequence number count as
           read. Joining the room or sending a message moves the marker to the last
-          message.
+          message. Joining also moves the markers in the threads of the room.
       unread:
         type: string
         format: uint64
         description: |-
-          The number of messages after read_seq. Messages that are silent, deleted or
-          hidden by the caller do not count. The node subtracts at most 1,000 silent
-          or deleted messages and 1,000 hidden messages, so beyond that the number is
-          too high.
+          The number of unread messages. It stops at 100, so show "99+" then.
 
-          No event has the counts, so a client counts the messages after read_seq in
-          the same way. If the client lacks some of these messages, such as the
-          messages of blocked users, it calls GetRoom. A message of the caller moves
-          read_seq without the event marker_moved.
+          A message is unread if it comes after read_seq. An earlier message becomes
+          unread when an edit makes it mention the caller for the first time, until
+          the caller calls MarkRead or sends a message. Messages that are silent,
+          deleted, expired, hidden by the caller or from blocked users do not count.
+          The node looks no further back than 10,000 such messages, or 10 MiB of
+          messages if the caller blocks somebody.
+
+          No event has the counts, so a client counts new messages in the same way.
+          It calls GetRoom after an event that can change the counts in another way,
+          such as an edit or a deletion. A message of the caller moves read_seq
+          without the event marker_moved.
       topic:
         type: string
         description: What the room is about.
@@ -2977,7 +2979,9 @@ definitions:
       unreadMentions:
         type: string
         format: uint64
-        description: The number of unread messages that mention the caller or everyone.
+        description: |-
+          The number of unread messages that mention the caller or everyone. It stops
+          at 100.
       displayName:
         type: string
         description: The name for display, such as "Support Team". If it is empty,
@@ -3365,9 +3369,10 @@ definitions:
         $ref: '#/definitions/MessageId'
         description: |-
           The thread of this message, which the first reply creates; see
-          ROOM_KIND_THREAD. A send fails with NO_SUCH_MESSAGE if the message has
-          expired, or is deleted and has no thread. A message in a thread cannot
-          have a thread of its own, so a send then fails with INVALID.
+          ROOM_KIND_THREAD. A thread works until its last reply has expired. A send
+          fails with NO_SUCH_MESSAGE if the message is deleted or has expired, and
+          has no thread. A message in a thread cannot have a thread of its own, so
+          a send then fails with INVALID.
     description: |-
       Target is the destination of a message: a room, the direct room with a user,
       or a thread.

@@ -312,3 +312,28 @@ func TestCommands_Erase(t *testing.T) {
 		bob.enter("messages --json", `"deleted":true`)
 	})
 }
+
+// TestCommands_ThreadWithoutRoot: a thread can be read and continued after its
+// root has expired.
+func TestCommands_ThreadWithoutRoot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		alice, ctx := newTestUser(t, chattest.New(t, 1)), t.Context()
+		alice.enter("register alice", "registered alice")
+		room, err := alice.client.CreateRoom(ctx, "lobby")
+		if err == nil {
+			_, err = alice.client.UpdateRoom(ctx, room.ID, client.RoomUpdate{Rules: &client.Rules{Retention: time.Minute}})
+		}
+		if err == nil {
+			_, err = alice.client.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "root"})
+		}
+		for ; err == nil && room.FirstSeq == 0; room, err = alice.client.Room(ctx, room.ID) {
+			alice.enter("/thread #lobby:1 earlier", "")
+			time.Sleep(10 * time.Second)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		alice.enter("/thread #lobby:1 later", "")
+		alice.enter("/thread #lobby:1", "later")
+	})
+}

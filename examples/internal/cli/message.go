@@ -278,7 +278,7 @@ func (s *session) showConversation(ctx context.Context, r client.Room, count int
 	last, err = s.show(ctx, []client.Room{r}, client.Query{Limit: count}, viewOne)
 	// The last messages may be missing because they are from blocked users.
 	last = max(last, r.LastSeq)
-	if err == nil && last > r.ReadSeq && !s.isStale {
+	if err == nil && last > 0 && (last > r.ReadSeq || r.UnreadMentions > 0) && !s.isStale {
 		err = s.client.MarkRead(ctx, r.ID, last)
 	}
 	return last, err

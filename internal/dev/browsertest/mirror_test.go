@@ -63,3 +63,35 @@ func TestMirror_Quoted(t *testing.T) {
 		t.Errorf("a message to an unknown room: got the error %q", got)
 	}
 }
+
+// TestMirror_Counts: the mirror has the unread counts of the node after each
+// kind of change, also at the limit of the counts.
+func TestMirror_Counts(t *testing.T) {
+	tab, other, _ := openMirror(t)
+	const edit = `await bob.messages.updateMessage({ roomId, seq: %dn, text: "edited", mentions: %s })`
+	const counts = `[room.unread, room.unreadMentions].join()`
+	for _, step := range []struct{ code, want string }{
+		{`await alice.messages.markRead({ roomId, seq: 2n })`, "0,0"},
+		{fmt.Sprintf(edit, 1, `["alice"]`), "1,1"},
+		{fmt.Sprintf(edit, 1, `[]`), "0,0"},
+		{fmt.Sprintf(edit, 1, `["alice"]`), "1,1"},
+		{`await alice.messages.markRead({ roomId, seq: 2n })`, "0,0"},
+		{`await Promise.all(Array.from({ length: 101 }, () => say("more")))`, "100,0"},
+		{`await bob.messages.deleteMessages({ roomId, seqs: [3n, 4n] })`, "99,0"},
+		{`await alice.accounts.blockAccount({ user: "bob" })`, "0,0"},
+		{`await alice.accounts.blockAccount({ user: "bob", remove: true })`, "99,0"},
+		{`await alice.messages.markRead({ roomId, seq: 103n })`, "0,0"},
+		{fmt.Sprintf(edit, 2, `["alice"]`), "1,1"},
+	} {
+		got := eval[string](t, other, `(async () => { `+step.code+`;
+		  const { room } = await alice.rooms.getRoom({ roomId }); return `+counts+`; })()`)
+		if got != step.want {
+			t.Errorf("%s: the node counts %s, want %s", step.code, got, step.want)
+		}
+		waitFor(t, tab, fmt.Sprintf(`(({ room }) => %s)(mirror.get(roomId)) === %q`, counts, step.want))
+	}
+	eval[any](t, tab, `mirror.markRead(roomId)`) // although the marker is at the end
+	waitUntil(t, "the node has the marker", func() bool {
+		return eval[bool](t, other, `alice.rooms.getRoom({ roomId }).then(({ room }) => !room.unread)`)
+	})
+}

@@ -79,3 +79,21 @@ func TestPage_Thread(t *testing.T) {
 	ben.click("#invitations button", "Join")
 	ben.sees("#threads", "lunch?")
 }
+
+// TestPage_ThreadWithoutRoot: a thread works for a user who cannot read its
+// root, with and without following it. The root is hidden, because an expiry
+// would take minutes.
+func TestPage_ThreadWithoutRoot(t *testing.T) {
+	ann, ben, room := registerPair(t)
+	ann.run(`await chat.messages.send({ target: toRoom(roomId), text: "lunch?" });
+	  const target = { to: { case: "threadRoot", value: { roomId, seq: 1n } } };
+	  for (const text of ["pizza", "soup"]) await chat.messages.send({ target, text })`)
+	ben.run(`await chat.messages.hideMessages({ roomId, seqs: [1n] })`)
+	for _, text := range []string{"salad", "rice"} {
+		ben.loadPage(room + "/1")
+		ben.hasOnce("pizza")
+		ben.hasOnce("soup")
+		ben.fill("#thread textarea", text)
+		ben.hasOnce(text)
+	}
+}

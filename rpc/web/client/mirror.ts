@@ -11,6 +11,7 @@ import {
   hasSameAccess,
   insertMessages,
   isFollowed,
+  mayChangeCounts,
   parseThreadKey,
   roomKey,
   threadKey,
@@ -277,7 +278,7 @@ export class Mirror {
    */
   markRead(key: string) {
     const room = this.get(key)?.room;
-    if (!room || room.readSeq >= room.lastSeq) return;
+    if (!room || (room.readSeq >= room.lastSeq && !room.unread)) return;
     if (!this.#store.markers.has(room.id)) setTimeout(() => this.#sendMarker(room.id), markerDelay);
     this.#store.markers.set(room.id, room.lastSeq);
     this.#publish(key, { room: withMarker(room, room.lastSeq) });
@@ -406,8 +407,10 @@ export class Mirror {
       case "markerMoved": {
         const { roomId, seq } = kind.value;
         const room = this.get(roomId)?.room;
-        if (room && seq >= room.lastSeq) this.#store.update(roomId, { room: withMarker(room, seq) });
-        else if (room && seq > room.readSeq) this.#reload(roomId);
+        if (!room) return;
+        if (seq > room.readSeq && seq >= room.lastSeq) this.#store.update(roomId, { room: withMarker(room, seq) });
+        // Also a marker that stays clears the mentions that edits have added.
+        else if (room.unread || seq > room.readSeq) this.#reload(roomId);
         return;
       }
       case "roomChanged":
@@ -488,8 +491,7 @@ export class Mirror {
       this.#store.setThreadId(thread.key, m.threadId);
       this.refresh(thread.key);
     }
-    // An edited or deleted message may no longer count as unread.
-    if (m.seq > r.room.readSeq && (m.revision || m.deleteTime)) this.#reload(r.key);
+    if (mayChangeCounts(r.room, m, this.user, reactions?.user)) this.#reload(r.key);
   }
 
   #moveReadMarker(key: string, user: string, seq: bigint) {
@@ -576,6 +578,12 @@ export class Mirror {
     let r = this.get(key);
     if (r && !r.room.id) await this.#loadRoots(r.room.threadRoot!.roomId, [r]);
     r = this.get(key);
+    if (r && !r.room.id && !r.root) {
+      // The root has expired or is hidden, but each reply has the ID, too.
+      const [reply] = (await listMessages(this.#client, key, 1, {})).messages;
+      if (reply) this.#store.setThreadId(key, reply.roomId);
+      r = this.get(key);
+    }
     if (r?.room.id) await this.#loadRoom(r.room.id, withMessages);
     else if (!r?.root) this.#store.remove(key);
   }

@@ -3,8 +3,8 @@ import type { Message, SendRequest, Target } from "./gen/chat/v1/message_pb.ts";
 import { MemberRole, NotificationLevel, RoomKind, RoomSchema, type Room } from "./gen/chat/v1/room_pb.ts";
 import { toRoom, toThread } from "./target.ts";
 
-/** The number of newest messages in which a node looks for Room.lastMessage. */
-const lastMessageRange = 100n;
+/** The number at which a node stops the counts of a room. */
+const maxUnread = 100n;
 
 /**
  * MirroredRoom is a room or a thread with its newest messages. The object never
@@ -21,9 +21,8 @@ export interface MirroredRoom {
    * The room with its current counts. Room.lastMessage is not kept current, so
    * use {@link messages} instead.
    *
-   * Messages of blocked users alone do not make the room unread, but they may
-   * be counted if an unread message follows them. The id of a thread is empty
-   * until the thread has a reply and is loaded.
+   * Room.lastSeq may omit the newest messages of blocked users. The id of a
+   * thread is empty until the thread has a reply and is loaded.
    */
   readonly room: Room;
 
@@ -162,6 +161,7 @@ export const hasSameAccess = (a: Room, b: Room) =>
  */
 export const withMarker = (room: Room, seq: bigint): Room => ({
   ...room,
+  lastSeq: seq,
   readSeq: seq,
   unread: 0n,
   unreadMentions: 0n,
@@ -175,23 +175,36 @@ export function withMessage(room: Room, m: Message, user: string): Room {
   if (m.seq <= room.lastSeq) return room; // already counted
   room = { ...room, lastSeq: m.seq };
   if (m.sender === user) return withMarker(room, m.seq);
-  if (m.silent) return room;
-  room.unread++;
-  if (m.mentionsEveryone || m.mentions.includes(user)) room.unreadMentions++;
+  if (m.silent || m.deleteTime) return room;
+  if (room.unread < maxUnread) room.unread++;
+  if (room.unreadMentions < maxUnread && isMentioned(m, user)) room.unreadMentions++;
   return room;
 }
 
+const isMentioned = (m: Message, user: string) => m.mentionsEveryone || m.mentions.includes(user);
+
 /**
- * withoutBlocked corrects the unread counts of a room from the cluster. These
- * counts include the messages of blocked users, which the user never sees. So
- * withoutBlocked does not count the messages after the last message that the
- * user can read.
+ * mayChangeCounts reports whether the change of a message may have changed the
+ * unread counts of a user. Only the node knows whether an edit has mentioned
+ * the user for the first time. reactor is the user whose reactions the event
+ * contains.
  */
-export function withoutBlocked(room: Room): Room {
-  const lastReadable = room.lastMessage?.seq ?? room.lastSeq - lastMessageRange;
-  const max = lastReadable > room.readSeq ? lastReadable - room.readSeq : 0n;
+export function mayChangeCounts(room: Room, m: Message, user: string, reactor?: string): boolean {
+  // An event with the user's own reactions may stand for several changes.
+  if ((!m.revision && !m.deleteTime) || (reactor && reactor !== user)) return false;
+  return m.seq > room.readSeq || room.unreadMentions > 0n || isMentioned(m, user);
+}
+
+/**
+ * withPendingMarker returns a room from the cluster with a read marker that the
+ * cluster may not have yet. If messages follow the marker, the counts may be
+ * too high until the event of the marker arrives.
+ */
+export function withPendingMarker(room: Room, seq: bigint): Room {
+  if (seq <= room.readSeq) return room;
+  const max = room.lastSeq > seq ? room.lastSeq - seq : 0n;
   const limit = (n: bigint) => (n < max ? n : max);
-  return { ...room, unread: limit(room.unread), unreadMentions: limit(room.unreadMentions) };
+  return { ...room, readSeq: seq, unread: limit(room.unread), unreadMentions: limit(room.unreadMentions) };
 }
 
 /**

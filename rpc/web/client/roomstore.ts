@@ -8,7 +8,7 @@ import {
   isFollowed,
   parseThreadKey,
   roomKey,
-  withoutBlocked,
+  withPendingMarker,
   type MirroredRoom,
 } from "./mirroredroom.ts";
 import type { Outbox } from "./outbox.ts";
@@ -61,8 +61,7 @@ export class RoomStore {
    */
   setRoom(room: Room, hasStaleMessages: boolean) {
     const key = roomKey(room);
-    const marker = this.markers.get(room.id) ?? 0n;
-    room = withoutBlocked(marker > room.readSeq ? { ...room, readSeq: marker } : room);
+    room = withPendingMarker(room, this.markers.get(room.id) ?? 0n);
     if (room.threadRoot) this.#threadKeys.set(room.id, key);
     const old = this.get(key);
     if (!old) {

@@ -1623,13 +1623,10 @@ export const AccountService: GenService<{
    * A blocked user cannot send or react in the direct room with the caller,
    * react to the messages of the caller, invite or mention the caller, or see
    * when the caller is online. The caller neither receives nor lists the
-   * messages of the blocked user in any room.
+   * messages of the blocked user in any room, and they do not count as unread.
    *
    * A block has these limits:
    *
-   *   - The messages of the blocked user still count as unread, and as mentions
-   *     if they mention everyone. To clear the counts, call MarkRead with
-   *     Room.last_seq.
    *   - Earlier reactions of the blocked user remain visible, and so do
    *     reactions to the messages of others.
    *   - A blocked moderator can still change the role of the caller, in a room

@@ -317,9 +317,10 @@ export type Target = Message$1<"chat.v1.Target"> & {
   } | {
     /**
      * The thread of this message, which the first reply creates; see
-     * ROOM_KIND_THREAD. A send fails with NO_SUCH_MESSAGE if the message has
-     * expired, or is deleted and has no thread. A message in a thread cannot
-     * have a thread of its own, so a send then fails with INVALID.
+     * ROOM_KIND_THREAD. A thread works until its last reply has expired. A send
+     * fails with NO_SUCH_MESSAGE if the message is deleted or has expired, and
+     * has no thread. A message in a thread cannot have a thread of its own, so
+     * a send then fails with INVALID.
      *
      * @generated from field: chat.v1.MessageId thread_root = 3;
      */
@@ -1637,7 +1638,8 @@ export const MessageService: GenService<{
   },
   /**
    * MarkRead moves the read marker of the caller forward. It never moves the
-   * marker back. It also clears NotificationSettings.marked_unread. In a
+   * marker back. It also clears NotificationSettings.marked_unread, and the
+   * mentions that edits have added before the marker; see Room.unread. In a
    * thread, only followers have a marker.
    *
    * Callers: members of the room.

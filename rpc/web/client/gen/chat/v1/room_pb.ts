@@ -73,22 +73,26 @@ export type Room = Message<"chat.v1.Room"> & {
   /**
    * The read marker of the caller. Messages up to this sequence number count as
    * read. Joining the room or sending a message moves the marker to the last
-   * message.
+   * message. Joining also moves the markers in the threads of the room.
    *
    * @generated from field: uint64 read_seq = 8;
    */
   readSeq: bigint;
 
   /**
-   * The number of messages after read_seq. Messages that are silent, deleted or
-   * hidden by the caller do not count. The node subtracts at most 1,000 silent
-   * or deleted messages and 1,000 hidden messages, so beyond that the number is
-   * too high.
+   * The number of unread messages. It stops at 100, so show "99+" then.
    *
-   * No event has the counts, so a client counts the messages after read_seq in
-   * the same way. If the client lacks some of these messages, such as the
-   * messages of blocked users, it calls GetRoom. A message of the caller moves
-   * read_seq without the event marker_moved.
+   * A message is unread if it comes after read_seq. An earlier message becomes
+   * unread when an edit makes it mention the caller for the first time, until
+   * the caller calls MarkRead or sends a message. Messages that are silent,
+   * deleted, expired, hidden by the caller or from blocked users do not count.
+   * The node looks no further back than 10,000 such messages, or 10 MiB of
+   * messages if the caller blocks somebody.
+   *
+   * No event has the counts, so a client counts new messages in the same way.
+   * It calls GetRoom after an event that can change the counts in another way,
+   * such as an edit or a deletion. A message of the caller moves read_seq
+   * without the event marker_moved.
    *
    * @generated from field: uint64 unread = 9;
    */
@@ -143,7 +147,8 @@ export type Room = Message<"chat.v1.Room"> & {
   role: MemberRole;
 
   /**
-   * The number of unread messages that mention the caller or everyone.
+   * The number of unread messages that mention the caller or everyone. It stops
+   * at 100.
    *
    * @generated from field: uint64 unread_mentions = 19;
    */
