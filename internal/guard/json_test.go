@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"example.com/chat/rpc/chatpb"
 )
@@ -38,11 +37,8 @@ func repeatedJSON(d protoreflect.MessageDescriptor) (objects []string) {
 // TestJSON_Memory: no request of the schema needs much more memory than its
 // JSON. TestRequest_Memory is this test for the binary format.
 func TestJSON_Memory(t *testing.T) {
-	protoregistry.GlobalTypes.RangeMessages(func(m protoreflect.MessageType) bool {
-		name := string(m.Descriptor().FullName())
-		if !strings.HasPrefix(name, "chat.") || !strings.HasSuffix(name, "Request") {
-			return true
-		}
+	for _, m := range requestTypes() {
+		name := m.Descriptor().FullName()
 		for _, text := range repeatedJSON(m.Descriptor()) {
 			var before, after runtime.MemStats
 			used, allowed := ^uint64(0), uint64(3*len(text)+128<<10)
@@ -57,8 +53,7 @@ func TestJSON_Memory(t *testing.T) {
 				t.Errorf("%s %.40s: %d bytes need %d", name, text, len(text), used)
 			}
 		}
-		return true
-	})
+	}
 }
 
 // TestJSON_Text: the characters of a text do not count as values.

@@ -87,7 +87,7 @@ func decodeSends(data []byte, frame *chatpb.ConnectRequest) error {
 	}
 	frame.Sends = make([]*chatpb.SendRequest, 0, count)
 	return visitFields(data, func(number protowire.Number, content []byte) error {
-		if number == sendsField {
+		if number == sendsField && content != nil { // a number is an unknown field
 			send := &chatpb.SendRequest{}
 			if decodeRequest(content, send, maxSendValues) != nil {
 				send = nil

@@ -3,13 +3,11 @@ package guard
 import (
 	"bytes"
 	"runtime"
-	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	_ "example.com/chat/rpc/adminpb" // adds its requests to the registry
 )
@@ -40,11 +38,8 @@ func repeatedFields(d protoreflect.MessageDescriptor) (messages [][]byte) {
 // TestRequest_Memory: no request of the schema needs much more memory than its
 // encoding. TestJSON_Memory is this test for JSON.
 func TestRequest_Memory(t *testing.T) {
-	protoregistry.GlobalTypes.RangeMessages(func(m protoreflect.MessageType) bool {
-		name := string(m.Descriptor().FullName())
-		if !strings.HasPrefix(name, "chat.") || !strings.HasSuffix(name, "Request") {
-			return true
-		}
+	for _, m := range requestTypes() {
+		name := m.Descriptor().FullName()
 		for _, data := range repeatedFields(m.Descriptor()) {
 			receive := func(r any) error { return proto.Unmarshal(data, r.(proto.Message)) }
 			var before, after runtime.MemStats
@@ -60,6 +55,5 @@ func TestRequest_Memory(t *testing.T) {
 				t.Errorf("%s %.8x: %d bytes need %d", name, data, len(data), used)
 			}
 		}
-		return true
-	})
+	}
 }
