@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -121,7 +122,9 @@ func ToStatus(err error) error {
 // newStatus returns a status error with the text of err. If err is a status
 // from another node, the new status keeps its metadata and its retry delay.
 func (m mapping) newStatus(err error) error {
-	s := status.New(m.code, err.Error())
+	// The text may quote a request. If it were not UTF-8, the status could not
+	// be encoded, and the client would see neither the code nor the reason.
+	s := status.New(m.code, strings.ToValidUTF8(err.Error(), "\ufffd"))
 	info := &errdetails.ErrorInfo{Reason: m.reason, Domain: Domain, Metadata: errorInfo(err).GetMetadata()}
 	if r := (*chaterr.RateError)(nil); errors.As(err, &r) {
 		info.Metadata = map[string]string{"limit": r.Limit, "scope": r.Scope}
