@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 
 	"example.com/chat/fsm/state"
@@ -409,11 +408,9 @@ func (s messageService) ListSavedMessages(
 	if err != nil {
 		return nil, err
 	}
-	var after state.SavedMessage
-	if p.after != "" {
-		if _, err := fmt.Sscanf(p.after, "%d.%d", &after.Room, &after.Seq); err != nil {
-			return nil, grpcerr.Invalid("page_token", "is not a token of this list")
-		}
+	after, err := decodeCursor[state.SavedMessage](p)
+	if err != nil {
+		return nil, err
 	}
 	resp := &chatpb.ListSavedMessagesResponse{}
 	err = s.withViewInTurn(ctx, func(v *state.View) error {
@@ -431,8 +428,7 @@ func (s messageService) ListSavedMessages(
 			}
 		}
 		if len(saved) == min(p.size, maxBatch) {
-			last := saved[len(saved)-1]
-			resp.NextPageToken = encodePageToken(fmt.Sprintf("%d.%d", last.Room, last.Seq))
+			resp.NextPageToken = encodeCursor(saved[len(saved)-1])
 		}
 		return nil
 	})
