@@ -140,6 +140,7 @@ func (c *Client) matchingMembers(ctx context.Context, to Target, patterns []stri
 // scanMentions calls match with the text after each sign that can begin a
 // mention. match returns the number of runes that belong to the mention.
 func scanMentions(text string, match func(rest []rune) int) {
+	text = string([]rune(text)) // replaces invalid bytes, whose length would change below
 	for at, signs := 0, 0; signs < maxMentionSigns; {
 		found := mentionToken.FindStringIndex(text[at:])
 		if found == nil {
@@ -155,7 +156,6 @@ func scanMentions(text string, match func(rest []rune) int) {
 			rest := []rune(text[at:min(len(text), at+utf8.UTFMax*maxMentionRunes)])
 			if len(rest) > 0 && !unicode.IsSpace(rest[0]) {
 				at += len(string(rest[:match(rest[:min(len(rest), maxMentionRunes)])]))
-				at = min(at, len(text)) // invalid UTF-8 grows in the conversion
 			}
 		}
 	}
