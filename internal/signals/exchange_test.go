@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -189,4 +190,67 @@ func TestReceive_Limits(t *testing.T) {
 		expect(t, "too many streams are refused", errors.Is(a.Receive("b", openAnother), chaterr.ErrLimit), true)
 		expect(t, "streams", streams, maxInboundStreams)
 	})
+}
+
+// FuzzReceive runs a script of frames on three streams. Each byte reports the
+// presence of one of four accounts, ends a stream, or lets the time pass. An
+// account has the highest presence that an open stream reports, and the streams
+// leave nothing behind.
+func FuzzReceive(f *testing.F) {
+	f.Add([]byte{0x20, 0x11, 0x00, 0x25, 0x31, 0x03, 0x26, 0x32, 0x15, 0x05, 0x03})
+	f.Fuzz(func(t *testing.T, script []byte) {
+		synctest.Test(t, func(t *testing.T) {
+			const accounts, pause, end = 4, 3, 3
+			e := New(Options{NodeID: "a", Hub: fanout.NewHub(), Replica: noServers{}})
+			defer e.Close()
+			streams := map[byte]chan node.SignalFrame{}
+			var reported [pause][accounts]node.Presence
+			for _, b := range slices.Concat(script, []byte{end << 4, end<<4 | 1, end<<4 | 2, pause}) {
+				stream, account, p := b&3, uint64(b>>2&3), node.Presence(b>>4&3)
+				switch frames := streams[stream]; {
+				case stream == pause:
+					time.Sleep(FailoverTime)
+				case p != end:
+					if frames == nil {
+						frames = receiveStream(t, e)
+						streams[stream] = frames
+					}
+					frames <- node.SignalFrame{Presences: map[uint64]node.Presence{account: p}}
+					reported[stream][account] = p
+				case frames != nil:
+					close(frames)
+					streams[stream], reported[stream] = nil, [accounts]node.Presence{}
+				}
+				synctest.Wait()
+				for account := range uint64(accounts) {
+					// An ended stream counts until the next pause.
+					want := max(reported[0][account], reported[1][account], reported[2][account])
+					if got, _ := e.Presence(account); got < want || got > want && stream == pause {
+						t.Errorf("after %#x: account %d has the presence %d, want %d", b, account, got, want)
+					}
+				}
+			}
+			expect(t, "remaining entries", len(e.cluster.counts)+len(e.cluster.removals)+len(e.inbound), 0)
+		})
+	})
+}
+
+// noServers is a Replica whose cluster has no servers yet.
+type noServers struct{ Replica }
+
+func (noServers) Servers() ([]node.Server, uint64, error) { return nil, 0, nil }
+
+// receiveStream starts a stream to e, which has the frames of the returned
+// channel until the channel is closed.
+func receiveStream(t *testing.T, e *Exchange) chan node.SignalFrame {
+	frames := make(chan node.SignalFrame)
+	go func() {
+		expect(t, "the end of a stream", io.EOF, e.Receive("b", func() (node.SignalFrame, error) {
+			if frame, ok := <-frames; ok {
+				return frame, nil
+			}
+			return node.SignalFrame{}, io.EOF
+		}))
+	}()
+	return frames
 }
