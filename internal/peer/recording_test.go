@@ -8,13 +8,14 @@ import (
 	"crypto/hkdf"
 	"crypto/sha256"
 	"crypto/sha512"
-	"crypto/tls"
 	"encoding/binary"
 	"encoding/hex"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"golang.org/x/crypto/chacha20poly1305"
 )
 
 // An attacker has recorded two tunnels, and learns the cluster secret later.
@@ -95,7 +96,7 @@ func parseRecording(t *testing.T, sent, received [][]byte) recording {
 				r.encrypted = append(r.encrypted, stream[:5+len(body)])
 			case handshake:
 				transcript.Write(body)
-				extensions := parseTLSHello(t, body)
+				extensions := parseTLSHello(body)
 				if _, ok := extensions[preSharedKey]; ok {
 					t.Error("a node resumes a session")
 				}
@@ -115,17 +116,14 @@ func parseRecording(t *testing.T, sent, received [][]byte) recording {
 
 // parseTLSHello returns the extensions of a ClientHello or a ServerHello, by
 // type (RFC 8446, section 4.1).
-func parseTLSHello(t *testing.T, message []byte) map[uint16][]byte {
+func parseTLSHello(message []byte) map[uint16][]byte {
 	const clientHello = 1
 	_, rest := cutVector(message[4+2+32:], 1) // the header, version, random and session ID
 	if message[0] == clientHello {
 		_, rest = cutVector(rest, 2) // the cipher suites
 		_, rest = cutVector(rest, 1) // the compression methods
 	} else {
-		if binary.BigEndian.Uint16(rest) != tls.TLS_AES_128_GCM_SHA256 {
-			t.Skip("the decoder knows only AES, for which this processor has no instructions")
-		}
-		rest = rest[2+1:]
+		rest = rest[2+1:] // the cipher suite and the compression method
 	}
 	extensions := map[uint16][]byte{}
 	for rest, _ = cutVector(rest, 2); len(rest) > 0; {
@@ -196,14 +194,19 @@ func expandLabel(secret []byte, label string, context []byte, size int) []byte {
 // decrypts (RFC 8446, sections 5.2, 5.3 and 7.3).
 func (r recording) decrypt(trafficSecrets [][]byte) (content []byte) {
 	for _, secret := range trafficSecrets {
-		aead := must(cipher.NewGCM(must(aes.NewCipher(expandLabel(secret, "key", nil, 16)))))
+		ciphers := []cipher.AEAD{
+			must(cipher.NewGCM(must(aes.NewCipher(expandLabel(secret, "key", nil, 16))))),
+			must(chacha20poly1305.New(expandLabel(secret, "key", nil, 32))), // on processors without AES instructions
+		}
 		iv, sequence := expandLabel(secret, "iv", nil, 12), byte(0)
 		for _, record := range r.encrypted {
 			nonce := slices.Clone(iv)
 			nonce[11] ^= sequence
-			if text, err := aead.Open(nil, nonce, record[5:], record[:5]); err == nil {
-				content = append(content, text...)
-				sequence++
+			for _, aead := range ciphers {
+				if text, err := aead.Open(nil, nonce, record[5:], record[:5]); err == nil {
+					content = append(content, text...)
+					sequence++
+				}
 			}
 		}
 	}
