@@ -65,7 +65,7 @@ long-race:
 # fuzz runs each fuzz target for FUZZTIME. An input that fails is written to testdata/fuzz of its package; commit it with the mend.
 FUZZTIME ?= 30s
 fuzz:
-	@git grep -o '^func Fuzz[A-Za-z_]*' -- '*_test.go' | while IFS=': ' read -r file _ name; do \
+	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | while IFS=': ' read -r file _ name; do \
 		echo "== $$name"; \
 		$(GO) test "./$$(dirname $$file)" -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) || exit; \
 	done

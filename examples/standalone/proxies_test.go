@@ -43,3 +43,36 @@ func TestProxies_ClientAddress(t *testing.T) {
 		}
 	}
 }
+
+// FuzzClientAddress: whatever a client writes into X-Forwarded-For, its address
+// is the one that the proxy has appended, in any of the usual forms. Without a
+// proxy, the header has no effect.
+func FuzzClientAddress(f *testing.F) {
+	f.Add("198.51.100.1", []byte{203, 0, 113, 1}, uint16(50000))
+	f.Add(`10.0.0.1, "[::1`, netip.MustParseAddr("2001:db8::1").AsSlice(), uint16(443))
+	p := proxies{netip.MustParsePrefix("10.0.0.0/24")}
+	f.Fuzz(func(t *testing.T, forged string, ip []byte, port uint16) {
+		client, ok := netip.AddrFromSlice(ip)
+		if !ok || p.contain(client) {
+			return
+		}
+		addressOf := func(from netip.Addr, headers ...string) (netip.Addr, bool) {
+			ctx := peer.NewContext(t.Context(), &peer.Peer{Addr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, port))})
+			return p.clientAddress(metadata.NewIncomingContext(ctx, metadata.MD{"x-forwarded-for": headers}))
+		}
+		if got, ok := addressOf(client, forged); ok {
+			t.Errorf("without a proxy: got %v", got)
+		}
+		proxy, withPort := netip.MustParseAddr("10.0.0.1"), netip.AddrPortFrom(client, port).String()
+		if got, ok := addressOf(proxy, forged); ok != got.IsValid() || got.Is4In6() {
+			t.Errorf("from a proxy that appends nothing: got %v, %v", got, ok)
+		}
+		for _, hop := range []string{client.String(), "[" + client.String() + "]", withPort, `"` + withPort + `"`} {
+			for _, headers := range [][]string{{forged + ", " + hop}, {forged, hop}, {forged + "," + hop + ",10.0.0.2"}} {
+				if got, ok := addressOf(proxy, headers...); got != client.Unmap() || !ok {
+					t.Errorf("%q: got %v, %v, want %v", headers, got, ok, client)
+				}
+			}
+		}
+	})
+}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,6 +36,23 @@ func TestVerify(t *testing.T) {
 	if verify(secret, h, body[1:], sent) == nil || verify(secret, h, body, sent.Add(time.Hour)) == nil {
 		t.Error("a changed or old request is accepted")
 	}
+}
+
+// FuzzVerify: the signature of one request is valid for no other request.
+func FuzzVerify(f *testing.F) {
+	const sentID, sentTimestamp, sentBody = "msg_1", "1614265330", "{}"
+	secret := []byte("secret")
+	signature := sign(secret, sentID, sentTimestamp, []byte(sentBody))
+	f.Add(sentID, sentTimestamp, sentBody, "v1,b2xk "+signature)
+	f.Add(sentID, "+"+sentTimestamp, sentBody, signature)
+	f.Add(sentID, sentTimestamp, sentBody, signature[:10])
+	f.Fuzz(func(t *testing.T, id, timestamp, body, signatures string) {
+		h := http.Header{"Webhook-Id": {id}, "Webhook-Timestamp": {timestamp}, "Webhook-Signature": {signatures}}
+		want := id == sentID && timestamp == sentTimestamp && body == sentBody && slices.Contains(strings.Fields(signatures), signature)
+		if err := verify(secret, h, []byte(body), time.Unix(1614265330, 0)); (err == nil) != want {
+			t.Errorf("got %v, want success %v", err, want)
+		}
+	})
 }
 
 // An event that the receiver has not processed is an error, so that the node
