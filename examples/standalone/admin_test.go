@@ -100,7 +100,7 @@ func (t *adminTest) checkAccounts(alice *client.Client) *client.Client {
 	t.want("update-account alice --operator", "alice +person, operator ")
 	t.want("update-account alice --operator false", "wrong usage: .*unexpected argument")
 	t.want("update-account alice --password secret", "wrong usage: .*unexpected argument")
-	t.want("update-account alice --password", "error: no password")
+	t.want("update-account alice --password", "wrong usage: no password")
 	t.input = "\n"
 	t.want("update-account alice --password", "error: the password is empty")
 	t.input = "battery staple\n"

@@ -68,7 +68,7 @@ func parseFlags(program string, args []string, output io.Writer) (flags, error) 
 		return f, err
 	}
 	if err != nil {
-		return f, usageError{nearest.Flag(s, err)}
+		return f, usagef("%w", nearest.Flag(s, err))
 	}
 	// With a configuration file, CHAT_SERVERS is ignored, because it may name
 	// another cluster than the file.
@@ -90,7 +90,7 @@ func parseFlags(program string, args []string, output io.Writer) (flags, error) 
 		f.servers = append(f.servers, c.Addrs()...)
 	}
 	if err != nil {
-		return f, usageError{err}
+		return f, usagef("%w", err)
 	}
 	f.json = connection.JSON
 	f.command = s.Args()
@@ -130,7 +130,6 @@ func Run(ctx context.Context, program string, args []string, in *os.File, out, e
 	if err == nil {
 		err = execute(ctx, f, in, out)
 	}
-	var usage usageError
 	switch {
 	case err == nil || errors.Is(err, flag.ErrHelp):
 		return 0
@@ -142,7 +141,7 @@ func Run(ctx context.Context, program string, args []string, in *os.File, out, e
 		p.program = program + ": "
 		p.printError(err)
 	}
-	if errors.As(err, &usage) {
+	if errors.As(err, new(config.UsageError)) {
 		return ExitUsage
 	}
 	return exitFailed

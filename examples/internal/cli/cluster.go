@@ -28,7 +28,7 @@ func withClient(ctx context.Context, s *session, f flags, token string, do func(
 	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if err := config.CheckServers(dialCtx, f.servers, f.tls); errors.As(err, new(config.TLSError)) {
-		return usageError{err}
+		return usagef("%w", err)
 	} else if err != nil {
 		return fmt.Errorf("%w: %w", errNotConnected, err)
 	}

@@ -3,16 +3,15 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/client"
 )
 
-// usageError is a mistake in the flags, or in the arguments of a command.
-type usageError struct{ error }
-
-func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
+// usagef returns the error for a mistake in the flags, or in the arguments of a
+// command.
+func usagef(format string, args ...any) error { return config.UsageErrorf(format, args...) }
 
 // explanations translates errors for the user. text says what has happened, and
 // next says what the user can do. If text is empty, the user sees the text of
@@ -110,8 +109,7 @@ func (p printer) printError(err error) {
 
 // errorReason returns the reason code of an error for JSON output.
 func errorReason(err error) string {
-	var usage usageError
-	if errors.As(err, &usage) {
+	if errors.As(err, new(config.UsageError)) {
 		return "USAGE"
 	}
 	if errors.Is(err, errNotConnected) {
