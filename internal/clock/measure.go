@@ -68,7 +68,7 @@ func (c *Clock) otherVoters() (others []node.Server, voters int) {
 // clock into the future has no effect. The results are those of reachedTime.
 func (c *Clock) timeOfOnlyVoter(wall time.Time) (_ time.Time, expiryLag time.Duration) {
 	monotonic := c.Now()
-	if agree(wall, monotonic) {
+	if withinMaxError(wall, monotonic) {
 		return wall, 0
 	}
 	logTime := time.UnixMilli(c.options.LogTimeMS())
@@ -138,7 +138,7 @@ func reachedTime(clocks []time.Time, majority int, known time.Time) (_ time.Time
 	reached := clocks[len(clocks)-majority:]
 	if !majorityAgrees(clocks, majority) {
 		for _, t := range reached {
-			if t.After(known) || agree(t, known) {
+			if t.After(known) || withinMaxError(t, known) {
 				return t, t.Sub(reached[0])
 			}
 		}
@@ -150,14 +150,15 @@ func reachedTime(clocks []time.Time, majority int, known time.Time) (_ time.Time
 // each other.
 func majorityAgrees(clocks []time.Time, majority int) bool {
 	for i := 0; i+majority <= len(clocks); i++ {
-		if agree(clocks[i], clocks[i+majority-1]) {
+		if withinMaxError(clocks[i], clocks[i+majority-1]) {
 			return true
 		}
 	}
 	return false
 }
 
-func agree(a, b time.Time) bool { return a.Sub(b).Abs() <= MaxError }
+// withinMaxError reports whether two times differ by at most [MaxError].
+func withinMaxError(a, b time.Time) bool { return a.Sub(b).Abs() <= MaxError }
 
 // storeExpiryLimit stores the time of the last log entry for as long as the
 // time now is unconfirmed. After a restart, the log could not show that

@@ -108,7 +108,7 @@ func lookupChar(r rune) char {
 }
 
 func newChar(r rune) char {
-	class := classify(r)
+	class := charClassOf(r)
 	switch {
 	case unicode.In(r, unicode.Cf, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point):
 		return char{"", class}

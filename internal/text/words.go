@@ -44,7 +44,7 @@ const (
 // although they stand for a word or belong to a name, as in C# and 5%.
 const symbolicPunctuation = `#%&/@\§‰٪`
 
-func classify(r rune) charClass {
+func charClassOf(r rune) charClass {
 	switch {
 	case isEmojiPart(r):
 		return classEmoji

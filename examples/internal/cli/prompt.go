@@ -22,8 +22,8 @@ type prompt struct {
 	reconnecting bool      // the subscription is interrupted
 	hidden       bool      // the prompt for a password is shown instead
 	shown        string    // the text on the screen
-	typist       string    // who has last typed in the open conversation
-	typingEnd    time.Time // until when the typist is shown
+	typingUser   string    // sent the last typing signal of the open conversation
+	typingEnd    time.Time // the prompt shows "typingUser is typing" until then
 }
 
 // update changes the state with change, and draws the prompt again if its text
@@ -52,7 +52,7 @@ func (p *prompt) text() string {
 	if p.reconnecting {
 		text += ", reconnecting"
 	} else if time.Now().Before(p.typingEnd) {
-		text += ", " + sanitize(p.typist) + " is typing"
+		text += ", " + sanitize(p.typingUser) + " is typing"
 	}
 	return "(" + text + ") "
 }
@@ -68,13 +68,13 @@ func (p *prompt) setUser(user, place string) {
 
 // showTyping shows that a user is typing, until hideTyping or the timeout.
 func (p *prompt) showTyping(user string) {
-	p.update(func() { p.typist, p.typingEnd = user, time.Now().Add(client.TypingTimeout) })
+	p.update(func() { p.typingUser, p.typingEnd = user, time.Now().Add(client.TypingTimeout) })
 	time.AfterFunc(client.TypingTimeout, func() { p.update(func() {}) })
 }
 
 func (p *prompt) hideTyping(user string) {
 	p.update(func() {
-		if user == p.typist {
+		if user == p.typingUser {
 			p.typingEnd = time.Time{}
 		}
 	})

@@ -43,8 +43,9 @@ type applyRecorder struct {
 	threadTime time.Duration // at the end of the previous batch
 }
 
-// attach must be called before the node starts.
-func (r *applyRecorder) attach(n *chat.Node) {
+// observeNode makes r record the batches that a node applies. It must be called
+// before the node starts.
+func (r *applyRecorder) observeNode(n *chat.Node) {
 	n.Collector().(*metrics.Metrics).OnApply = r.recordBatch
 }
 

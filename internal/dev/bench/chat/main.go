@@ -43,7 +43,7 @@ func startNode(config harness.NodeConfig) (describe func(*harness.Usage), err er
 	}
 	var applies applyRecorder
 	if config.Job.Profile == "long" {
-		applies.attach(node)
+		applies.observeNode(node)
 	}
 	if err := serve(node, config.Addrs[config.Index]); err != nil {
 		return nil, err
