@@ -23,6 +23,7 @@ plugins:
       - chat.fsm.v1.Operation
       - chat.fsm.v1.SinkEvents
       - chat.fsm.v1.SinkEvent
+      - chat.fsm.v1.Effect
     opt:
       - module=example.com/chat
       - features=size+marshal+unmarshal+pool

@@ -280,6 +280,9 @@ func toEvent(e *state.Event, cursor string) *chatpb.Event {
 // current room if e has one.
 func ToSinkEvent(e *state.SinkEvent) *chatpb.Event {
 	out := toEvent(&e.Event, e.Cursor.String())
+	if e.Kind.Private() {
+		out.User = e.Name
+	}
 	if e.CurrentRoom != nil {
 		out.Room = toRoom(*e.CurrentRoom)
 	}

@@ -1,7 +1,9 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
+	"time"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/rpc/chatpb"
@@ -11,29 +13,36 @@ import (
 // view.
 const recipientsPerView = 256
 
-// Recipients calls f for each account that should be notified of a message,
-// until f returns false. It skips the accounts for which online returns true,
-// and the users who may not list the messages of the room according to
-// [Options.Authorizer]. f may be slow, because no view of the state is open
-// while f runs.
+// Recipients calls f for each account whose notifications an event affects,
+// until f returns false; see [state.View.Recipients]. A user who may not list
+// the messages of the room according to [Options.Authorizer] gets no text: a
+// new notification is omitted, and an existing one is closed. f may be slow,
+// because no view of the state is open while f runs.
 func (s *Service) Recipients(
-	ctx context.Context, roomID string, seq uint64, online func(account uint64) bool, f func(state.Recipient) bool,
+	ctx context.Context, e *state.SinkEvent, online func(account uint64) bool,
+	f func(r state.Recipient, roomID string) bool,
 ) error {
-	room, err := parseRoomID(roomID)
-	if err != nil {
-		return err
-	}
 	for next, more := uint64(0), true; more; more = next != 0 {
 		var page []state.Recipient
 		if err := s.withCancelableView(ctx, func(v *state.View) (err error) {
-			page, next, err = v.Recipients(room, seq, next, recipientsPerView, online)
+			page, next, err = v.Recipients(e, next, recipientsPerView, online)
 			return err
 		}); err != nil {
 			return err
 		}
 		for _, r := range page {
-			if ok, err := s.authorizeRecipient(ctx, r.User, room); err != nil || ok && !f(r) {
-				return err
+			if r.Action != state.CloseNotification {
+				switch ok, err := s.authorizeRecipient(ctx, r.User, r.Room); {
+				case err != nil:
+					return err
+				case !ok && r.Action == state.ShowNotification:
+					continue
+				case !ok:
+					r.Action = state.CloseNotification
+				}
+			}
+			if !f(r, formatRoomID(r.Room)) {
+				return nil
 			}
 		}
 	}
@@ -80,9 +89,22 @@ func (s *Service) Badge(user string) (badge int, err error) {
 	err = s.withView(func(v *state.View) error {
 		a, ok, err := v.AccountByName(name)
 		if ok {
-			badge, err = v.Badge(a.ID)
+			badge, err = v.Badge(a.ID, max(time.Now().UnixMilli(), v.TimeMS()))
 		}
 		return err
 	})
 	return badge, err
+}
+
+// RemovePushToken removes a push token from all sessions of a user.
+func (s *Service) RemovePushToken(ctx context.Context, user, token string) error {
+	name, err := canonicalName("user", user)
+	if err := cmp.Or(err, checkSize("token", token, state.MaxPushToken)); err != nil {
+		return err
+	}
+	c, err := state.NewCommand(state.Actor{}, nil, &state.RemovePushToken{Name: name, PushToken: token})
+	if err == nil {
+		_, err = s.options.Replica.Propose(ctx, c) // the state never refuses it
+	}
+	return err
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -28,9 +29,11 @@ func (f *feed) deliver(ctx context.Context, events []chat.Event) (err error) {
 			f.index.put(e.Message)
 			if isFraud(e.Message) {
 				err = errors.Join(err, deleteMessage(ctx, f.node, e.Message))
-			} else if e.Kind == client.MessageSent {
+			} else {
 				err = errors.Join(err, f.notify(ctx, e))
 			}
+		case client.MemberChanged:
+			err = errors.Join(err, f.notify(ctx, e))
 		case client.RoomChanged:
 			f.index.trim(e.Room)
 		case client.MessageReported:
@@ -42,15 +45,17 @@ func (f *feed) deliver(ctx context.Context, events []chat.Event) (err error) {
 	return err
 }
 
-// notify sends a mail to each recipient of a message who is not online. The
-// recipient and the cursor identify the mail, so that a mail server can drop a
-// repetition.
+// notify sends a mail to each user who is not online and must be told of a
+// message, a mention or an invitation. The recipient and the cursor identify
+// the mail, so that a mail server can drop a repetition.
 func (f *feed) notify(ctx context.Context, e chat.Event) error {
-	for r, err := range f.node.Recipients(ctx, e.Message) {
+	for r, err := range f.node.Recipients(ctx, e) {
 		if err != nil {
 			return err
 		}
-		f.log.Info("mail", "to", r.User, "from", e.Message.Sender, "id", e.Cursor)
+		if r.Action == chat.ShowNotification { // a mail cannot be updated
+			f.log.Info("mail", "to", r.User, "from", cmp.Or(r.Inviter, e.Message.Sender), "id", e.Cursor)
+		}
 	}
 	return nil
 }

@@ -161,7 +161,7 @@ function drawAccount({ mirror, me }) {
 }
 
 function documentTitle({ mirror, roomId }) {
-  const unread = [...mirror.rooms, ...mirror.threads].reduce((n, { room }) => n + countNotifying(room), 0n);
+  const unread = [...mirror.rooms, ...mirror.threads].reduce((n, { room }) => n + countNotifying(mirror, room), 0n);
   const room = mirror.get(roomId)?.room;
   return `${unread ? `(${unread}) ` : ""}${room ? `${title(room, mirror)} – ` : ""}chat`;
 }
@@ -170,7 +170,7 @@ function documentTitle({ mirror, roomId }) {
 function announce({ mirror, me, roomId }, message) {
   const room = mirror.get(message.roomId)?.room;
   if (!room || message.sender === me) return;
-  if (!notifies(room, message, me) && room.id !== roomId) return;
+  if (!notifies(mirror, room, message, me) && room.id !== roomId) return;
   const line = document.createElement("p");
   line.textContent = `${message.sender}${room.peer ? "" : describePlace(mirror, room.id)}: ${message.text}`;
   $("#announcer").append(line);

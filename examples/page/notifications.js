@@ -30,16 +30,22 @@ export const nextUnmute = ({ rooms }) => rooms.reduce((ms, r) => Math.min(ms, mu
 
 export const isMuted = (room) => levelOf(room) === NONE || muteTimeLeft(room) > 0;
 
+/** isQuiet is isMuted, but the mute of a room also covers its threads. */
+function isQuiet(mirror, room) {
+  const parent = room.threadRoot && mirror.get(room.threadRoot.roomId)?.room;
+  return isMuted(room) || Boolean(parent && isMuted(parent));
+}
+
 /** notifies reports whether the user wants to be told about a message. */
-export const notifies = (room, m, me) =>
-  !isMuted(room) && !m.silent && (levelOf(room) === ALL || m.mentionsEveryone || m.mentions.includes(me));
+export const notifies = (mirror, room, m, me) =>
+  !isQuiet(mirror, room) && !m.silent && (levelOf(room) === ALL || m.mentionsEveryone || m.mentions.includes(me));
 
 /**
  * countNotifying returns the number of unread messages about which the user
  * wants to be told.
  */
-export const countNotifying = (room) =>
-  isMuted(room) ? 0n : levelOf(room) === ALL ? room.unread : room.unreadMentions;
+export const countNotifying = (mirror, room) =>
+  isQuiet(mirror, room) ? 0n : levelOf(room) === ALL ? room.unread : room.unreadMentions;
 
 /**
  * notificationItems returns the menu with the user's notification settings for

@@ -8,13 +8,27 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/netip"
 	"slices"
-	"syscall"
+	"strings"
 	"time"
 )
 
 const requestTimeout = 5 * time.Second
+
+// pushServices are the only hosts that the Sender calls. Users choose the URLs,
+// and could otherwise direct requests at the network of the operator, or at a
+// victim. A name that begins with a dot stands for its subdomains.
+var pushServices = []string{
+	"fcm.googleapis.com", "jmt17.google.com", // Chrome, and most browsers that are based on it
+	".notify.windows.com",        // Edge
+	".push.services.mozilla.com", // Firefox
+	".push.apple.com",            // Safari
+}
+
+var (
+	errNotPushService = errors.New("the endpoint is not an https URL of a known push service")
+	errUnsubscribed   = errors.New("the push service does not know the subscription")
+)
 
 // subscription is the JSON form of a PushSubscription.
 type subscription struct {
@@ -34,8 +48,11 @@ func (s *Sender) postMessage(ctx context.Context, token string, content []byte) 
 		return err
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, sub.Endpoint, bytes.NewReader(body))
-	if err != nil || req.URL.Scheme != "https" {
-		return errors.New("the endpoint is not an https URL")
+	if err != nil {
+		return errNotPushService
+	}
+	if req.URL.Scheme != "https" || !isPushService(req.URL.Host) {
+		return fmt.Errorf("%.100q: %w", req.URL.Host, errNotPushService)
 	}
 	authorization, err := s.authorization("https://" + req.URL.Host)
 	if err != nil {
@@ -51,27 +68,34 @@ func (s *Sender) postMessage(ctx context.Context, token string, content []byte) 
 	}
 	// Only the status counts.
 	_ = res.Body.Close()
-	// Gone and Not Found mean that the browser has unsubscribed.
-	if code := res.StatusCode; code/100 != 2 && code != http.StatusGone && code != http.StatusNotFound {
+	switch code := res.StatusCode; {
+	case code == http.StatusGone, code == http.StatusNotFound:
+		return errUnsubscribed
+	case code/100 != 2:
 		return fmt.Errorf("%s answers with status %d", req.URL.Host, code)
+	default:
+		return nil
 	}
-	return nil
 }
 
-// newPublicClient returns a client that connects only to public addresses.
-// Users choose the URLs, and must not reach the network of the operator through
-// them. A name can lead anywhere, so the client checks the address of each
-// connection. For the same reason, it uses no proxy and follows no redirect.
-func newPublicClient() *http.Client {
-	dialer := &net.Dialer{
-		Timeout: requestTimeout,
-		Control: func(_, address string, _ syscall.RawConn) error { return checkAddress(address) },
-	}
+// isPushService reports whether a host, which may have a port, belongs to one
+// of the pushServices.
+func isPushService(host string) bool {
+	host = strings.TrimSuffix(strings.ToLower(host), ":443")
+	return slices.ContainsFunc(pushServices, func(service string) bool {
+		return host == service || service[0] == '.' && strings.HasSuffix(host, service)
+	})
+}
+
+// newClient returns a client that follows no redirect, because a redirect could
+// lead to any host.
+func newClient() *http.Client {
 	return &http.Client{
 		Timeout:       requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			DialContext:            dialer.DialContext,
+			Proxy:                  http.ProxyFromEnvironment,
+			DialContext:            (&net.Dialer{Timeout: requestTimeout}).DialContext,
 			ForceAttemptHTTP2:      true,
 			TLSHandshakeTimeout:    requestTimeout,
 			MaxIdleConns:           64,
@@ -80,32 +104,4 @@ func newPublicClient() *http.Client {
 			MaxResponseHeaderBytes: 16 << 10,
 		},
 	}
-}
-
-var (
-	errNotPublic = errors.New("not port 443 of a public address")
-	publicIPv6   = netip.MustParsePrefix("2000::/3")
-
-	// specialNetworks are not public or lead to IPv4 addresses, although
-	// package netip counts them as global (RFC 6890).
-	specialNetworks = []netip.Prefix{
-		netip.MustParsePrefix("0.0.0.0/8"),
-		netip.MustParsePrefix("100.64.0.0/10"),
-		netip.MustParsePrefix("192.0.0.0/24"),
-		netip.MustParsePrefix("198.18.0.0/15"),
-		netip.MustParsePrefix("240.0.0.0/4"),
-		netip.MustParsePrefix("2001::/23"),
-		netip.MustParsePrefix("2002::/16"),
-	}
-)
-
-func checkAddress(address string) error {
-	target, err := netip.ParseAddrPort(address)
-	addr := target.Addr().Unmap()
-	special := slices.ContainsFunc(specialNetworks, func(p netip.Prefix) bool { return p.Contains(addr) })
-	if err != nil || target.Port() != 443 ||
-		!addr.IsGlobalUnicast() || addr.IsPrivate() || special || addr.Is6() && !publicIPv6.Contains(addr) {
-		return errNotPublic
-	}
-	return nil
 }

@@ -1,7 +1,8 @@
-// Package webpush notifies browsers of new messages with Web Push (RFC 8030,
-// 8291 and 8292). It is meant to be copied into other programs.
-// examples/standalone uses this package, and push.js in examples/page is the
-// part for the browser.
+// Package webpush notifies browsers of new messages and invitations with Web
+// Push (RFC 8030, 8291 and 8292). It also updates or closes a notification when
+// its message is edited, deleted or read. The package is meant to be copied
+// into other programs. examples/standalone uses it, and push.js and
+// push-worker.js in examples/page are the parts for the browser.
 //
 //	push, err := webpush.New(secret, "mailto:admin@example.com", logger)
 //	defer push.Close()
@@ -19,11 +20,14 @@
 // there are no push tokens. Store the subscriptions in your own database then,
 // and look them up by [chat.Recipient.User].
 //
-// Users choose the URLs to which notifications go, and a slow URL must not
-// delay the notifications of everybody else. So the sink does not wait, and
-// each notification gets one attempt in the background. The notification is
-// lost if the push service refuses it, or if the process is killed during the
-// attempt. The message stays unread in any case.
+// Users choose the URLs to which notifications go. So the package calls only
+// the push services of Chrome, Edge, Firefox and Safari, follows no redirect,
+// and removes a token that its service does not know.
+//
+// A slow service must not delay the notifications of everybody else. So the
+// sink does not wait, and each notification gets one attempt in the background.
+// The notification is lost if the push service refuses it, or if the process is
+// killed during the attempt. The message stays unread in any case.
 //
 // # FCM and APNs
 //
@@ -45,7 +49,8 @@
 // Put the room ID into android.notification.tag or apns-collapse-id, so that a
 // later notification for the room replaces the earlier notification. Both
 // services can read the content. To avoid that, send only the room and the
-// number of the message, and let the app load the message.
+// number of the message, and let the app load the message. Send the other
+// actions as data messages (FCM) or background notifications (APNs).
 //
 // A user who is online gets no notifications. So an app in the background must
 // close its event stream, or subscribe with away.
@@ -54,7 +59,6 @@ package webpush
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -74,13 +78,7 @@ const (
 
 	// maxUsers is the maximum number of users with waiting notifications, and
 	// maxQueued is the maximum number of notifications that wait for one user.
-	maxUsers, maxQueued = 10_000, 8
-
-	// Hostile users could occupy all requests with slow URLs. So after a
-	// request that takes longer than slowRequest, the same user must pause for
-	// slowFactor times its duration. Occupying all requests permanently then
-	// takes thousands of accounts.
-	slowRequest, slowFactor = time.Second, 10
+	maxUsers, maxQueued = 10_000, 32
 
 	// closeTimeout is the time for which Close waits for notifications.
 	closeTimeout = 2 * time.Second
@@ -98,28 +96,56 @@ type Sender struct {
 	cancel     context.CancelFunc
 	goroutines sync.WaitGroup
 
-	mu sync.Mutex // guards queues
+	mu sync.Mutex // guards queues and devices
 
 	// queues has the waiting notifications by user. An entry exists while the
 	// goroutine of its user runs.
-	queues map[string][]notification
+	queues  map[string][]notification
+	devices devices
 }
+
+// The actions of push messages.
+const (
+	actionShow   = "show"   // show the notification, and alert the user
+	actionUpdate = "update" // replace its texts silently, if it is shown
+	actionClose  = "close"  // close it, if it is shown
+	actionBadge  = "badge"  // only set the badge, as all actions do
+)
 
 // notification is the content of a push message, for push-worker.js of
 // examples/page.
 type notification struct {
-	Title string `json:"title"`
-	Body  string `json:"body"`
+	Action string `json:"action"`
+	Title  string `json:"title,omitempty"`
+	Body   string `json:"body,omitempty"`
+
+	// ID is the cursor of the event, by which a device recognizes a repetition.
+	ID string `json:"id,omitempty"`
 
 	// Tag is the ID of the room or thread. A notification replaces an earlier
 	// notification with the same tag.
-	Tag string `json:"tag"`
+	Tag string `json:"tag,omitempty"`
 
-	RoomID string `json:"roomId"` // room to open
-	Badge  int    `json:"badge"`
+	RoomID string `json:"roomId,omitempty"` // room to open
+
+	// FirstSeq and LastSeq select the messages, as in [chat.Recipient].
+	FirstSeq uint64 `json:"firstSeq"`
+	LastSeq  uint64 `json:"lastSeq"`
+
+	Badge int `json:"badge"`
 
 	tokens []string
 }
+
+// covers reports whether n updates or closes the notification shown.
+func (n *notification) covers(shown *notification) bool {
+	return shown.Tag == n.Tag && n.FirstSeq <= shown.FirstSeq && shown.FirstSeq <= n.LastSeq ||
+		shown.RoomID == n.Tag && n.closesRoom()
+}
+
+// closesRoom reports whether n closes all notifications of a room and of its
+// threads.
+func (n *notification) closesRoom() bool { return n.Action == actionClose && n.FirstSeq == 0 }
 
 // New returns a Sender.
 //
@@ -137,7 +163,7 @@ func New(secret []byte, contact string, log *zap.Logger) (*Sender, error) {
 		return nil, err
 	}
 	s := &Sender{
-		identity: id, client: newPublicClient(), log: log, queues: map[string][]notification{},
+		identity: id, client: newClient(), log: log, queues: map[string][]notification{},
 		requests: make(chan struct{}, maxRequests), users: make(chan struct{}, maxUsers),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -157,16 +183,19 @@ func (s *Sender) Close() {
 	s.client.CloseIdleConnections()
 }
 
-// Deliver queues notifications for the new messages among events, for the users
-// that [chat.Node.Recipients] returns. Call it from [chat.Sink.Deliver]. It
-// does not wait for the push services, unless 10,000 users already have waiting
+// Deliver queues push messages for the users that [chat.Node.Recipients]
+// returns for the events. Call it from [chat.Sink.Deliver]. It does not wait
+// for the push services, unless 10,000 users already have waiting
 // notifications.
 func (s *Sender) Deliver(ctx context.Context, node *chat.Node, events []chat.Event) error {
-	for _, e := range selectMessages(events) {
-		n := newNotification(e)
-		for r, err := range node.Recipients(ctx, e.Message) {
-			if n.tokens = r.PushTokens; len(n.tokens) > 0 {
-				err = s.enqueue(ctx, node, r.User, n)
+	term := node.Status().Term
+	s.mu.Lock()
+	s.devices.begin(term)
+	s.mu.Unlock()
+	for _, e := range omitReplaced(events) {
+		for r, err := range node.Recipients(ctx, e) {
+			if len(r.PushTokens) > 0 {
+				err = s.enqueue(ctx, node, r, newNotification(e, r))
 			}
 			if err != nil {
 				return err
@@ -176,103 +205,46 @@ func (s *Sender) Deliver(ctx context.Context, node *chat.Node, events []chat.Eve
 	return nil
 }
 
-// selectMessages returns the events of new messages. A user who floods a large
-// room would cause many calls of Recipients. So selectMessages omits a message
-// if a later message would replace its notifications anyway.
-func selectMessages(events []chat.Event) (selected []chat.Event) {
+// omitReplaced returns the events without the new messages whose notifications
+// a later message would replace anyway. A user who floods a large room would
+// otherwise cause many calls of Recipients.
+func omitReplaced(events []chat.Event) (kept []chat.Event) {
 	for _, e := range events {
-		m := e.Message
-		if e.Kind != client.MessageSent || m.Silent || !m.DeleteTime.IsZero() {
-			continue
+		if m := e.Message; e.Kind == client.MessageSent && !m.Silent && m.DeleteTime.IsZero() {
+			kept = slices.DeleteFunc(kept, func(old chat.Event) bool {
+				hasMentions := old.Message.MentionsEveryone || len(old.Message.Mentions) > 0
+				return old.Kind == client.MessageSent && old.RoomID == e.RoomID && old.User == e.User &&
+					(m.MentionsEveryone || !hasMentions)
+			})
 		}
-		selected = append(slices.DeleteFunc(selected, func(old chat.Event) bool {
-			hasMentions := old.Message.MentionsEveryone || len(old.Message.Mentions) > 0
-			return old.RoomID == e.RoomID && old.User == e.User && (m.MentionsEveryone || !hasMentions)
-		}), e)
+		kept = append(kept, e)
 	}
-	return selected
+	return kept
 }
 
-// newNotification returns the notification for a message. It shortens the
-// texts, because a push message has at most 4 KiB.
-func newNotification(e chat.Event) notification {
+// newNotification returns the push message for a recipient of an event. It
+// shortens the texts, because a push message has at most 4 KiB.
+func newNotification(e chat.Event, r chat.Recipient) notification {
 	n := notification{
-		Title:  e.Message.Sender,
-		Body:   fmt.Sprintf("%.300s", cmp.Or(e.Message.Text, "New message")),
-		Tag:    e.RoomID,
-		RoomID: e.RoomID,
+		Action: actionClose, Tag: r.RoomID, FirstSeq: r.FirstSeq, LastSeq: r.LastSeq, tokens: r.PushTokens,
+	}
+	switch r.Action {
+	case chat.ShowNotification:
+		n.Action, n.ID = actionShow, e.Cursor
+	case chat.UpdateNotification:
+		n.Action = actionUpdate
+	default:
+		return n
+	}
+	n.Title, n.RoomID = e.Message.Sender, cmp.Or(e.Room.ParentID, e.RoomID)
+	n.Body = fmt.Sprintf("%.300s", cmp.Or(e.Message.Text, "New message"))
+	if e.Kind == client.MemberChanged {
+		n.Title, n.Body = r.Inviter, "You are invited to this room."
 	}
 	if e.Room.Kind == client.Thread {
-		n.Title, n.RoomID = n.Title+" in a thread", e.Room.ParentID
+		n.Title += " in a thread"
 	} else if name := cmp.Or(e.Room.DisplayName, e.Room.Name); name != "" {
 		n.Title += fmt.Sprintf(" in %.60s", name)
 	}
 	return n
-}
-
-// enqueue adds a notification to the queue of a user. The notification replaces
-// a waiting notification with the same tag. If the queue is full, the oldest
-// notification is dropped.
-func (s *Sender) enqueue(ctx context.Context, node *chat.Node, user string, n notification) error {
-	select {
-	case s.users <- struct{}{}:
-	case <-ctx.Done():
-		return fmt.Errorf("notifications of %d users wait: %w", maxUsers, ctx.Err())
-	}
-	s.mu.Lock()
-	queue, running := s.queues[user]
-	queue = append(slices.DeleteFunc(queue, func(old notification) bool { return old.Tag == n.Tag }), n)
-	s.queues[user] = queue[max(0, len(queue)-maxQueued):]
-	s.mu.Unlock()
-	if running {
-		<-s.users
-		return nil
-	}
-	s.goroutines.Go(func() {
-		defer func() { <-s.users }()
-		for n, ok := s.dequeue(user); ok; n, ok = s.dequeue(user) {
-			s.notifyUser(node, user, n)
-		}
-	})
-	return nil
-}
-
-func (s *Sender) dequeue(user string) (n notification, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	queue := s.queues[user]
-	if len(queue) == 0 || s.ctx.Err() != nil {
-		delete(s.queues, user)
-		return n, false
-	}
-	s.queues[user] = queue[1:]
-	return queue[0], true
-}
-
-// notifyUser sends a notification to each device of a user, the newest session
-// first.
-func (s *Sender) notifyUser(node *chat.Node, user string, n notification) {
-	content := sync.OnceValue(func() []byte {
-		n.Badge, _ = node.Badge(user) // 0 if the node has stopped
-		b, _ := json.Marshal(n)       // never fails
-		return b
-	})
-	for _, token := range slices.Backward(n.tokens) {
-		s.requests <- struct{}{}
-		start := time.Now()
-		err := s.postMessage(s.ctx, token, content())
-		<-s.requests
-		if s.ctx.Err() != nil {
-			return
-		}
-		if err != nil {
-			s.log.Info("cannot send a push notification", zap.String("user", user), zap.Error(err))
-		}
-		if d := time.Since(start); d > slowRequest {
-			select {
-			case <-time.After(slowFactor * d):
-			case <-s.ctx.Done():
-			}
-		}
-	}
 }

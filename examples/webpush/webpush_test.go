@@ -1,7 +1,6 @@
 package webpush
 
 import (
-	"context"
 	"crypto/ecdh"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -16,13 +15,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.uber.org/zap"
 
 	"example.com/chat"
-	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
 
@@ -79,6 +76,10 @@ func (p pushService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch body := must(io.ReadAll(r.Body)); {
 	case r.URL.Path == "/slow":
 		<-r.Context().Done()
+	case r.URL.Path == "/404":
+		w.WriteHeader(http.StatusNotFound)
+	case r.URL.Path == "/410":
+		w.WriteHeader(http.StatusGone)
 	case r.URL.Path == "/moved":
 		http.Redirect(w, r, "/", http.StatusTemporaryRedirect)
 	case !p.isAuthorized(r) || r.Header.Get("TTL") == "" || r.Header.Get("Content-Encoding") != "aes128gcm" || len(body) > 4096:
@@ -115,90 +116,38 @@ func (p pushService) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func TestPostMessage(t *testing.T) {
 	s, service := newSender(t), newPushService(t)
-	server := httptest.NewTLSServer(service)
-	defer server.Close()
-	s.client.Timeout = 0 // the machine may be slow
+	s.client.Transport, s.client.Timeout = service, 0 // the machine may be slow
 	post := func(endpoint string) error { return s.postMessage(t.Context(), newToken(endpoint), []byte("hello")) }
-	for _, endpoint := range []string{server.URL, "https://localhost"} {
-		if err := post(endpoint + "/confidential"); !errors.Is(err, errNotPublic) || strings.Contains(err.Error(), "confidential") {
+	for endpoint := range strings.FieldsSeq(`https://victim.example https://localhost https://169.254.169.254 https://[::1]
+		http://fcm.googleapis.com https://fcm.googleapis.com:8443 https://fcm.googleapis.com.victim.example
+		https://fcm.googleapis.com@victim.example https://victim.example#.push.apple.com https://victim.example?.push.apple.com
+		https://victim.example\.push.apple.com https://evilpush.apple.com https://storage.googleapis.com
+		https://x.fcm.googleapis.com https:fcm.googleapis.com https://[::1%25.push.apple.com] //fcm.googleapis.com`) {
+		if err := post(endpoint + "/confidential"); !errors.Is(err, errNotPushService) || strings.Contains(err.Error(), "confidential") {
 			t.Errorf("%s: %v", endpoint, err)
 		}
 	}
-	s.client.Transport = server.Client().Transport
-	if post(server.URL+"/moved") == nil {
+	if post(endpoint+"moved") == nil || len(service.received) > 0 {
 		t.Error("the sender follows redirects")
 	}
-	if err := post(server.URL); err != nil || <-service.received != "hello" {
-		t.Errorf("the message has not arrived: %v", err)
-	}
-}
-
-func TestCheckAddress(t *testing.T) {
-	for want, hosts := range map[error]string{
-		nil: "8.8.8.8 [2607:f8b0::1]",
-		errNotPublic: "127.0.0.1 0.0.0.0 10.0.0.1 192.168.0.1 169.254.169.254 100.100.100.200 224.0.0.1 " +
-			"[::1] [fd00::1] [fe80::1%eth0] [::ffff:10.0.0.1] [64:ff9b::a00:1] [2002:a00:1::]",
-	} {
-		for host := range strings.FieldsSeq(hosts) {
-			if got := checkAddress(host + ":443"); !errors.Is(got, want) {
-				t.Errorf("%s: got %v, want %v", host, got, want)
-			}
+	for host := range strings.FieldsSeq("fcm.googleapis.com FCM.googleapis.com:443 web.push.apple.com " +
+		"updates.push.services.mozilla.com wns2-par02p.notify.windows.com") {
+		if err := post("https://" + host); err != nil || <-service.received != "hello" {
+			t.Errorf("%s: the message has not arrived: %v", host, err)
 		}
 	}
 }
 
-func TestSelectMessages(t *testing.T) {
+func TestOmitReplaced(t *testing.T) {
 	var events []chat.Event
 	for i, m := range []client.Message{{Sender: "other"}, {MentionsEveryone: true}, {MentionsEveryone: true}, {Mentions: []string{"bob"}}, {}, {}, {Silent: true}} {
 		events = append(events, chat.Event{Event: client.Event{Cursor: fmt.Sprint(i), Kind: client.MessageSent, User: m.Sender, Message: m}})
 	}
 	got := ""
-	for _, e := range selectMessages(events) {
+	for _, e := range omitReplaced(events) {
 		got += e.Cursor
 	}
-	if got != "0235" {
-		t.Errorf("got the messages %s, want 0235", got)
+	if got != "02356" {
+		t.Errorf("got the messages %s, want 02356", got)
 	}
-}
-
-// A user is notified at once, and only once, although the endpoints of others
-// hang or fail.
-func TestDeliver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, service := newSender(t), newPushService(t)
-		s.client.Transport = service
-		var c *chattest.Cluster
-		c = chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
-			o.Sinks = map[string]chat.Sink{"push": {Deliver: func(ctx context.Context, events []chat.Event) error {
-				return s.Deliver(ctx, c.Nodes[0].Node, events)
-			}}}
-		}))
-		alice := c.Client("alice")
-		users := []string{"slow", "moved", "bob"}
-		var clients []*client.Client
-		for _, user := range users {
-			clients = append(clients, c.Client(user))
-		}
-		room := must(alice.CreatePrivateRoom(t.Context(), "plans", users...)).ID
-		for i, user := range clients {
-			must(user.AcceptInvitation(t.Context(), room))
-			if err := user.UpdateSession(t.Context(), client.SessionUpdate{PushToken: new(newToken("https://push.example/" + users[i]))}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		time.Sleep(time.Second) // until the sink runs on the new leader
-		for badge := 1; badge <= 3; badge++ {
-			must(alice.Send(t.Context(), client.ToRoom(room), client.Draft{Text: strings.Repeat("<", 16_000)}))
-			if time.Sleep(100 * time.Millisecond); len(service.received) != 1 {
-				t.Fatalf("%d notifications for message %d", len(service.received), badge)
-			}
-			want := fmt.Sprintf(`{"title":"alice in plans","body":%s,"tag":%q,"roomId":%q,"badge":%d}`, must(json.Marshal(strings.Repeat("<", 300))), room, room, badge)
-			if got := <-service.received; got != want {
-				t.Errorf("got %s, want %s", got, want)
-			}
-		}
-		if time.Sleep(2 * time.Minute); len(service.received) > 0 || len(s.users) > 0 {
-			t.Errorf("%d notifications were repeated, and %d users wait", len(service.received), len(s.users))
-		}
-	})
 }

@@ -77,6 +77,8 @@ func hasUnknownFields[M proto.Message](m M) bool {
 			slices.ContainsFunc(m.MentionHistory, hasUnknownFields)
 	case *Operation:
 		nested = m.Result != nil && hasUnknownFields(m.Result)
+	case *SinkEvent:
+		nested = m.Effect != nil && hasUnknownFields(m.Effect)
 	case *SinkEvents:
 		nested = slices.ContainsFunc(m.Events, hasUnknownFields)
 	}

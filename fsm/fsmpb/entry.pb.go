@@ -85,6 +85,7 @@ const (
 	Kind_KIND_CLEAN_REVOCATION             Kind = 53
 	Kind_KIND_ADMIN_RELEASE_NAME           Kind = 54
 	Kind_KIND_EXPIRE_NAMES                 Kind = 55
+	Kind_KIND_REMOVE_PUSH_TOKEN            Kind = 60
 )
 
 // Enum value maps for Kind.
@@ -146,6 +147,7 @@ var (
 		53: "KIND_CLEAN_REVOCATION",
 		54: "KIND_ADMIN_RELEASE_NAME",
 		55: "KIND_EXPIRE_NAMES",
+		60: "KIND_REMOVE_PUSH_TOKEN",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -204,6 +206,7 @@ var (
 		"KIND_CLEAN_REVOCATION":             53,
 		"KIND_ADMIN_RELEASE_NAME":           54,
 		"KIND_EXPIRE_NAMES":                 55,
+		"KIND_REMOVE_PUSH_TOKEN":            60,
 	}
 )
 
@@ -1321,6 +1324,61 @@ func (x *UpdateSession) GetPushToken() string {
 	return ""
 }
 
+// RemovePushToken removes a push token from all sessions of an account. The
+// host program proposes it.
+type RemovePushToken struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Canonical name of the account.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	PushToken     string `protobuf:"bytes,2,opt,name=push_token,json=pushToken,proto3" json:"push_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemovePushToken) Reset() {
+	*x = RemovePushToken{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemovePushToken) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemovePushToken) ProtoMessage() {}
+
+func (x *RemovePushToken) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemovePushToken.ProtoReflect.Descriptor instead.
+func (*RemovePushToken) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *RemovePushToken) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RemovePushToken) GetPushToken() string {
+	if x != nil {
+		return x.PushToken
+	}
+	return ""
+}
+
 // OpenDirectRoom returns the direct room of the caller and another account. It
 // creates the room if necessary.
 type OpenDirectRoom struct {
@@ -1333,7 +1391,7 @@ type OpenDirectRoom struct {
 
 func (x *OpenDirectRoom) Reset() {
 	*x = OpenDirectRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1345,7 +1403,7 @@ func (x *OpenDirectRoom) String() string {
 func (*OpenDirectRoom) ProtoMessage() {}
 
 func (x *OpenDirectRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1358,7 +1416,7 @@ func (x *OpenDirectRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDirectRoom.ProtoReflect.Descriptor instead.
 func (*OpenDirectRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{11}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *OpenDirectRoom) GetName() string {
@@ -1388,7 +1446,7 @@ type CreateRoom struct {
 
 func (x *CreateRoom) Reset() {
 	*x = CreateRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1400,7 +1458,7 @@ func (x *CreateRoom) String() string {
 func (*CreateRoom) ProtoMessage() {}
 
 func (x *CreateRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1413,7 +1471,7 @@ func (x *CreateRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoom.ProtoReflect.Descriptor instead.
 func (*CreateRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{12}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CreateRoom) GetName() string {
@@ -1483,7 +1541,7 @@ type JoinRoom struct {
 
 func (x *JoinRoom) Reset() {
 	*x = JoinRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1495,7 +1553,7 @@ func (x *JoinRoom) String() string {
 func (*JoinRoom) ProtoMessage() {}
 
 func (x *JoinRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1508,7 +1566,7 @@ func (x *JoinRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRoom.ProtoReflect.Descriptor instead.
 func (*JoinRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{13}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *JoinRoom) GetRoom() uint64 {
@@ -1529,7 +1587,7 @@ type LeaveRoom struct {
 
 func (x *LeaveRoom) Reset() {
 	*x = LeaveRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1541,7 +1599,7 @@ func (x *LeaveRoom) String() string {
 func (*LeaveRoom) ProtoMessage() {}
 
 func (x *LeaveRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1554,7 +1612,7 @@ func (x *LeaveRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRoom.ProtoReflect.Descriptor instead.
 func (*LeaveRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{14}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *LeaveRoom) GetRoom() uint64 {
@@ -1583,7 +1641,7 @@ type UpdateRoom struct {
 
 func (x *UpdateRoom) Reset() {
 	*x = UpdateRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1595,7 +1653,7 @@ func (x *UpdateRoom) String() string {
 func (*UpdateRoom) ProtoMessage() {}
 
 func (x *UpdateRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1608,7 +1666,7 @@ func (x *UpdateRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoom.ProtoReflect.Descriptor instead.
 func (*UpdateRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{15}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *UpdateRoom) GetRoom() uint64 {
@@ -1683,7 +1741,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1695,7 +1753,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1708,7 +1766,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{16}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SetRole) GetRoom() uint64 {
@@ -1751,7 +1809,7 @@ type UpdateNotificationSettings struct {
 
 func (x *UpdateNotificationSettings) Reset() {
 	*x = UpdateNotificationSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1763,7 +1821,7 @@ func (x *UpdateNotificationSettings) String() string {
 func (*UpdateNotificationSettings) ProtoMessage() {}
 
 func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1776,7 +1834,7 @@ func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNotificationSettings.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{17}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UpdateNotificationSettings) GetRoom() uint64 {
@@ -1806,7 +1864,7 @@ type NotificationSettings struct {
 
 func (x *NotificationSettings) Reset() {
 	*x = NotificationSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1818,7 +1876,7 @@ func (x *NotificationSettings) String() string {
 func (*NotificationSettings) ProtoMessage() {}
 
 func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1831,7 +1889,7 @@ func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotificationSettings.ProtoReflect.Descriptor instead.
 func (*NotificationSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{18}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *NotificationSettings) GetLevel() NotificationLevel {
@@ -1872,7 +1930,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1884,7 +1942,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1897,7 +1955,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{19}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -1920,7 +1978,7 @@ type TrimRoom struct {
 
 func (x *TrimRoom) Reset() {
 	*x = TrimRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1932,7 +1990,7 @@ func (x *TrimRoom) String() string {
 func (*TrimRoom) ProtoMessage() {}
 
 func (x *TrimRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1945,7 +2003,7 @@ func (x *TrimRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimRoom.ProtoReflect.Descriptor instead.
 func (*TrimRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{20}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *TrimRoom) GetRoom() uint64 {
@@ -1973,7 +2031,7 @@ type CleanRoom struct {
 
 func (x *CleanRoom) Reset() {
 	*x = CleanRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1985,7 +2043,7 @@ func (x *CleanRoom) String() string {
 func (*CleanRoom) ProtoMessage() {}
 
 func (x *CleanRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1998,7 +2056,7 @@ func (x *CleanRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRoom.ProtoReflect.Descriptor instead.
 func (*CleanRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{21}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CleanRoom) GetRoom() uint64 {
@@ -2021,7 +2079,7 @@ type EraseMessages struct {
 
 func (x *EraseMessages) Reset() {
 	*x = EraseMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2033,7 +2091,7 @@ func (x *EraseMessages) String() string {
 func (*EraseMessages) ProtoMessage() {}
 
 func (x *EraseMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2046,7 +2104,7 @@ func (x *EraseMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseMessages.ProtoReflect.Descriptor instead.
 func (*EraseMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{22}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *EraseMessages) GetAccount() uint64 {
@@ -2081,7 +2139,7 @@ type CleanAccount struct {
 
 func (x *CleanAccount) Reset() {
 	*x = CleanAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2093,7 +2151,7 @@ func (x *CleanAccount) String() string {
 func (*CleanAccount) ProtoMessage() {}
 
 func (x *CleanAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2106,7 +2164,7 @@ func (x *CleanAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanAccount.ProtoReflect.Descriptor instead.
 func (*CleanAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CleanAccount) GetAccount() uint64 {
@@ -2130,7 +2188,7 @@ type CleanRevocation struct {
 
 func (x *CleanRevocation) Reset() {
 	*x = CleanRevocation{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2142,7 +2200,7 @@ func (x *CleanRevocation) String() string {
 func (*CleanRevocation) ProtoMessage() {}
 
 func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2155,7 +2213,7 @@ func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRevocation.ProtoReflect.Descriptor instead.
 func (*CleanRevocation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CleanRevocation) GetRoom() uint64 {
@@ -2206,7 +2264,7 @@ type Rules struct {
 
 func (x *Rules) Reset() {
 	*x = Rules{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2218,7 +2276,7 @@ func (x *Rules) String() string {
 func (*Rules) ProtoMessage() {}
 
 func (x *Rules) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2231,7 +2289,7 @@ func (x *Rules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rules.ProtoReflect.Descriptor instead.
 func (*Rules) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Rules) GetSend() Role {
@@ -2338,7 +2396,7 @@ type SendMessage struct {
 
 func (x *SendMessage) Reset() {
 	*x = SendMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2350,7 +2408,7 @@ func (x *SendMessage) String() string {
 func (*SendMessage) ProtoMessage() {}
 
 func (x *SendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2363,7 +2421,7 @@ func (x *SendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessage.ProtoReflect.Descriptor instead.
 func (*SendMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SendMessage) GetTarget() isSendMessage_Target {
@@ -2480,7 +2538,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2492,7 +2550,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2505,7 +2563,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Attachment) GetUri() string {
@@ -2569,7 +2627,7 @@ type UpdateMessage struct {
 
 func (x *UpdateMessage) Reset() {
 	*x = UpdateMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2581,7 +2639,7 @@ func (x *UpdateMessage) String() string {
 func (*UpdateMessage) ProtoMessage() {}
 
 func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2594,7 +2652,7 @@ func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessage.ProtoReflect.Descriptor instead.
 func (*UpdateMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *UpdateMessage) GetRoom() uint64 {
@@ -2667,7 +2725,7 @@ type DeleteMessages struct {
 
 func (x *DeleteMessages) Reset() {
 	*x = DeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2679,7 +2737,7 @@ func (x *DeleteMessages) String() string {
 func (*DeleteMessages) ProtoMessage() {}
 
 func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2692,7 +2750,7 @@ func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessages.ProtoReflect.Descriptor instead.
 func (*DeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DeleteMessages) GetRoom() uint64 {
@@ -2732,7 +2790,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2744,7 +2802,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2757,7 +2815,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *React) GetRoom() uint64 {
@@ -2807,7 +2865,7 @@ type PinMessage struct {
 
 func (x *PinMessage) Reset() {
 	*x = PinMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2819,7 +2877,7 @@ func (x *PinMessage) String() string {
 func (*PinMessage) ProtoMessage() {}
 
 func (x *PinMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2832,7 +2890,7 @@ func (x *PinMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessage.ProtoReflect.Descriptor instead.
 func (*PinMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PinMessage) GetRoom() uint64 {
@@ -2869,7 +2927,7 @@ type SaveMessage struct {
 
 func (x *SaveMessage) Reset() {
 	*x = SaveMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2881,7 +2939,7 @@ func (x *SaveMessage) String() string {
 func (*SaveMessage) ProtoMessage() {}
 
 func (x *SaveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2894,7 +2952,7 @@ func (x *SaveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessage.ProtoReflect.Descriptor instead.
 func (*SaveMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SaveMessage) GetRoom() uint64 {
@@ -2930,7 +2988,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2942,7 +3000,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2955,7 +3013,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ReportMessage) GetRoom() uint64 {
@@ -2989,7 +3047,7 @@ type DeleteReports struct {
 
 func (x *DeleteReports) Reset() {
 	*x = DeleteReports{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3001,7 +3059,7 @@ func (x *DeleteReports) String() string {
 func (*DeleteReports) ProtoMessage() {}
 
 func (x *DeleteReports) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3014,7 +3072,7 @@ func (x *DeleteReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReports.ProtoReflect.Descriptor instead.
 func (*DeleteReports) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *DeleteReports) GetReports() []uint64 {
@@ -3037,7 +3095,7 @@ type RegisterSink struct {
 
 func (x *RegisterSink) Reset() {
 	*x = RegisterSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3049,7 +3107,7 @@ func (x *RegisterSink) String() string {
 func (*RegisterSink) ProtoMessage() {}
 
 func (x *RegisterSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3062,7 +3120,7 @@ func (x *RegisterSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSink.ProtoReflect.Descriptor instead.
 func (*RegisterSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RegisterSink) GetName() string {
@@ -3092,7 +3150,7 @@ type AdvanceSink struct {
 
 func (x *AdvanceSink) Reset() {
 	*x = AdvanceSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3104,7 +3162,7 @@ func (x *AdvanceSink) String() string {
 func (*AdvanceSink) ProtoMessage() {}
 
 func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3117,7 +3175,7 @@ func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceSink.ProtoReflect.Descriptor instead.
 func (*AdvanceSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AdvanceSink) GetName() string {
@@ -3157,7 +3215,7 @@ type SkipSinkEvents struct {
 
 func (x *SkipSinkEvents) Reset() {
 	*x = SkipSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3169,7 +3227,7 @@ func (x *SkipSinkEvents) String() string {
 func (*SkipSinkEvents) ProtoMessage() {}
 
 func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3182,7 +3240,7 @@ func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipSinkEvents.ProtoReflect.Descriptor instead.
 func (*SkipSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SkipSinkEvents) GetName() string {
@@ -3222,7 +3280,7 @@ type TrimSinkEvents struct {
 
 func (x *TrimSinkEvents) Reset() {
 	*x = TrimSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3234,7 +3292,7 @@ func (x *TrimSinkEvents) String() string {
 func (*TrimSinkEvents) ProtoMessage() {}
 
 func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3247,7 +3305,7 @@ func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimSinkEvents.ProtoReflect.Descriptor instead.
 func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
 }
 
 // RecordRefusal ends an operation that the host program has refused. An earlier
@@ -3262,7 +3320,7 @@ type RecordRefusal struct {
 
 func (x *RecordRefusal) Reset() {
 	*x = RecordRefusal{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3274,7 +3332,7 @@ func (x *RecordRefusal) String() string {
 func (*RecordRefusal) ProtoMessage() {}
 
 func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3287,7 +3345,7 @@ func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRefusal.ProtoReflect.Descriptor instead.
 func (*RecordRefusal) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
 }
 
 // HideMessages hides messages from the caller. Other members still see them.
@@ -3302,7 +3360,7 @@ type HideMessages struct {
 
 func (x *HideMessages) Reset() {
 	*x = HideMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3314,7 +3372,7 @@ func (x *HideMessages) String() string {
 func (*HideMessages) ProtoMessage() {}
 
 func (x *HideMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3327,7 +3385,7 @@ func (x *HideMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessages.ProtoReflect.Descriptor instead.
 func (*HideMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *HideMessages) GetRoom() uint64 {
@@ -3356,7 +3414,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3368,7 +3426,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3381,7 +3439,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *MarkRead) GetRoom() uint64 {
@@ -3409,7 +3467,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3421,7 +3479,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3434,7 +3492,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -3453,7 +3511,7 @@ type MarkState struct {
 
 func (x *MarkState) Reset() {
 	*x = MarkState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3465,7 +3523,7 @@ func (x *MarkState) String() string {
 func (*MarkState) ProtoMessage() {}
 
 func (x *MarkState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3478,7 +3536,7 @@ func (x *MarkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkState.ProtoReflect.Descriptor instead.
 func (*MarkState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
 }
 
 // VerifyState contains the hash that most voters recorded at the last mark. A
@@ -3494,7 +3552,7 @@ type VerifyState struct {
 
 func (x *VerifyState) Reset() {
 	*x = VerifyState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3506,7 +3564,7 @@ func (x *VerifyState) String() string {
 func (*VerifyState) ProtoMessage() {}
 
 func (x *VerifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3519,7 +3577,7 @@ func (x *VerifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyState.ProtoReflect.Descriptor instead.
 func (*VerifyState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *VerifyState) GetIndex() uint64 {
@@ -3551,7 +3609,7 @@ type RemoveServers struct {
 
 func (x *RemoveServers) Reset() {
 	*x = RemoveServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3563,7 +3621,7 @@ func (x *RemoveServers) String() string {
 func (*RemoveServers) ProtoMessage() {}
 
 func (x *RemoveServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3576,7 +3634,7 @@ func (x *RemoveServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServers.ProtoReflect.Descriptor instead.
 func (*RemoveServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RemoveServers) GetServerIds() []string {
@@ -3604,7 +3662,7 @@ type KeepServers struct {
 
 func (x *KeepServers) Reset() {
 	*x = KeepServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3616,7 +3674,7 @@ func (x *KeepServers) String() string {
 func (*KeepServers) ProtoMessage() {}
 
 func (x *KeepServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3629,7 +3687,7 @@ func (x *KeepServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServers.ProtoReflect.Descriptor instead.
 func (*KeepServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *KeepServers) GetServerIds() []string {
@@ -3653,7 +3711,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3665,7 +3723,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3678,7 +3736,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -3719,7 +3777,7 @@ type RenewSession struct {
 
 func (x *RenewSession) Reset() {
 	*x = RenewSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3731,7 +3789,7 @@ func (x *RenewSession) String() string {
 func (*RenewSession) ProtoMessage() {}
 
 func (x *RenewSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3744,7 +3802,7 @@ func (x *RenewSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
 func (*RenewSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -3758,7 +3816,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3770,7 +3828,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3783,7 +3841,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -3805,7 +3863,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3817,7 +3875,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3830,7 +3888,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -3863,7 +3921,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3875,7 +3933,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3888,7 +3946,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -3966,7 +4024,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3978,7 +4036,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3991,7 +4049,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -4026,7 +4084,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4038,7 +4096,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4051,7 +4109,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -4080,7 +4138,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4092,7 +4150,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4105,7 +4163,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -4128,7 +4186,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4140,7 +4198,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4153,7 +4211,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -4194,7 +4252,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4206,7 +4264,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4219,7 +4277,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -4242,7 +4300,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4254,7 +4312,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4267,7 +4325,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -4302,7 +4360,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4314,7 +4372,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4327,7 +4385,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -4354,7 +4412,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4366,7 +4424,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4379,7 +4437,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -4406,7 +4464,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4418,7 +4476,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4431,7 +4489,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -4508,7 +4566,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4520,7 +4578,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4533,7 +4591,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Result) GetReason() Reason {
@@ -4677,7 +4735,11 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"push_token\x18\x02 \x01(\tH\x01R\tpushToken\x88\x01\x01B\b\n" +
 	"\x06_labelB\r\n" +
-	"\v_push_token\"$\n" +
+	"\v_push_token\"D\n" +
+	"\x0fRemovePushToken\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"push_token\x18\x02 \x01(\tR\tpushToken\"$\n" +
 	"\x0eOpenDirectRoom\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\xfd\x01\n" +
 	"\n" +
@@ -4927,8 +4989,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0eretry_delay_ms\x18\n" +
 	" \x01(\x03R\fretryDelayMs\x12\x1f\n" +
 	"\vextra_bytes\x18\v \x01(\rR\n" +
-	"extraBytes*\xf0\n" +
-	"\n" +
+	"extraBytes*\x8c\v\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -4987,7 +5048,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x1aKIND_ADMIN_UPDATE_SETTINGS\x104\x12\x19\n" +
 	"\x15KIND_CLEAN_REVOCATION\x105\x12\x1b\n" +
 	"\x17KIND_ADMIN_RELEASE_NAME\x106\x12\x15\n" +
-	"\x11KIND_EXPIRE_NAMES\x107*\x91\x01\n" +
+	"\x11KIND_EXPIRE_NAMES\x107\x12\x1a\n" +
+	"\x16KIND_REMOVE_PUSH_TOKEN\x10<*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +
@@ -5055,7 +5117,7 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
 	(NotificationLevel)(0),             // 1: chat.fsm.v1.NotificationLevel
@@ -5074,66 +5136,67 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*CreateSession)(nil),              // 14: chat.fsm.v1.CreateSession
 	(*RevokeSession)(nil),              // 15: chat.fsm.v1.RevokeSession
 	(*UpdateSession)(nil),              // 16: chat.fsm.v1.UpdateSession
-	(*OpenDirectRoom)(nil),             // 17: chat.fsm.v1.OpenDirectRoom
-	(*CreateRoom)(nil),                 // 18: chat.fsm.v1.CreateRoom
-	(*JoinRoom)(nil),                   // 19: chat.fsm.v1.JoinRoom
-	(*LeaveRoom)(nil),                  // 20: chat.fsm.v1.LeaveRoom
-	(*UpdateRoom)(nil),                 // 21: chat.fsm.v1.UpdateRoom
-	(*SetRole)(nil),                    // 22: chat.fsm.v1.SetRole
-	(*UpdateNotificationSettings)(nil), // 23: chat.fsm.v1.UpdateNotificationSettings
-	(*NotificationSettings)(nil),       // 24: chat.fsm.v1.NotificationSettings
-	(*DeleteRoom)(nil),                 // 25: chat.fsm.v1.DeleteRoom
-	(*TrimRoom)(nil),                   // 26: chat.fsm.v1.TrimRoom
-	(*CleanRoom)(nil),                  // 27: chat.fsm.v1.CleanRoom
-	(*EraseMessages)(nil),              // 28: chat.fsm.v1.EraseMessages
-	(*CleanAccount)(nil),               // 29: chat.fsm.v1.CleanAccount
-	(*CleanRevocation)(nil),            // 30: chat.fsm.v1.CleanRevocation
-	(*Rules)(nil),                      // 31: chat.fsm.v1.Rules
-	(*SendMessage)(nil),                // 32: chat.fsm.v1.SendMessage
-	(*Attachment)(nil),                 // 33: chat.fsm.v1.Attachment
-	(*UpdateMessage)(nil),              // 34: chat.fsm.v1.UpdateMessage
-	(*DeleteMessages)(nil),             // 35: chat.fsm.v1.DeleteMessages
-	(*React)(nil),                      // 36: chat.fsm.v1.React
-	(*PinMessage)(nil),                 // 37: chat.fsm.v1.PinMessage
-	(*SaveMessage)(nil),                // 38: chat.fsm.v1.SaveMessage
-	(*ReportMessage)(nil),              // 39: chat.fsm.v1.ReportMessage
-	(*DeleteReports)(nil),              // 40: chat.fsm.v1.DeleteReports
-	(*RegisterSink)(nil),               // 41: chat.fsm.v1.RegisterSink
-	(*AdvanceSink)(nil),                // 42: chat.fsm.v1.AdvanceSink
-	(*SkipSinkEvents)(nil),             // 43: chat.fsm.v1.SkipSinkEvents
-	(*TrimSinkEvents)(nil),             // 44: chat.fsm.v1.TrimSinkEvents
-	(*RecordRefusal)(nil),              // 45: chat.fsm.v1.RecordRefusal
-	(*HideMessages)(nil),               // 46: chat.fsm.v1.HideMessages
-	(*MarkRead)(nil),                   // 47: chat.fsm.v1.MarkRead
-	(*RaiseLevel)(nil),                 // 48: chat.fsm.v1.RaiseLevel
-	(*MarkState)(nil),                  // 49: chat.fsm.v1.MarkState
-	(*VerifyState)(nil),                // 50: chat.fsm.v1.VerifyState
-	(*RemoveServers)(nil),              // 51: chat.fsm.v1.RemoveServers
-	(*KeepServers)(nil),                // 52: chat.fsm.v1.KeepServers
-	(*CreateGuest)(nil),                // 53: chat.fsm.v1.CreateGuest
-	(*RenewSession)(nil),               // 54: chat.fsm.v1.RenewSession
-	(*ExpireGuest)(nil),                // 55: chat.fsm.v1.ExpireGuest
-	(*ExpireNames)(nil),                // 56: chat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 57: chat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 58: chat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 59: chat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 60: chat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 61: chat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 62: chat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 63: chat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 64: chat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 65: chat.fsm.v1.AdminUpdateSettings
-	(*Settings)(nil),                   // 66: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 67: chat.fsm.v1.Result
+	(*RemovePushToken)(nil),            // 17: chat.fsm.v1.RemovePushToken
+	(*OpenDirectRoom)(nil),             // 18: chat.fsm.v1.OpenDirectRoom
+	(*CreateRoom)(nil),                 // 19: chat.fsm.v1.CreateRoom
+	(*JoinRoom)(nil),                   // 20: chat.fsm.v1.JoinRoom
+	(*LeaveRoom)(nil),                  // 21: chat.fsm.v1.LeaveRoom
+	(*UpdateRoom)(nil),                 // 22: chat.fsm.v1.UpdateRoom
+	(*SetRole)(nil),                    // 23: chat.fsm.v1.SetRole
+	(*UpdateNotificationSettings)(nil), // 24: chat.fsm.v1.UpdateNotificationSettings
+	(*NotificationSettings)(nil),       // 25: chat.fsm.v1.NotificationSettings
+	(*DeleteRoom)(nil),                 // 26: chat.fsm.v1.DeleteRoom
+	(*TrimRoom)(nil),                   // 27: chat.fsm.v1.TrimRoom
+	(*CleanRoom)(nil),                  // 28: chat.fsm.v1.CleanRoom
+	(*EraseMessages)(nil),              // 29: chat.fsm.v1.EraseMessages
+	(*CleanAccount)(nil),               // 30: chat.fsm.v1.CleanAccount
+	(*CleanRevocation)(nil),            // 31: chat.fsm.v1.CleanRevocation
+	(*Rules)(nil),                      // 32: chat.fsm.v1.Rules
+	(*SendMessage)(nil),                // 33: chat.fsm.v1.SendMessage
+	(*Attachment)(nil),                 // 34: chat.fsm.v1.Attachment
+	(*UpdateMessage)(nil),              // 35: chat.fsm.v1.UpdateMessage
+	(*DeleteMessages)(nil),             // 36: chat.fsm.v1.DeleteMessages
+	(*React)(nil),                      // 37: chat.fsm.v1.React
+	(*PinMessage)(nil),                 // 38: chat.fsm.v1.PinMessage
+	(*SaveMessage)(nil),                // 39: chat.fsm.v1.SaveMessage
+	(*ReportMessage)(nil),              // 40: chat.fsm.v1.ReportMessage
+	(*DeleteReports)(nil),              // 41: chat.fsm.v1.DeleteReports
+	(*RegisterSink)(nil),               // 42: chat.fsm.v1.RegisterSink
+	(*AdvanceSink)(nil),                // 43: chat.fsm.v1.AdvanceSink
+	(*SkipSinkEvents)(nil),             // 44: chat.fsm.v1.SkipSinkEvents
+	(*TrimSinkEvents)(nil),             // 45: chat.fsm.v1.TrimSinkEvents
+	(*RecordRefusal)(nil),              // 46: chat.fsm.v1.RecordRefusal
+	(*HideMessages)(nil),               // 47: chat.fsm.v1.HideMessages
+	(*MarkRead)(nil),                   // 48: chat.fsm.v1.MarkRead
+	(*RaiseLevel)(nil),                 // 49: chat.fsm.v1.RaiseLevel
+	(*MarkState)(nil),                  // 50: chat.fsm.v1.MarkState
+	(*VerifyState)(nil),                // 51: chat.fsm.v1.VerifyState
+	(*RemoveServers)(nil),              // 52: chat.fsm.v1.RemoveServers
+	(*KeepServers)(nil),                // 53: chat.fsm.v1.KeepServers
+	(*CreateGuest)(nil),                // 54: chat.fsm.v1.CreateGuest
+	(*RenewSession)(nil),               // 55: chat.fsm.v1.RenewSession
+	(*ExpireGuest)(nil),                // 56: chat.fsm.v1.ExpireGuest
+	(*ExpireNames)(nil),                // 57: chat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 58: chat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 59: chat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 60: chat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 61: chat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 62: chat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 63: chat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 64: chat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 65: chat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 66: chat.fsm.v1.AdminUpdateSettings
+	(*Settings)(nil),                   // 67: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 68: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	7,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
 	0,  // 1: chat.fsm.v1.Command.kind:type_name -> chat.fsm.v1.Kind
 	2,  // 2: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
-	31, // 3: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
-	31, // 4: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
+	32, // 3: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
+	32, // 4: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
 	3,  // 5: chat.fsm.v1.SetRole.role:type_name -> chat.fsm.v1.Role
-	24, // 6: chat.fsm.v1.UpdateNotificationSettings.settings:type_name -> chat.fsm.v1.NotificationSettings
+	25, // 6: chat.fsm.v1.UpdateNotificationSettings.settings:type_name -> chat.fsm.v1.NotificationSettings
 	1,  // 7: chat.fsm.v1.NotificationSettings.level:type_name -> chat.fsm.v1.NotificationLevel
 	3,  // 8: chat.fsm.v1.Rules.send:type_name -> chat.fsm.v1.Role
 	3,  // 9: chat.fsm.v1.Rules.invite:type_name -> chat.fsm.v1.Role
@@ -5142,11 +5205,11 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	3,  // 12: chat.fsm.v1.Rules.mention_everyone:type_name -> chat.fsm.v1.Role
 	3,  // 13: chat.fsm.v1.Rules.pin:type_name -> chat.fsm.v1.Role
 	3,  // 14: chat.fsm.v1.Rules.thread_reply:type_name -> chat.fsm.v1.Role
-	33, // 15: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
-	33, // 16: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	34, // 15: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	34, // 16: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
 	4,  // 17: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
 	3,  // 18: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	66, // 19: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	67, // 19: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
 	5,  // 20: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
 	21, // [21:21] is the sub-list for method output_type
 	21, // [21:21] is the sub-list for method input_type
@@ -5162,22 +5225,22 @@ func file_chat_fsm_v1_entry_proto_init() {
 	}
 	file_chat_fsm_v1_entry_proto_msgTypes[6].OneofWrappers = []any{}
 	file_chat_fsm_v1_entry_proto_msgTypes[10].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[15].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[25].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[26].OneofWrappers = []any{
+	file_chat_fsm_v1_entry_proto_msgTypes[16].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[26].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[27].OneofWrappers = []any{
 		(*SendMessage_Room)(nil),
 		(*SendMessage_Name)(nil),
 	}
-	file_chat_fsm_v1_entry_proto_msgTypes[28].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[51].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[60].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[29].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[52].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[61].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   62,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -36,19 +36,27 @@ const (
 	SinkEventKind_SINK_EVENT_KIND_ACCOUNT_CHANGED  SinkEventKind = 5
 	SinkEventKind_SINK_EVENT_KIND_ACCOUNT_DELETED  SinkEventKind = 6
 	SinkEventKind_SINK_EVENT_KIND_MESSAGE_REPORTED SinkEventKind = 7
+	SinkEventKind_SINK_EVENT_KIND_MARKER_MOVED     SinkEventKind = 8
+	SinkEventKind_SINK_EVENT_KIND_MESSAGES_HIDDEN  SinkEventKind = 9
+	SinkEventKind_SINK_EVENT_KIND_SETTINGS_CHANGED SinkEventKind = 10
+	SinkEventKind_SINK_EVENT_KIND_BLOCKS_CHANGED   SinkEventKind = 11
 )
 
 // Enum value maps for SinkEventKind.
 var (
 	SinkEventKind_name = map[int32]string{
-		0: "SINK_EVENT_KIND_UNSPECIFIED",
-		1: "SINK_EVENT_KIND_MESSAGE_SENT",
-		2: "SINK_EVENT_KIND_MESSAGE_CHANGED",
-		3: "SINK_EVENT_KIND_MEMBER_CHANGED",
-		4: "SINK_EVENT_KIND_ROOM_CHANGED",
-		5: "SINK_EVENT_KIND_ACCOUNT_CHANGED",
-		6: "SINK_EVENT_KIND_ACCOUNT_DELETED",
-		7: "SINK_EVENT_KIND_MESSAGE_REPORTED",
+		0:  "SINK_EVENT_KIND_UNSPECIFIED",
+		1:  "SINK_EVENT_KIND_MESSAGE_SENT",
+		2:  "SINK_EVENT_KIND_MESSAGE_CHANGED",
+		3:  "SINK_EVENT_KIND_MEMBER_CHANGED",
+		4:  "SINK_EVENT_KIND_ROOM_CHANGED",
+		5:  "SINK_EVENT_KIND_ACCOUNT_CHANGED",
+		6:  "SINK_EVENT_KIND_ACCOUNT_DELETED",
+		7:  "SINK_EVENT_KIND_MESSAGE_REPORTED",
+		8:  "SINK_EVENT_KIND_MARKER_MOVED",
+		9:  "SINK_EVENT_KIND_MESSAGES_HIDDEN",
+		10: "SINK_EVENT_KIND_SETTINGS_CHANGED",
+		11: "SINK_EVENT_KIND_BLOCKS_CHANGED",
 	}
 	SinkEventKind_value = map[string]int32{
 		"SINK_EVENT_KIND_UNSPECIFIED":      0,
@@ -59,6 +67,10 @@ var (
 		"SINK_EVENT_KIND_ACCOUNT_CHANGED":  5,
 		"SINK_EVENT_KIND_ACCOUNT_DELETED":  6,
 		"SINK_EVENT_KIND_MESSAGE_REPORTED": 7,
+		"SINK_EVENT_KIND_MARKER_MOVED":     8,
+		"SINK_EVENT_KIND_MESSAGES_HIDDEN":  9,
+		"SINK_EVENT_KIND_SETTINGS_CHANGED": 10,
+		"SINK_EVENT_KIND_BLOCKS_CHANGED":   11,
 	}
 )
 
@@ -2432,7 +2444,12 @@ type SinkEvent struct {
 	// Number of the message, or ID of the account or of the report.
 	Object uint64 `protobuf:"varint,4,opt,name=object,proto3" json:"object,omitempty"`
 	// Former name of a deleted account.
-	Name          string `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
+	// New position of a read marker.
+	Seq uint64 `protobuf:"varint,6,opt,name=seq,proto3" json:"seq,omitempty"`
+	// Not set if the change has no effect on notifications. A new message needs
+	// none.
+	Effect        *Effect `protobuf:"bytes,7,opt,name=effect,proto3" json:"effect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2502,6 +2519,115 @@ func (x *SinkEvent) GetName() string {
 	return ""
 }
 
+func (x *SinkEvent) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *SinkEvent) GetEffect() *Effect {
+	if x != nil {
+		return x.Effect
+	}
+	return nil
+}
+
+// Effect describes how a change affects notifications. It has the facts that
+// the state no longer has when a sink receives the event.
+type Effect struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// First message that was read or has expired.
+	FirstSeq uint64 `protobuf:"varint,1,opt,name=first_seq,json=firstSeq,proto3" json:"first_seq,omitempty"`
+	// If not 0, a notification from this time on can be affected, even if it is
+	// older than the message first_seq.
+	TimeMs int64 `protobuf:"varint,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	// For an edit, its number if it has added a mention; see FirstMention. For a
+	// deletion, the last such number of the message.
+	Edit uint64 `protobuf:"varint,3,opt,name=edit,proto3" json:"edit,omitempty"`
+	// For a deletion, all accounts that the message has mentioned. 0 stands for
+	// everyone.
+	Mentions []uint64 `protobuf:"varint,4,rep,packed,name=mentions,proto3" json:"mentions,omitempty"`
+	// The change is the deletion of a message.
+	Deletes bool `protobuf:"varint,5,opt,name=deletes,proto3" json:"deletes,omitempty"`
+	// The change is a new invitation.
+	Invites       bool `protobuf:"varint,6,opt,name=invites,proto3" json:"invites,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Effect) Reset() {
+	*x = Effect{}
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Effect) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Effect) ProtoMessage() {}
+
+func (x *Effect) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Effect.ProtoReflect.Descriptor instead.
+func (*Effect) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *Effect) GetFirstSeq() uint64 {
+	if x != nil {
+		return x.FirstSeq
+	}
+	return 0
+}
+
+func (x *Effect) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *Effect) GetEdit() uint64 {
+	if x != nil {
+		return x.Edit
+	}
+	return 0
+}
+
+func (x *Effect) GetMentions() []uint64 {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
+}
+
+func (x *Effect) GetDeletes() bool {
+	if x != nil {
+		return x.Deletes
+	}
+	return false
+}
+
+func (x *Effect) GetInvites() bool {
+	if x != nil {
+		return x.Invites
+	}
+	return false
+}
+
 // Operation is the result of a successful command with an operation ID. A retry
 // gets the same result.
 type Operation struct {
@@ -2516,7 +2642,7 @@ type Operation struct {
 
 func (x *Operation) Reset() {
 	*x = Operation{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2528,7 +2654,7 @@ func (x *Operation) String() string {
 func (*Operation) ProtoMessage() {}
 
 func (x *Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2541,7 +2667,7 @@ func (x *Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Operation.ProtoReflect.Descriptor instead.
 func (*Operation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Operation) GetIntent() []byte {
@@ -2570,7 +2696,7 @@ type RemovedServers struct {
 
 func (x *RemovedServers) Reset() {
 	*x = RemovedServers{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2582,7 +2708,7 @@ func (x *RemovedServers) String() string {
 func (*RemovedServers) ProtoMessage() {}
 
 func (x *RemovedServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2595,7 +2721,7 @@ func (x *RemovedServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServers.ProtoReflect.Descriptor instead.
 func (*RemovedServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RemovedServers) GetServers() []*RemovedServer {
@@ -2619,7 +2745,7 @@ type RemovedServer struct {
 
 func (x *RemovedServer) Reset() {
 	*x = RemovedServer{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2631,7 +2757,7 @@ func (x *RemovedServer) String() string {
 func (*RemovedServer) ProtoMessage() {}
 
 func (x *RemovedServer) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2644,7 +2770,7 @@ func (x *RemovedServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServer.ProtoReflect.Descriptor instead.
 func (*RemovedServer) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RemovedServer) GetServerId() string {
@@ -2695,7 +2821,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2707,7 +2833,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2720,7 +2846,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Snapshot) GetFormat() uint32 {
@@ -2797,7 +2923,7 @@ type Report_Copy struct {
 
 func (x *Report_Copy) Reset() {
 	*x = Report_Copy{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2809,7 +2935,7 @@ func (x *Report_Copy) String() string {
 func (*Report_Copy) ProtoMessage() {}
 
 func (x *Report_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2850,7 +2976,7 @@ type Snapshot_File struct {
 
 func (x *Snapshot_File) Reset() {
 	*x = Snapshot_File{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2862,7 +2988,7 @@ func (x *Snapshot_File) String() string {
 func (*Snapshot_File) ProtoMessage() {}
 
 func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2875,7 +3001,7 @@ func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot_File.ProtoReflect.Descriptor instead.
 func (*Snapshot_File) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26, 0}
 }
 
 func (x *Snapshot_File) GetName() string {
@@ -3121,13 +3247,22 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\n" +
 	"SinkEvents\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12.\n" +
-	"\x06events\x18\x02 \x03(\v2\x16.chat.fsm.v1.SinkEventR\x06events\"\x93\x01\n" +
+	"\x06events\x18\x02 \x03(\v2\x16.chat.fsm.v1.SinkEventR\x06events\"\xd2\x01\n" +
 	"\tSinkEvent\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12.\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1a.chat.fsm.v1.SinkEventKindR\x04kind\x12\x12\n" +
 	"\x04room\x18\x03 \x01(\x04R\x04room\x12\x16\n" +
 	"\x06object\x18\x04 \x01(\x04R\x06object\x12\x12\n" +
-	"\x04name\x18\x05 \x01(\tR\x04name\"P\n" +
+	"\x04name\x18\x05 \x01(\tR\x04name\x12\x10\n" +
+	"\x03seq\x18\x06 \x01(\x04R\x03seq\x12+\n" +
+	"\x06effect\x18\a \x01(\v2\x13.chat.fsm.v1.EffectR\x06effect\"\xa2\x01\n" +
+	"\x06Effect\x12\x1b\n" +
+	"\tfirst_seq\x18\x01 \x01(\x04R\bfirstSeq\x12\x17\n" +
+	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12\x12\n" +
+	"\x04edit\x18\x03 \x01(\x04R\x04edit\x12\x1a\n" +
+	"\bmentions\x18\x04 \x03(\x04R\bmentions\x12\x18\n" +
+	"\adeletes\x18\x05 \x01(\bR\adeletes\x12\x18\n" +
+	"\ainvites\x18\x06 \x01(\bR\ainvites\"P\n" +
 	"\tOperation\x12\x16\n" +
 	"\x06intent\x18\x01 \x01(\fR\x06intent\x12+\n" +
 	"\x06result\x18\x02 \x01(\v2\x13.chat.fsm.v1.ResultR\x06result\"F\n" +
@@ -3150,7 +3285,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06backup\x18\t \x01(\bR\x06backup\x1a.\n" +
 	"\x04File\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04size\x18\x02 \x01(\x04R\x04size*\xad\x02\n" +
+	"\x04size\x18\x02 \x01(\x04R\x04size*\xbe\x03\n" +
 	"\rSinkEventKind\x12\x1f\n" +
 	"\x1bSINK_EVENT_KIND_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cSINK_EVENT_KIND_MESSAGE_SENT\x10\x01\x12#\n" +
@@ -3159,7 +3294,12 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x1cSINK_EVENT_KIND_ROOM_CHANGED\x10\x04\x12#\n" +
 	"\x1fSINK_EVENT_KIND_ACCOUNT_CHANGED\x10\x05\x12#\n" +
 	"\x1fSINK_EVENT_KIND_ACCOUNT_DELETED\x10\x06\x12$\n" +
-	" SINK_EVENT_KIND_MESSAGE_REPORTED\x10\aB\"Z example.com/chat/fsm/fsmpb;fsmpbb\x06proto3"
+	" SINK_EVENT_KIND_MESSAGE_REPORTED\x10\a\x12 \n" +
+	"\x1cSINK_EVENT_KIND_MARKER_MOVED\x10\b\x12#\n" +
+	"\x1fSINK_EVENT_KIND_MESSAGES_HIDDEN\x10\t\x12$\n" +
+	" SINK_EVENT_KIND_SETTINGS_CHANGED\x10\n" +
+	"\x12\"\n" +
+	"\x1eSINK_EVENT_KIND_BLOCKS_CHANGED\x10\vB\"Z example.com/chat/fsm/fsmpb;fsmpbb\x06proto3"
 
 var (
 	file_chat_fsm_v1_record_proto_rawDescOnce sync.Once
@@ -3174,7 +3314,7 @@ func file_chat_fsm_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(SinkEventKind)(0),           // 0: chat.fsm.v1.SinkEventKind
 	(*Meta)(nil),                 // 1: chat.fsm.v1.Meta
@@ -3199,47 +3339,49 @@ var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(*Sink)(nil),                 // 20: chat.fsm.v1.Sink
 	(*SinkEvents)(nil),           // 21: chat.fsm.v1.SinkEvents
 	(*SinkEvent)(nil),            // 22: chat.fsm.v1.SinkEvent
-	(*Operation)(nil),            // 23: chat.fsm.v1.Operation
-	(*RemovedServers)(nil),       // 24: chat.fsm.v1.RemovedServers
-	(*RemovedServer)(nil),        // 25: chat.fsm.v1.RemovedServer
-	(*Snapshot)(nil),             // 26: chat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 27: chat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 28: chat.fsm.v1.Snapshot.File
-	(Kind)(0),                    // 29: chat.fsm.v1.Kind
-	(AccountKind)(0),             // 30: chat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 31: chat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 32: chat.fsm.v1.Rules
-	(Role)(0),                    // 33: chat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 34: chat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 35: chat.fsm.v1.Attachment
-	(*Result)(nil),               // 36: chat.fsm.v1.Result
+	(*Effect)(nil),               // 23: chat.fsm.v1.Effect
+	(*Operation)(nil),            // 24: chat.fsm.v1.Operation
+	(*RemovedServers)(nil),       // 25: chat.fsm.v1.RemovedServers
+	(*RemovedServer)(nil),        // 26: chat.fsm.v1.RemovedServer
+	(*Snapshot)(nil),             // 27: chat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 28: chat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 29: chat.fsm.v1.Snapshot.File
+	(Kind)(0),                    // 30: chat.fsm.v1.Kind
+	(AccountKind)(0),             // 31: chat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 32: chat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 33: chat.fsm.v1.Rules
+	(Role)(0),                    // 34: chat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 35: chat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 36: chat.fsm.v1.Attachment
+	(*Result)(nil),               // 37: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_record_proto_depIdxs = []int32{
 	2,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
-	29, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
-	30, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
-	31, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
-	32, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
-	33, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
-	34, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
-	33, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
-	33, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
-	35, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	30, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
+	31, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
+	32, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
+	33, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
+	34, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
+	35, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
+	34, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
+	34, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
+	36, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
 	13, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
 	12, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
-	27, // 12: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
+	28, // 12: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
 	20, // 13: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
 	22, // 14: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
 	0,  // 15: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
-	36, // 16: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
-	25, // 17: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
-	28, // 18: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
-	11, // 19: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
-	20, // [20:20] is the sub-list for method output_type
-	20, // [20:20] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	23, // 16: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
+	37, // 17: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
+	26, // 18: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
+	29, // 19: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
+	11, // 20: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
+	21, // [21:21] is the sub-list for method output_type
+	21, // [21:21] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_chat_fsm_v1_record_proto_init() }
@@ -3265,7 +3407,7 @@ func file_chat_fsm_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_record_proto_rawDesc), len(file_chat_fsm_v1_record_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   28,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -35,6 +35,9 @@ func (t *tx) blockAccount(c *BlockAccount) *Result {
 	change := &fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Blocks{Blocks: true}}
 	e := Event{Kind: BlocksChanged, Account: t.account}
 	p := t.recordAccountChange(change, cursor.At(profile.BlocksIndex, profile.BlocksNumber), e)
+	if !c.Remove {
+		t.addEffect()
+	}
 	profile.BlocksIndex, profile.BlocksNumber = p.Index, p.Number
 	t.put(key(keyProfile, t.account), profile)
 	return &Result{Account: t.account}

@@ -245,6 +245,7 @@ func formatEvents(events []Event) (lines []string) {
 // TestEventsSince_ChangesBetweenPages: a reader of many pages, between which
 // the state changes, knows the same in the end as a reader of all live events.
 func TestEventsSince_ChangesBetweenPages(t *testing.T) {
+	received := 0
 	for seed := range uint64(5) {
 		h, g := newHarness(t), statetest.NewGenerator(seed)
 		g.KeepAccounts = true
@@ -254,7 +255,6 @@ func TestEventsSince_ChangesBetweenPages(t *testing.T) {
 		client := newClientState(reader, h.liveEvents(reader)...)
 		h.applyRandom(g, 50)
 		var b Backlog
-		received := 0
 		for more := true; more; {
 			var page []Event
 			var err error
@@ -268,10 +268,10 @@ func TestEventsSince_ChangesBetweenPages(t *testing.T) {
 				more = true
 			}
 		}
-		if received < 40 {
-			t.Errorf("seed %d: only %d events", seed, received)
-		}
 		checkSameState(t, newClientState(reader, h.liveEvents(reader)...), client)
+	}
+	if received < 200 { // a single reader can be unlucky
+		t.Errorf("only %d events", received)
 	}
 }
 

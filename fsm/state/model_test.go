@@ -305,7 +305,7 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return m.eraseMessages(p, r)
 	case *RegisterSink, *AdvanceSink, *SkipSinkEvents:
 		return m.changeSink(payload)
-	case *TrimSinkEvents:
+	case *TrimSinkEvents, *RemovePushToken:
 		return 0
 	case *DeleteReports:
 		m.reports = slices.DeleteFunc(m.reports, func(id uint64) bool { return slices.Contains(p.Reports, id) })

@@ -31,12 +31,17 @@ func (t *tx) updateNotificationSettings(c *UpdateNotificationSettings) *Result {
 	case a.isThread() && level == NotifyNone:
 		if !a.member.Left {
 			t.unfollowThread(&a)
+			t.addEffect()
 		}
 	case a.member.Left:
 		t.followThread(&a, a.rec.LastSeq, c.Settings)
 	case !proto.Equal(a.member.Settings, c.Settings):
+		old := a.member.Settings
 		a.member.Settings = c.Settings
 		t.recordSettings(&a)
+		if old.GetLevel() != level || old.GetMuteEndTimeMs() != c.Settings.GetMuteEndTimeMs() {
+			t.addEffect()
+		}
 		t.putMember(&a)
 	}
 	t.confirmFollow(&a)

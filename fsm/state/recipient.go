@@ -1,7 +1,9 @@
 package state
 
 import (
+	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"example.com/chat/fsm/fsmpb"
@@ -17,46 +19,255 @@ const (
 	maxBadge, maxBadgeReads = 100, 3 * maxCountCost
 )
 
-// Recipient is an account to notify of a message.
+// NotificationAction is what the devices of a [Recipient] must do.
+type NotificationAction int
+
+// The actions for notifications. Package chat describes them.
+const (
+	ShowNotification NotificationAction = iota + 1
+	UpdateNotification
+	CloseNotification
+)
+
+// Recipient is an account whose notifications an event affects.
 type Recipient struct {
-	User       string   // name of the account
-	Mentioned  bool     // the message mentions the account or everyone
-	PushTokens []string // of its sessions, without duplicates
+	User   string // name of the account
+	Action NotificationAction
+	Room   uint64
+	// FirstSeq and LastSeq are the range of the affected messages. 0 stands for
+	// the invitation to Room. A range from 0 also has all threads of Room.
+	FirstSeq, LastSeq uint64
+	SinceMS           int64    // no affected notification is older
+	Mentioned         bool     // the message mentions the account or everyone
+	Inviter           string   // only for an invitation
+	PushTokens        []string // of its sessions, without duplicates
 }
 
-// Recipients returns one page of the accounts to notify of message seq in a
-// room. It omits the accounts for which online returns true.
+// Recipients returns one page of the accounts whose notifications an event
+// affects. An account for which online returns true gets no new notification.
+// The state does not know what devices show, so the accounts that must update
+// or close a notification are all that may have it.
 //
 // The page has only accounts whose IDs are greater than above. next is the
 // value of above for the following call, and 0 at the end. Recipients examines
 // at most limit members. In a room with more than 1,000 members, it examines
 // only the mentioned accounts, unless the message mentions everyone.
 func (v *View) Recipients(
-	room, seq, above uint64, limit int, online func(account uint64) bool,
+	e *SinkEvent, above uint64, limit int, online func(account uint64) bool,
 ) (recipients []Recipient, next uint64, err error) {
-	rec, m := v.room(room), v.message(room, seq)
-	if rec == nil || m == nil || m.Silent || m.DeleteTimeMs != 0 {
-		return nil, 0, v.err
+	s := recipientSearch{View: v, event: e, above: above, limit: limit, online: online}
+	switch {
+	case e.Kind == MessagesHidden:
+		s.findForHidden()
+	case e.Kind != MessageSent && e.effect == nil:
+	case e.Kind == MessageSent, e.Kind == MessageChanged:
+		s.findForMessage()
+	case e.Kind == MarkerMoved:
+		s.add(e.Account, s.closing(1, e.Seq, s.since()))
+	case e.Kind == RoomChanged:
+		s.findForExpiry()
+	case e.Kind == BlocksChanged:
+		s.findForBlock()
+	case e.effect.Invites:
+		s.findForInvitation()
+	default: // a membership or an invitation has ended, or the settings have changed
+		s.add(e.Account, s.closing(0, math.MaxUint64, v.room(e.Room).GetCreateTimeMs()))
 	}
-	candidates := m.Mentions
-	if rec.Members <= maxMembersAll || m.MentionsEveryone {
-		candidates, next = v.audience(room, rec, above, limit)
+	return s.found, s.next, v.err
+}
+
+// recipientSearch is one call of [View.Recipients].
+type recipientSearch struct {
+	*View
+	event  *SinkEvent
+	above  uint64
+	limit  int
+	online func(account uint64) bool
+
+	found []Recipient
+	next  uint64
+}
+
+// add completes a recipient and adds it to the page, unless its account is
+// deleted or disabled.
+func (s *recipientSearch) add(account uint64, r Recipient) {
+	if r.User = s.accountName(account); r.User != "" && !s.account(account).GetDisabled() {
+		r.PushTokens = s.pushTokens(account)
+		s.found = append(s.found, r)
+	}
+}
+
+// closing returns a recipient that closes notifications in the event's room.
+func (s *recipientSearch) closing(first, last uint64, sinceMS int64) Recipient {
+	return Recipient{Action: CloseNotification, Room: s.event.Room, FirstSeq: first, LastSeq: last, SinceMS: sinceMS}
+}
+
+// since returns the time of the oldest notification that a moved read marker
+// can affect.
+func (s *recipientSearch) since() int64 {
+	e := s.event
+	if e.effect.FirstSeq > e.Seq { // only mentions that edits have added were read
+		return e.effect.TimeMs
+	}
+	timeMS := s.message(e.Room, e.effect.FirstSeq).GetTimeMs() // 0 if it has expired
+	return min(timeMS, cmp.Or(e.effect.TimeMs, timeMS))
+}
+
+// findForMessage finds the recipients of a message that was sent, edited or
+// deleted.
+func (s *recipientSearch) findForMessage() {
+	e := s.event
+	rec, m := s.room(e.Room), s.message(e.Room, e.Seq)
+	// Only the event of the deletion handles a message that is deleted by now.
+	if rec == nil || m == nil || m.Silent || (m.DeleteTimeMs != 0) != e.effect.GetDeletes() {
+		return
+	}
+	mentions := e.effect.GetMentions()
+	if m.DeleteTimeMs == 0 {
+		mentions = everMentioned(m)
+	}
+	candidates := mentions
+	if rec.Members <= maxMembersAll || slices.Contains(mentions, everyone) {
+		candidates, s.next = s.audience(e.Room, rec, s.above, s.limit)
 	}
 	for _, account := range candidates {
-		if account <= above || account == m.Sender || online(account) {
+		if account <= s.above || account == m.Sender || e.Kind == MessageSent && s.online(account) {
 			continue
 		}
-		mentioned := m.MentionsEveryone || slices.Contains(m.Mentions, account)
-		a, refusal := v.access(account, room)
-		if refusal != nil || !a.selects(m, mentioned) || seq <= a.member.ReadSeq || v.account(account).GetDisabled() {
+		a, refusal := s.access(account, e.Room)
+		if refusal != nil || !a.selects(e.TimeMS, isAmong(account, mentions)) {
 			continue
 		}
-		name := v.accountName(account)
-		if name != "" && !v.blocks(account, m.Sender) && !v.has(key(keyHide, account, room, seq)) {
-			recipients = append(recipients, Recipient{name, mentioned, v.pushTokens(account)})
+		r := s.closing(e.Seq, e.Seq, m.TimeMs)
+		r.Mentioned = m.MentionsEveryone || slices.Contains(m.Mentions, account)
+		if r.Action = s.actionFor(&a, m, r.Mentioned); r.Action != 0 {
+			s.add(account, r)
 		}
 	}
-	return recipients, next, v.err
+}
+
+// actionFor returns the action for a message that the settings of an account
+// select or have selected, or 0 if there is none. mentioned is true if the
+// message mentions the account now.
+func (s *recipientSearch) actionFor(a *access, m *fsmpb.Message, mentioned bool) NotificationAction {
+	e := s.event
+	edit := firstMentionEdit(m, a.account)
+	if e.effect.GetDeletes() && isAmong(a.account, e.effect.Mentions) {
+		edit = e.effect.Edit
+	}
+	if e.Seq < a.firstReadable() || e.Seq <= a.member.ReadSeq && edit <= a.member.ReadEdit {
+		return 0
+	}
+	isWanted := m.DeleteTimeMs == 0 && a.selects(e.TimeMS, mentioned) &&
+		!s.blocks(a.account, m.Sender) && !s.has(key(keyHide, a.account, e.Room, e.Seq))
+	switch {
+	case e.Kind == MessageSent && isWanted && (edit == 0 || !mentioned && e.Seq > a.member.ReadSeq):
+		return ShowNotification
+	case e.Kind == MessageSent: // the event of an edit tells of the mention that it has added
+		return 0
+	case !isWanted:
+		return CloseNotification
+	case mentioned && edit != 0 && edit == e.effect.Edit && !s.online(a.account):
+		return ShowNotification
+	case mentioned || e.Seq > a.member.ReadSeq:
+		return UpdateNotification
+	default: // the account had read the message, and its mention is removed
+		return CloseNotification
+	}
+}
+
+// findForInvitation finds the invited account, if its invitation is still open.
+func (s *recipientSearch) findForInvitation() {
+	e := s.event
+	m := s.member(e.Account, e.Room)
+	if m.GetRole() == RoleInvited && isVisible(s.room(e.Room), m) &&
+		!s.online(e.Account) && !s.blocks(e.Account, m.Inviter) {
+		s.add(e.Account, Recipient{
+			Action: ShowNotification, Room: e.Room, SinceMS: e.TimeMS, Inviter: s.accountName(m.Inviter),
+		})
+	}
+}
+
+// findForHidden adds the account once for each hidden message that may be
+// unread.
+func (s *recipientSearch) findForHidden() {
+	e := s.event
+	a, refusal := s.access(e.Account, e.Room)
+	if refusal != nil {
+		return
+	}
+	for _, seq := range e.Seqs {
+		m := s.message(e.Room, seq)
+		if m != nil && (seq > a.member.ReadSeq || firstMentionEdit(m, e.Account) > a.member.ReadEdit) {
+			s.add(e.Account, s.closing(seq, seq, m.TimeMs))
+		}
+	}
+}
+
+// findForExpiry finds the members who have not read the messages that have
+// expired. It omits large rooms, in which messages expire all the time.
+func (s *recipientSearch) findForExpiry() {
+	e := s.event
+	rec := s.room(e.Room)
+	if rec == nil || rec.Members > maxMembersAll {
+		return
+	}
+	var members []uint64
+	members, s.next = s.audience(e.Room, rec, s.above, s.limit)
+	for _, account := range members {
+		// A thread is deleted with its last message, and then has no access.
+		m := s.member(account, e.Room)
+		if rec.Kind == Thread {
+			m = s.follower(account, e.Room)
+		}
+		if m.GetReadSeq() < firstSeq(rec)-1 && m.GetSettings().GetLevel() != NotifyNone {
+			s.add(account, s.closing(e.effect.FirstSeq, firstSeq(rec)-1, e.effect.TimeMs))
+		}
+	}
+}
+
+// findForBlock adds the account once for each room whose last message is unread
+// and comes from a blocked account.
+func (s *recipientSearch) findForBlock() {
+	account := s.event.Account
+	s.eachConversation(account, func(a *access) bool {
+		if seq := a.rec.LastSeq; seq > a.member.ReadSeq {
+			if m := s.message(a.room, seq); m != nil && s.blocks(account, m.Sender) {
+				r := s.closing(seq, seq, m.TimeMs)
+				r.Room = a.room
+				s.add(account, r)
+			}
+		}
+		return len(s.found) < s.limit
+	})
+}
+
+// everMentioned returns the accounts that a message mentions or has mentioned,
+// which may include everyone.
+func everMentioned(m *fsmpb.Message) []uint64 {
+	accounts := slices.Clip(mentionsOf(m))
+	for _, first := range m.MentionHistory {
+		if !slices.Contains(accounts, first.Account) {
+			accounts = append(accounts, first.Account)
+		}
+	}
+	return accounts
+}
+
+func isAmong(account uint64, mentions []uint64) bool {
+	return slices.Contains(mentions, account) || slices.Contains(mentions, everyone)
+}
+
+// firstMentionEdit returns the number of the edit that has first mentioned an
+// account or everyone. It returns 0 if the message was sent with this mention,
+// or never had it.
+func firstMentionEdit(m *fsmpb.Message, account uint64) uint64 {
+	for _, first := range m.MentionHistory { // oldest first
+		if first.Account == account || first.Account == everyone {
+			return first.Edit
+		}
+	}
+	return 0
 }
 
 // audience returns a page of the members of a room, or of the followers of a
@@ -79,11 +290,16 @@ func (v *View) audience(room uint64, rec *fsmpb.Room, above uint64, limit int) (
 }
 
 // selects reports whether the notification settings of the account select a
-// message.
-func (a *access) selects(m *fsmpb.Message, mentioned bool) bool {
-	level := a.notificationLevel()
-	return (level == NotifyAll || level == NotifyMentions && mentioned) &&
-		m.TimeMs >= a.member.Settings.GetMuteEndTimeMs()
+// message at a time.
+func (a *access) selects(timeMS int64, mentioned bool) bool {
+	return !a.isMuted(timeMS) && (mentioned || a.notificationLevel() == NotifyAll)
+}
+
+// isMuted reports whether no message notifies the account at a time. The mute
+// of a room covers its threads.
+func (a *access) isMuted(timeMS int64) bool {
+	mutes := func(s *NotificationSettings) bool { return s.GetLevel() == NotifyNone || timeMS < s.GetMuteEndTimeMs() }
+	return mutes(a.member.Settings) || mutes(a.parentMember.Settings)
 }
 
 // notificationLevel returns the level that is in effect. A thread has no
@@ -109,30 +325,39 @@ func (v *View) pushTokens(account uint64) (tokens []string) {
 	return tokens
 }
 
-// Badge returns the number of unread messages that should notify an account,
-// according to its notification level in each room. It stops counting at 100.
-// It also limits the records that it reads, so it can miss rooms of an account
-// that has very many rooms. Badge replaces the function that [View.StopWhen]
-// has set.
-func (v *View) Badge(account uint64) (int, error) {
-	badge, reads := uint64(0), 0
-	v.StopWhen(func() error { reads++; return nil })
-	addRoom := func(room uint64) (more bool) {
-		if badge >= maxBadge || reads >= maxBadgeReads {
-			return false
-		}
-		if a, refusal := v.access(account, room); refusal == nil && a.notificationLevel() != NotifyNone {
-			unread, mentions := v.countUnread(room, a.rec, account, a.member)
+// Badge returns the number of unread messages that the notification settings of
+// an account select at the time nowMS. It stops counting at 100. It can miss
+// rooms of an account that has very many rooms, and replaces the function that
+// [View.StopWhen] has set.
+func (v *View) Badge(account uint64, nowMS int64) (int, error) {
+	badge := uint64(0)
+	v.eachConversation(account, func(a *access) bool {
+		if !a.isMuted(nowMS) {
+			unread, mentions := v.countUnread(a.room, a.rec, account, a.member)
 			if a.notificationLevel() == NotifyMentions {
 				unread = mentions
 			}
 			badge += unread
 		}
-		return true
-	}
-	v.scanPrefix(key(keyMember, account), func(k, _ []byte) bool { return addRoom(lastNumber(k)) })
-	v.scanPrefix(key(keyFollowed, account), func(_, thread []byte) bool {
-		return addRoom(binary.BigEndian.Uint64(thread))
+		return badge < maxBadge
 	})
 	return int(min(badge, maxBadge)), v.err
+}
+
+// eachConversation calls f for the rooms of an account and for the threads that
+// it follows, until f returns false or maxBadgeReads records are read.
+func (v *View) eachConversation(account uint64, f func(*access) (more bool)) {
+	reads, more := 0, true
+	v.StopWhen(func() error { reads++; return nil })
+	visit := func(room uint64) bool {
+		if more = more && reads < maxBadgeReads; more {
+			a, refusal := v.access(account, room)
+			more = refusal != nil || f(&a)
+		}
+		return more
+	}
+	v.scanPrefix(key(keyMember, account), func(k, _ []byte) bool { return visit(lastNumber(k)) })
+	v.scanPrefix(key(keyFollowed, account), func(_, thread []byte) bool {
+		return visit(binary.BigEndian.Uint64(thread))
+	})
 }

@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/fsm/state/statetest"
+	"example.com/chat/internal/dev/heavy"
 )
 
 // pushUser is a member with random settings.
@@ -51,6 +54,10 @@ func (h *harness) addPushUsers(n int, room uint64) []pushUser {
 	}
 	h.applyToAll(users, func(*pushUser) proto.Message { return &JoinRoom{Room: room} })
 	return users
+}
+
+func sentEvent(v *View, room, seq uint64) *SinkEvent {
+	return &SinkEvent{Event: newMessageEvent(room, seq, v.message(room, seq))}
 }
 
 // TestPush compares Recipients with the rules in the schema.
@@ -111,12 +118,15 @@ func testPush(t *testing.T, members int, thread bool) {
 			mentioned := m.MentionsEveryone || slices.Contains(m.Mentions, u.name)
 			all := u.level == 0 && (thread || members <= 100) || u.level == NotifyAll && (thread || members <= 1000)
 			if (all || mentioned) && u.level != NotifyNone && !u.muted && !u.blocks && !u.online && !u.left && u.read < seq && !m.Silent && seq != deleted {
-				want = append(want, Recipient{u.name, mentioned, u.tokens})
+				want = append(want, Recipient{
+					User: u.name, Action: ShowNotification, Room: room, FirstSeq: seq, LastSeq: seq,
+					SinceMS: v.message(room, seq).TimeMs, Mentioned: mentioned, PushTokens: u.tokens,
+				})
 			}
 		}
 		for next, more := uint64(0), true; more; more = next != 0 {
 			var page []Recipient
-			page, next, _ = v.Recipients(room, seq, next, 30, online)
+			page, next, _ = v.Recipients(sentEvent(v, room, seq), next, 30, online)
 			got = append(got, page...)
 		}
 		if v.err != nil || !reflect.DeepEqual(got, want) {
@@ -131,11 +141,161 @@ func TestBadge(t *testing.T) {
 	room := h.mustApply(alice, &SendMessage{Target: ToUser("bob"), Text: "plain"}).Room
 	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "mention", Mentions: []string{"bob"}})
 	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "reply", Mentions: []string{"bob"}, ThreadRoot: 1})
-	for level, want := range map[NotificationLevel]int{NotifyAll: 3, NotifyMentions: 2, NotifyNone: 1} {
+	for level, want := range map[NotificationLevel]int{NotifyAll: 3, NotifyMentions: 2, NotifyNone: 0} {
 		h.mustApply(bob, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Level: level}})
-		if got, err := h.newView().Badge(bob.Account); got != want || err != nil {
+		if got, err := h.newView().Badge(bob.Account, h.nowMS); got != want || err != nil {
 			t.Errorf("%v: got %d, %v, want %d", level, got, err, want)
 		}
+	}
+	end := h.nowMS + dayMS
+	h.mustApply(bob, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{MuteEndTimeMs: end}})
+	for nowMS, want := range map[int64]int{end - 1: 0, end: 3} {
+		if got, err := h.newView().Badge(bob.Account, nowMS); got != want || err != nil {
+			t.Errorf("%d ms before the end of a mute: got %d, %v, want %d", end-nowMS, got, err, want)
+		}
+	}
+}
+
+// expectActions checks the recipients of the events that wait for the sink
+// "push". They have the form "bob show 1-1". The end of an open range is 99.
+func (h *harness) expectActions(want ...string) {
+	h.t.Helper()
+	var got []string
+	events, v := h.takeEvents("push"), h.newView()
+	for i := range events {
+		for next, more := uint64(0), true; more; more = next != 0 {
+			var page []Recipient
+			page, next, _ = v.Recipients(&events[i], next, 300, func(uint64) bool { return false })
+			for _, r := range page {
+				action := []string{"", "show", "update", "close"}[r.Action]
+				got = append(got, fmt.Sprintf("%s %s %d-%d", r.User, action, r.FirstSeq, min(r.LastSeq, 99)))
+			}
+		}
+	}
+	if v.err != nil || !slices.Equal(got, want) {
+		h.t.Errorf("got %q, %v, want %q", got, v.err, want)
+	}
+}
+
+// A user is told once of a mention, however late the sink is, and learns when
+// the notification is out of date. In a large room, that needs the mentions
+// that the message no longer has.
+func TestRecipients_Mention(t *testing.T) {
+	for _, others := range heavy.Choose([]int{0}, []int{0, maxMembersAll}) {
+		h := newHarness(t)
+		ada, ben := h.addUser("ada"), h.addUser("ben")
+		room := h.mustApply(ada, &CreateRoom{Name: "room"}).Room
+		h.mustApply(ben, &JoinRoom{Room: room})
+		h.mustApply(ben, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Level: NotifyMentions}})
+		if others > 0 {
+			h.addPushUsers(others, room)
+		}
+		h.addSink("push")
+		send := func(mentions ...string) {
+			h.mustApply(ada, &SendMessage{Target: ToRoom(room), Text: "text", Mentions: mentions})
+		}
+		edit := func(seq uint64, mentions ...string) {
+			h.mustApply(ada, &UpdateMessage{Room: room, Seq: seq, Text: "edited", Mentions: mentions})
+		}
+		send()
+		edit(1, "ben")
+		h.mustApply(ada, &React{Room: room, Seq: 1, Key: "x"})
+		h.mustApply(ada, &PinMessage{Room: room, Seq: 1})
+		h.expectActions("ben show 1-1")
+		edit(1)
+		h.expectActions("ben close 1-1")
+		edit(1, "ben")
+		h.expectActions("ben update 1-1")
+
+		send()
+		h.mustApply(ben, &MarkRead{Room: room, Seq: 2})
+		h.expectActions("ada close 1-1", "ben close 1-2") // the marker of ada was before the edit
+		edit(1, "ben")
+		edit(2, "ben")
+		h.expectActions("ben show 2-2")
+		h.mustApply(ada, &DeleteMessages{Room: room, Seqs: []uint64{1, 2}})
+		h.expectActions("ben close 2-2")
+
+		send("ben")
+		h.expectActions("ada close 1-2", "ben show 3-3")
+		h.mustApply(ada, &DeleteAccount{PasswordVersion: 1, Erase: true})
+		h.mustApply(Actor{}, &EraseMessages{Account: ada.Account, Room: room, Seqs: []uint64{3}})
+		h.expectActions("ben close 3-3")
+	}
+}
+
+func TestRecipients_InvitationAndRoom(t *testing.T) {
+	h := newHarness(t)
+	ada, ben, cem := h.addUser("ada"), h.addUser("ben"), h.addUser("cem")
+	room := h.mustApply(ada, &CreateRoom{Name: "room"}).Room
+	h.mustApply(cem, &JoinRoom{Room: room})
+	h.addSink("push")
+	h.mustApply(cem, &SetRole{Room: room, Name: "ben", Role: RoleInvited})
+	h.mustApply(ada, &SetRole{Room: room, Name: "ben", Role: RoleInvited}) // replaces that of cem
+	h.expectActions("ben show 0-0")
+	h.mustApply(ada, &SetRole{Room: room, Name: "ben", Role: RoleNone})
+	h.expectActions("ben close 0-99")
+	for _, role := range []Role{RoleBanned, RoleNone} {
+		h.mustApply(ada, &SetRole{Room: room, Name: "ben", Role: role, EndBan: role == RoleNone})
+	}
+	h.mustApply(ben, &JoinRoom{Room: room})
+	h.mustApply(ada, &SetRole{Room: room, Name: "ben", Role: RoleModerator})
+	h.mustApply(ben, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Favorite: true}})
+	h.expectActions()
+
+	h.mustApply(ada, &SendMessage{Target: ToRoom(room), Text: "expires"})
+	h.expectActions("ben show 1-1", "cem show 1-1")
+	h.mustApply(cem, &MarkRead{Room: room, Seq: 1})
+	h.mustApply(Actor{}, &TrimRoom{Room: room, FirstSeq: 2})
+	h.expectActions("cem close 1-1", "ben close 1-1")
+	h.mustApply(ada, &DeleteRoom{Room: room})
+	h.mustApply(Actor{}, &CleanRoom{Room: room})
+	h.expectActions("ada close 0-99", "ben close 0-99", "cem close 0-99")
+}
+
+// Whatever happens, Recipients tells nobody of a message more than twice: when
+// it is sent, and when an edit adds the mention. Only an account that can read
+// a message receives its text.
+func TestRecipients_Random(t *testing.T) {
+	for seed := range heavy.Choose[uint64](1, 10) {
+		h, g, told := newHarness(t), statetest.NewGenerator(seed), map[string]bool{}
+		h.addSink("push")
+		for range 40 {
+			h.applyRandom(g, g.IntN(30))
+			events, v := h.takeEvents("push"), h.newView()
+			for _, e := range events {
+				page, _, err := v.Recipients(&e, 0, 1000, func(uint64) bool { return false })
+				if err != nil {
+					t.Fatal(err)
+				}
+				for _, r := range page {
+					if r.Action == CloseNotification || r.FirstSeq == 0 {
+						continue
+					}
+					if ok, _ := v.CanRead(v.accountID(r.User), &Event{Room: r.Room, Seq: r.FirstSeq}); !ok {
+						t.Errorf("seed %d: %+v cannot read the message", seed, r)
+					}
+					if id := fmt.Sprint(r.User, " ", r.Room, r.FirstSeq, e.Kind); r.Action == ShowNotification {
+						if told[id] {
+							t.Errorf("seed %d: %+v is told again", seed, r)
+						}
+						told[id] = true
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestRemovePushToken(t *testing.T) {
+	h := newHarness(t)
+	users := h.addPushUsers(2, h.mustApply(h.addUser("owner"), &CreateRoom{Name: "room"}).Room)
+	for _, name := range []string{"user0", "user0", "nobody"} {
+		h.mustApply(Actor{}, &RemovePushToken{Name: name, PushToken: "phone"})
+	}
+	v := h.newView()
+	if got := fmt.Sprint(v.pushTokens(users[0].Account), v.pushTokens(users[1].Account)); got != "[tablet] [phone tablet]" {
+		t.Errorf("the users have the tokens %s", got)
 	}
 }
 
@@ -148,7 +308,7 @@ func BenchmarkRecipients(b *testing.B) {
 	h.addPushUsers(999, room)
 	h.mustApply(sender, &SendMessage{Target: ToRoom(room), Text: "hello", MentionsEveryone: true})
 	for v := h.newView(); b.Loop(); {
-		if _, _, err := v.Recipients(room, 1, 0, 1000, func(uint64) bool { return false }); err != nil {
+		if _, _, err := v.Recipients(sentEvent(v, room, 1), 0, 1000, func(uint64) bool { return false }); err != nil {
 			b.Fatal(err)
 		}
 	}

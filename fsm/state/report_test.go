@@ -23,8 +23,8 @@ func TestReportMessage(t *testing.T) {
 	h.checkRefused(alice, nil, &ReportMessage{Room: room, Seq: 1}, chaterr.ErrNoSuchMessage)
 	h.checkRefused(alice, nil, &ReportMessage{Room: room, Seq: 3, Reason: text}, chaterr.ErrInvalid)
 
-	h.addSink("sink")
 	h.mustApply(alice, &BlockAccount{Name: "mallory"})
+	h.addSink("sink")
 	report := &ReportMessage{Room: room, Seq: 3, Reason: "my reason"}
 	for range MaxReportsPerDay {
 		h.mustApply(alice, report)

@@ -8,6 +8,7 @@ type scratch struct {
 	commands   []decodedCommand
 	records    recordMemory
 	sinkEvents reusable[fsmpb.SinkEvent]
+	effects    reusable[fsmpb.Effect]
 }
 
 // maxReused is the number of commands, or of records of a type, for which

@@ -127,6 +127,20 @@ func (t *tx) updateSession(c *UpdateSession) *Result {
 	return &Result{Account: t.account}
 }
 
+// removePushToken removes a push token from the sessions of an account. It does
+// nothing if the account or the token does not exist.
+func (t *tx) removePushToken(c *RemovePushToken) *Result {
+	account := t.accountID(c.Name)
+	for _, session := range t.sessionIDs(account) {
+		k, s := t.tokenKey(account, session), &fsmpb.Session{}
+		if t.get(k, s) && s.PushToken != "" && s.PushToken == c.PushToken {
+			s.PushToken = ""
+			t.put(k, s)
+		}
+	}
+	return &Result{}
+}
+
 // revokeSession ends one session of the actor, or all sessions of the account.
 func (t *tx) revokeSession(c *RevokeSession) *Result {
 	if c.All {

@@ -17,6 +17,10 @@ var sinkKinds = []Kind{
 	fsmpb.SinkEventKind_SINK_EVENT_KIND_ACCOUNT_CHANGED:  AccountChanged,
 	fsmpb.SinkEventKind_SINK_EVENT_KIND_ACCOUNT_DELETED:  AccountDeleted,
 	fsmpb.SinkEventKind_SINK_EVENT_KIND_MESSAGE_REPORTED: MessageReported,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_MARKER_MOVED:     MarkerMoved,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_MESSAGES_HIDDEN:  MessagesHidden,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_SETTINGS_CHANGED: SettingsChanged,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_BLOCKS_CHANGED:   BlocksChanged,
 }
 
 // sinkEventsPerRecord is the maximum number of events in a SinkEvents record.
@@ -36,6 +40,7 @@ func (t *tx) emitToSinks(e Event) {
 func (b *Batch) writeSinkEvents(first int) error {
 	events, memory := b.events[first:], &b.state.scratch.sinkEvents
 	memory.reset()
+	defer b.state.scratch.effects.reset()
 	refs := make([]*fsmpb.SinkEvent, 0, len(events))
 	for i := range events {
 		e := &events[i]
@@ -45,8 +50,11 @@ func (b *Batch) writeSinkEvents(first int) error {
 		}
 		ref := memory.next()
 		ref.Number, ref.Kind, ref.Room, ref.Object, ref.Name = e.Number, fsmpb.SinkEventKind(kind), e.Room, e.Seq, ""
+		ref.Seq, ref.Effect, e.effect = 0, e.effect, nil
 		switch e.Kind {
-		case MemberChanged, AccountChanged:
+		case MarkerMoved:
+			ref.Object, ref.Seq = e.Account, e.Seq
+		case MemberChanged, AccountChanged, MessagesHidden, SettingsChanged, BlocksChanged:
 			ref.Object = e.Account
 		case AccountDeleted:
 			ref.Name = e.Name
@@ -122,6 +130,7 @@ func (v *View) loadObject(e *SinkEvent, ref *fsmpb.SinkEvent, room func(id uint6
 	if e.Room, e.CurrentRoom = ref.Room, room(ref.Room); e.Room != 0 && e.CurrentRoom == nil {
 		return false // v.err has the reason
 	}
+	e.effect = ref.Effect
 	switch ok = true; e.Kind {
 	case MessageSent, MessageChanged:
 		rec, parent := v.message(e.Room, ref.Object), room(e.CurrentRoom.Parent)
@@ -135,6 +144,7 @@ func (v *View) loadObject(e *SinkEvent, ref *fsmpb.SinkEvent, room func(id uint6
 	case MemberChanged:
 		rec := v.room(e.Room)
 		if ok = rec != nil; ok {
+			e.Account = ref.Object
 			e.Object = v.memberView(rec, ref.Object, v.member(ref.Object, e.Room))
 		}
 	case RoomChanged:
@@ -146,6 +156,23 @@ func (v *View) loadObject(e *SinkEvent, ref *fsmpb.SinkEvent, room func(id uint6
 	case MessageReported:
 		e.Seq = ref.Object
 		e.Object, ok = v.report(ref.Object)
+	default:
+		return v.loadPrivateObject(e, ref)
+	}
+	return ok
+}
+
+// loadPrivateObject is loadObject for the events that belong to one account.
+func (v *View) loadPrivateObject(e *SinkEvent, ref *fsmpb.SinkEvent) (ok bool) {
+	e.Account, e.Name, e.Seq = ref.Object, v.accountName(ref.Object), ref.Seq
+	switch ok = e.Name != ""; e.Kind {
+	case MessagesHidden:
+		var rec fsmpb.Hidden
+		ok = ok && v.get(positionKey(keyHidden, e.Account, e.Position), &rec)
+		e.Seqs = rec.Seqs
+	case SettingsChanged:
+		a, refusal := v.access(e.Account, e.Room)
+		e.Object, ok = a.member.GetSettings(), ok && refusal == nil
 	}
 	return ok
 }

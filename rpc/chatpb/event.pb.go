@@ -825,7 +825,10 @@ type Event struct {
 	//	*Event_EventsSkipped
 	Kind isEvent_Kind `protobuf_oneof:"kind"`
 	// Only for sinks: the current state of the room of the event, if it has one.
-	Room          *Room `protobuf:"bytes,33,opt,name=room,proto3" json:"room,omitempty"`
+	Room *Room `protobuf:"bytes,33,opt,name=room,proto3" json:"room,omitempty"`
+	// Only for sinks: the user to whom marker_moved, messages_hidden,
+	// settings_changed or blocks_changed belongs.
+	User          string `protobuf:"bytes,34,opt,name=user,proto3" json:"user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -994,6 +997,13 @@ func (x *Event) GetRoom() *Room {
 		return x.Room
 	}
 	return nil
+}
+
+func (x *Event) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
 }
 
 type isEvent_Kind interface {
@@ -1544,7 +1554,7 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\v2\x0f.chat.v1.TargetR\x06target\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"\x14\n" +
-	"\x12SendSignalResponse\"\xe8\x06\n" +
+	"\x12SendSignalResponse\"\xfc\x06\n" +
 	"\x05Event\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12,\n" +
@@ -1561,7 +1571,8 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x10message_reported\x18\x1e \x01(\v2\x0f.chat.v1.ReportH\x00R\x0fmessageReported\x12;\n" +
 	"\x0faccount_deleted\x18\x1f \x01(\v2\x10.chat.v1.AccountH\x00R\x0eaccountDeleted\x12?\n" +
 	"\x0eevents_skipped\x18  \x01(\v2\x16.chat.v1.EventsSkippedH\x00R\reventsSkipped\x12!\n" +
-	"\x04room\x18! \x01(\v2\r.chat.v1.RoomR\x04roomB\x06\n" +
+	"\x04room\x18! \x01(\v2\r.chat.v1.RoomR\x04room\x12\x12\n" +
+	"\x04user\x18\" \x01(\tR\x04userB\x06\n" +
 	"\x04kind\"{\n" +
 	"\x0eMessageChanged\x12*\n" +
 	"\amessage\x18\x01 \x01(\v2\x10.chat.v1.MessageR\amessage\x12=\n" +

@@ -499,8 +499,8 @@ func (x *Room) GetNotificationSettings() *NotificationSettings {
 }
 
 // NotificationSettings determine which messages of a room notify one user. They
-// do not change the unread counts. A thread has settings of its own, and does
-// not inherit the settings of its room.
+// do not change the unread counts. A thread has settings of its own. But while
+// its room is muted, by mute_end_time or by the level NONE, so is the thread.
 type NotificationSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Level NotificationLevel      `protobuf:"varint,1,opt,name=level,proto3,enum=chat.v1.NotificationLevel" json:"level,omitempty"`

@@ -221,7 +221,8 @@ func (m *Mirror) Unread() (messages, mentions uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, r := range m.rooms {
-		if !r.Notifications.Muted() {
+		parent := m.rooms[r.ParentID]
+		if !r.Notifications.Muted() && (parent == nil || !parent.Notifications.Muted()) {
 			messages += r.Unread
 			mentions += r.UnreadMentions
 		}

@@ -15,8 +15,8 @@ type NotificationSettings struct {
 	// Level selects the messages that notify this user.
 	Level NotificationLevel
 
-	// MuteEndTime mutes the room: until this time, no message notifies this
-	// user.
+	// MuteEndTime mutes the room: until this time, no message in the room or in
+	// its threads notifies this user.
 	MuteEndTime time.Time
 
 	// MarkedUnread reports that this user has marked the room as unread.
@@ -28,7 +28,8 @@ type NotificationSettings struct {
 }
 
 // Muted reports whether the room is muted at the moment, either by [NotifyNone]
-// or by MuteEndTime.
+// or by MuteEndTime. The threads of a muted room are muted too, whatever their
+// own settings are.
 func (s NotificationSettings) Muted() bool {
 	return s.Level == NotifyNone || time.Now().Before(s.MuteEndTime)
 }

@@ -167,7 +167,8 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 	switch {
 	case e.Kind == client.MessageSent:
 		isShown := isOpen && e.Message.Seq <= open.shown
-		isQuiet := !isOpen && (e.User == l.user || !notifies(r.Notifications, e.Message, l.user))
+		isQuiet := !isOpen && (e.User == l.user || !notifies(r.Notifications, e.Message, l.user) ||
+			r.ParentID != "" && l.room(ctx, r.ParentID).Notifications.Muted())
 		if l.isInteractive && (isShown || isQuiet) {
 			return
 		}

@@ -173,7 +173,7 @@ func (g *Generator) tokenHash() []byte {
 func (g *Generator) sinkPayload() proto.Message {
 	// sometimes too high
 	name, index := fmt.Sprint("sink", g.IntN(2)), g.index+1-min(g.index, g.Uint64N(30))
-	switch g.IntN(7) {
+	switch g.IntN(8) {
 	case 0, 1:
 		return &fsmpb.RegisterSink{Name: name, MaxLagMs: g.Int64N(10)}
 	case 2, 3:
@@ -182,6 +182,8 @@ func (g *Generator) sinkPayload() proto.Message {
 		return &fsmpb.SkipSinkEvents{Name: name, Index: index, TimeMs: int64(index), Suspend: g.IntN(2) == 0}
 	case 5:
 		return &fsmpb.TrimSinkEvents{}
+	case 6:
+		return &fsmpb.RemovePushToken{Name: g.userName(), PushToken: fmt.Sprint(1 + g.IntN(3))}
 	default:
 		return &fsmpb.DeleteReports{Reports: []uint64{g.lastReport - 1, g.lastReport}}
 	}
@@ -307,7 +309,7 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 65:
 		return &fsmpb.UpdateAccount{DisplayName: &text, RefuseNewContacts: new(g.IntN(3) == 0)}
 	case 66:
-		return &fsmpb.UpdateSession{Label: &text, PushToken: &text}
+		return &fsmpb.UpdateSession{Label: &text, PushToken: new(text[:1])}
 	case 67, 68, 69:
 		return &fsmpb.ReportMessage{Room: room, Seq: seq(), Reason: text}
 	case 70:

@@ -28,8 +28,8 @@ const pushScript = `{
   };
 }`
 
-// TestPage_Push: alice turns notifications on, receives one, and turns them
-// off.
+// TestPage_Push: alice turns notifications on, receives one that is updated and
+// closed, and turns them off.
 func TestPage_Push(t *testing.T) {
 	newProfile(t) // skips the test without a browser; only the default profile has notifications
 	tab, cancel := context.WithTimeout(profile{browser}.openTab(t, "/me/?as=alice"), 2*evalLimit)
@@ -60,14 +60,23 @@ func TestPage_Push(t *testing.T) {
 	for e, err := range updates {
 		if check(nil, err); len(e.Registrations) > 0 {
 			// A notification can be missing if the page lists the notifications
-			// while the browser shows it.
-			waitUntil(t, "the browser shows the notification", func() bool {
-				check(chromedp.Call(tab, serviceworker.DeliverPushMessage, serviceworker.DeliverPushMessageParams{
-					Origin: demoURL, RegistrationID: e.Registrations[0].RegistrationID,
-					Data: `{"title":"bob in plans","body":"hello","tag":"r7","roomId":"r7","badge":1}`,
-				}))
-				return eval[string](t, tab, listNotifications) == "bob in plans,hello,r7"
-			})
+			// while the browser shows it. So each message is repeated.
+			for _, step := range []struct{ message, want string }{
+				{`"action":"show","id":"a","title":"bob","body":"hello","tag":"r7","roomId":"r7","firstSeq":2`, "bob,hello,r7"},
+				{`"action":"update","title":"bob","body":"other","tag":"r7","firstSeq":1,"lastSeq":1`, "bob,hello,r7"},
+				{`"action":"close","tag":"r7","firstSeq":1,"lastSeq":1`, "bob,hello,r7"},
+				{`"action":"update","title":"bob","body":"edited","tag":"r7","firstSeq":2,"lastSeq":2`, "bob,edited,r7"},
+				{`"action":"close","tag":"r7","firstSeq":1,"lastSeq":2`, ""},
+				{`"action":"show","id":"b","title":"bob","body":"reply","tag":"r8","roomId":"r7","firstSeq":1`, "bob,reply,r7"},
+				{`"action":"close","tag":"r7","firstSeq":0,"lastSeq":18446744073709551615`, ""},
+			} {
+				waitUntil(t, "the browser has handled "+step.message, func() bool {
+					check(chromedp.Call(tab, serviceworker.DeliverPushMessage, serviceworker.DeliverPushMessageParams{
+						Origin: demoURL, RegistrationID: e.Registrations[0].RegistrationID, Data: `{"badge":1,` + step.message + "}",
+					}))
+					return eval[string](t, tab, listNotifications) == step.want
+				})
+			}
 			break
 		}
 	}

@@ -202,8 +202,8 @@ export const RoomSchema: GenMessage<Room> = /*@__PURE__*/
 
 /**
  * NotificationSettings determine which messages of a room notify one user. They
- * do not change the unread counts. A thread has settings of its own, and does
- * not inherit the settings of its room.
+ * do not change the unread counts. A thread has settings of its own. But while
+ * its room is muted, by mute_end_time or by the level NONE, so is the thread.
  *
  * @generated from message chat.v1.NotificationSettings
  */

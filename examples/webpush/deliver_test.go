@@ -1,0 +1,310 @@
+package webpush
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+const endpoint = "https://fcm.googleapis.com/"
+
+func check(err error) { must(0, err) }
+
+// scene has the room "plans" of ada and ben, and the phone of ben, which acts
+// as push-worker.js does.
+type scene struct {
+	t        *testing.T
+	ctx      context.Context
+	cluster  *chattest.Cluster
+	service  pushService
+	sender   *Sender // of the first node
+	requests atomic.Int32
+	ada, ben *client.Client
+	room     string
+
+	// forgets makes the Sender lose its memory before each step, as after a
+	// change of the leader.
+	forgets bool
+
+	shown         []notification
+	badge, alerts int
+}
+
+// RoundTrip counts the requests to the push service.
+func (s *scene) RoundTrip(r *http.Request) (*http.Response, error) {
+	s.requests.Add(1)
+	return s.service.RoundTrip(r)
+}
+
+func newScene(t *testing.T, nodes int) *scene {
+	s := &scene{t: t, ctx: t.Context(), service: newPushService(t), sender: newSender(t)}
+	s.sender.client.Transport = s
+	var cluster atomic.Pointer[chattest.Cluster]
+	s.cluster = chattest.New(t, nodes, chattest.WithOptions(func(i int, o *chat.Options) {
+		sender := s.sender
+		if i > 0 {
+			sender = newSender(t)
+			sender.client.Transport = s
+		}
+		o.Sinks = map[string]chat.Sink{"push": {Deliver: func(ctx context.Context, events []chat.Event) error {
+			return sender.Deliver(ctx, cluster.Load().Nodes[i].Node, events)
+		}}}
+	}))
+	cluster.Store(s.cluster)
+	s.ada, s.ben = s.cluster.Client("ada"), s.cluster.Client("ben")
+	s.room = must(s.ada.CreatePrivateRoom(s.ctx, "plans", "ben")).ID
+	must(s.ben.AcceptInvitation(s.ctx, s.room))
+	time.Sleep(time.Second) // until the sink runs on the new leader
+	s.setEndpoint(s.ben, endpoint)
+	return s
+}
+
+func (s *scene) setEndpoint(c *client.Client, endpoint string) {
+	check(c.UpdateSession(s.ctx, client.SessionUpdate{PushToken: new(newToken(endpoint))}))
+}
+
+func (s *scene) send(text string, mentions ...string) uint64 {
+	return must(s.ada.Send(s.ctx, client.ToRoom(s.room), client.Draft{Text: text, Mentions: mentions})).Seq
+}
+
+func (s *scene) edit(seq uint64, text string, mentions ...string) {
+	must(s.ada.Edit(s.ctx, s.room, seq, client.Draft{Text: text, Mentions: mentions}))
+}
+
+func (s *scene) configure(settings client.NotificationSettings) {
+	check(s.ben.UpdateNotificationSettings(s.ctx, s.room, settings))
+}
+
+// expect checks the texts and the badge that the phone shows, and how often it
+// has alerted ben so far.
+func (s *scene) expect(texts string, badge, alerts int) {
+	s.t.Helper()
+	for time.Sleep(100 * time.Millisecond); len(s.service.received) > 0; {
+		var n notification
+		check(json.Unmarshal([]byte(<-s.service.received), &n))
+		s.badge = n.Badge
+		count := len(s.shown)
+		s.shown = slices.DeleteFunc(s.shown, func(old notification) bool {
+			return n.covers(&old) || n.Action == actionShow && old.Tag == n.Tag
+		})
+		if n.Action == actionShow {
+			s.alerts++
+		}
+		if n.Action == actionShow || n.Action == actionUpdate && len(s.shown) < count {
+			s.shown = append(s.shown, n)
+		}
+	}
+	var got []string
+	for _, n := range s.shown {
+		got = append(got, n.Body)
+	}
+	if got := strings.Join(got, "|"); got != texts || s.badge != badge || s.alerts != alerts {
+		s.t.Fatalf("the phone shows %q and the badge %d after %d alerts, want %q, %d, %d",
+			got, s.badge, s.alerts, texts, badge, alerts)
+	}
+	if s.forgets {
+		s.sender.mu.Lock()
+		s.sender.devices.term++
+		s.sender.mu.Unlock()
+	}
+}
+
+// A notification follows the state of its message, whether or not the Sender
+// remembers that it has shown the notification.
+func TestDeliver_FollowsMessage(t *testing.T) {
+	const invited = "You are invited to this room."
+	stories := map[string]func(s *scene){
+		"read elsewhere": func(s *scene) {
+			s.send("one")
+			s.expect("one", 1, 1)
+			s.send("two")
+			s.expect("two", 2, 2)
+			check(s.ben.MarkRead(s.ctx, s.room, 1))
+			s.expect("two", 1, 2)
+			check(s.ben.MarkRead(s.ctx, s.room, 2))
+			s.expect("", 0, 2)
+			s.send("three")
+			s.expect("three", 1, 3)
+			must(s.ben.Send(s.ctx, client.ToRoom(s.room), client.Draft{Text: "an answer without MarkRead"}))
+			s.expect("", 0, 3)
+		},
+		"edited, deleted, hidden": func(s *scene) {
+			seq := s.send("the door code is 4711")
+			s.expect("the door code is 4711", 1, 1)
+			s.edit(seq, "the door code is 0815")
+			s.expect("the door code is 0815", 1, 1)
+			check(s.ada.Delete(s.ctx, s.room, seq))
+			s.expect("", 0, 1)
+			seq = s.send("spoiler")
+			s.expect("spoiler", 1, 2)
+			check(s.ben.Hide(s.ctx, s.room, seq))
+			s.expect("", 0, 2)
+		},
+		"mentioned by an edit": func(s *scene) {
+			s.configure(client.NotificationSettings{Level: client.NotifyMentions})
+			seq := s.send("who can check this?")
+			check(s.ben.MarkRead(s.ctx, s.room, seq))
+			s.expect("", 0, 0)
+			s.edit(seq, "@ben?", "ben")
+			s.expect("@ben?", 1, 1)
+			s.edit(seq, "@ben!", "ben")
+			s.expect("@ben!", 1, 1)
+			s.edit(seq, "nobody")
+			s.expect("", 0, 1)
+			s.edit(seq, "@ben again", "ben")
+			time.Sleep(100 * time.Millisecond)
+			check(s.ben.MarkRead(s.ctx, s.room, seq))
+			s.expect("", 0, 1)
+		},
+		"muted with its threads": func(s *scene) {
+			root := must(s.ben.Send(s.ctx, client.ToRoom(s.room), client.Draft{Text: "root"})).Seq
+			reply := func(text string) { must(s.ada.Send(s.ctx, client.ToThread(s.room, root), client.Draft{Text: text})) }
+			reply("before")
+			s.expect("before", 1, 1)
+			s.configure(client.NotificationSettings{MuteEndTime: time.Now().Add(3 * time.Second)})
+			s.expect("", 0, 1)
+			reply("muted")
+			s.send("muted", "ben")
+			s.expect("", 0, 1)
+			time.Sleep(3 * time.Second)
+			if got := must(s.cluster.Nodes[0].Badge("ben")); got != 3 {
+				s.t.Errorf("the badge is %d after the mute, want 3", got)
+			}
+			reply("after")
+			s.expect("after", 4, 2)
+		},
+		"invited": func(s *scene) {
+			room := must(s.ada.CreatePrivateRoom(s.ctx, "party", "ben")).ID
+			s.expect(invited, 0, 1)
+			if got := s.shown[0].Title; got != "ada in party" {
+				s.t.Errorf("the title is %q", got)
+			}
+			must(s.ben.AcceptInvitation(s.ctx, room))
+			s.expect("", 0, 1)
+		},
+		"removed, blocked": func(s *scene) {
+			s.send("secret")
+			s.expect("secret", 1, 1)
+			check(s.ada.SetRole(s.ctx, s.room, "ben", client.RoleNone))
+			s.expect("", 0, 1)
+			must(s.ada.Send(s.ctx, client.ToUser("ben"), client.Draft{Text: "insult"}))
+			s.expect("insult", 1, 2)
+			check(s.ben.Block(s.ctx, "ada"))
+			s.expect("", 0, 2)
+		},
+	}
+	for name, story := range stories {
+		for _, forgets := range heavy.Choose([]bool{false}, []bool{false, true}) {
+			t.Run(fmt.Sprint(name, ", forgets=", forgets), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s := newScene(t, 1)
+					s.forgets = forgets
+					story(s)
+				})
+			})
+		}
+	}
+}
+
+// A new leader closes the notification that the previous leader has sent.
+func TestDeliver_NewLeader(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t, 3)
+		seq := s.send("the door code is 4711")
+		s.expect("the door code is 4711", 1, 1)
+		time.Sleep(2 * time.Second) // until the sink has committed its position
+		s.cluster.Leader().Stop()
+		check(s.ada.Delete(s.ctx, s.room, seq))
+		time.Sleep(2 * time.Second)
+		s.expect("", 0, 1)
+	})
+}
+
+// Browsers punish push messages that show nothing. So a user who reads along
+// causes none.
+func TestDeliver_NoNeedlessUpdates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t, 1)
+		defer must(s.ben.Subscribe(s.ctx, client.SubscribeOptions{})).Close()
+		time.Sleep(time.Second)
+		for range 3 {
+			seq := s.send("hello")
+			s.edit(seq, "hello!")
+			s.expect("", 0, 0)
+			check(s.ben.MarkRead(s.ctx, s.room, seq))
+		}
+		if s.expect("", 0, 0); s.requests.Load() > 0 {
+			t.Errorf("%d requests", s.requests.Load())
+		}
+	})
+}
+
+// Users cannot direct requests at a victim, and a token that its service does
+// not know gets one request, however many sessions have it. A service that
+// hangs delays no other user.
+func TestDeliver_BadEndpoints(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t, 1)
+		endpoints := []string{
+			"https://victim.example/any/path?1", endpoint + "404", endpoint + "410", endpoint + "slow",
+		}
+		for i, endpoint := range endpoints {
+			user := fmt.Sprint("user", i)
+			c := s.cluster.Client(user)
+			check(s.ada.SetRole(s.ctx, s.room, user, client.RoleInvited))
+			must(c.AcceptInvitation(s.ctx, s.room))
+			time.Sleep(100 * time.Millisecond)
+			s.setEndpoint(c, endpoint)
+			s.setEndpoint(s.cluster.Client(user), endpoint)
+		}
+		for n := 1; n <= 10; n++ {
+			s.send(strings.Repeat("<", 16_000))
+			s.expect(strings.Repeat("<", 300), n, n)
+		}
+		// The slow service gets the first message, and the last one after its
+		// timeout.
+		if time.Sleep(3 * requestTimeout); s.requests.Load() != 10+1+1+2 || len(s.sender.users) > 0 {
+			t.Errorf("%d requests, and %d users wait", s.requests.Load(), len(s.sender.users))
+		}
+	})
+}
+
+func TestMerge(t *testing.T) {
+	push := func(action, tag string, first, last uint64) notification {
+		return notification{Action: action, Tag: tag, RoomID: "room", FirstSeq: first, LastSeq: last}
+	}
+	show, badge := push(actionShow, "room", 5, 5), notification{Action: actionBadge}
+	for want, messages := range map[string][]notification{
+		"[show 5-5]":              {badge, push(actionClose, "room", 1, 4), show, push(actionUpdate, "room", 5, 5), badge},
+		"[close 1-9]":             {show, push(actionClose, "room", 1, 9)},
+		"[close 2-4]":             {push(actionClose, "room", 4, 4), push(actionClose, "room", 2, 2)},
+		"[close 0-9 show 5-5]":    {push(actionShow, "thread", 1, 1), push(actionClose, "room", 0, math.MaxUint64), show},
+		"[update 1-1 update 2-2]": {push(actionUpdate, "room", 1, 1), push(actionUpdate, "room", 2, 2)},
+	} {
+		var queue []notification
+		for _, n := range messages {
+			queue = merge(queue, n)
+		}
+		var got []string
+		for _, n := range queue {
+			got = append(got, fmt.Sprint(n.Action, " ", n.FirstSeq, "-", min(n.LastSeq, 9)))
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("got %v, want %s", got, want)
+		}
+	}
+}
