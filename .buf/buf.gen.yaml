@@ -13,6 +13,7 @@ plugins:
     types:
       - chat.fsm.v1.Entry
       - chat.fsm.v1.Account
+      - chat.fsm.v1.Usage
       - chat.fsm.v1.Room
       - chat.fsm.v1.Rules
       - chat.fsm.v1.Member

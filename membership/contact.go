@@ -3,6 +3,8 @@ package membership
 import (
 	"context"
 	"maps"
+	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -124,6 +126,28 @@ func lacksSpace(servers []node.Server, contacts map[string]contact) bool {
 		}
 	}
 	return low > 0 && enough <= voters/2
+}
+
+// usageLimit returns the usage in bytes below which an account may add data:
+// the highest limit for which a majority of the voters has space.
+func usageLimit(servers []node.Server, contacts map[string]contact) int64 {
+	if !lacksSpace(servers, contacts) {
+		return math.MaxInt64
+	}
+	var limits []int64 // of the voters
+	for _, s := range servers {
+		switch c := contacts[s.ServerID]; {
+		case !s.Voter:
+		case c.unanswered >= silentAfter:
+			limits = append(limits, 0)
+		case c.info.LowDisk:
+			limits = append(limits, c.info.UsageLimit)
+		default:
+			limits = append(limits, math.MaxInt64)
+		}
+	}
+	slices.Sort(limits)
+	return limits[(len(limits)-1)/2]
 }
 
 // updateTarget updates m.target, the log index that a server must have applied

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"math"
 	"testing"
 
 	"example.com/chat/internal/node"
@@ -29,6 +30,27 @@ func TestLacksSpace(t *testing.T) {
 		}
 		if got := lacksSpace(servers, contacts); got != tt.want {
 			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+func TestUsageLimit(t *testing.T) {
+	low := func(limit int64) contact { return contact{info: node.Info{LowDisk: true, UsageLimit: limit}} }
+	enough, failed := contact{}, contact{unanswered: silentAfter}
+	for want, voters := range map[int64][]contact{
+		math.MaxInt64: {enough, enough, low(0)},
+		1:             {enough, low(1), failed},
+		2:             {enough, low(2), low(0)},
+		3:             {low(4), low(0), low(3)},
+		4:             {enough, low(4)},
+	} {
+		servers, contacts := []node.Server{{ServerID: "standby"}}, map[string]contact{"standby": low(0)}
+		for i, c := range voters {
+			id := string(rune('a' + i))
+			servers, contacts[id] = append(servers, node.Server{ServerID: id, Voter: true}), c
+		}
+		if got := usageLimit(servers, contacts); got != want {
+			t.Errorf("got %d, want %d", got, want)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 // one change to the servers.
 func (m *Membership) reconcileServers(servers []node.Server, version uint64) {
 	m.contactServers(servers)
-	m.options.Raft.SetNoSpace(lacksSpace(servers, m.currentContacts()))
+	m.options.Raft.SetUsageLimit(usageLimit(servers, m.currentContacts()))
 	if m.transferIfUnreachable(servers) {
 		return
 	}

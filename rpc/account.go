@@ -45,9 +45,11 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	var result *state.Result
 	hash, err := s.hashPassword(ctx, r.Password)
 	if err == nil {
-		result, err = s.proposeCommand(ctx, r.OperationId, &state.RegisterAccount{
-			Name: name, Skeleton: skeleton, PasswordHash: hash,
-		})
+		change := &state.RegisterAccount{Name: name, Skeleton: skeleton, PasswordHash: hash}
+		if client := s.clientAddressOf(ctx); !client.isShared {
+			change.Network = poolTag(client)
+		}
+		result, err = s.proposeCommand(ctx, r.OperationId, change)
 	}
 	// A call that has created no account does not count against the rate.
 	if err != nil && !errors.Is(err, chaterr.ErrUnknownOutcome) || result.GetDuplicate() {

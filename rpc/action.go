@@ -13,7 +13,6 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/limit"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -126,7 +125,7 @@ func (s *Service) callHost(ctx context.Context, f func() error) (err error) {
 	if _, local := localUser(ctx); local || account == 0 {
 		return f()
 	}
-	if s.hostCalls.Do(ctx, account, func() error { err = f(); return nil }) != nil {
+	if s.hostCalls.Do(ctx, turnKey(ctx), func() error { err = f(); return nil }) != nil {
 		return cmp.Or(ctx.Err(), grpcerr.ToStatus(chaterr.ErrOverloaded))
 	}
 	return err
@@ -272,7 +271,8 @@ func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result,
 		record.Intent = state.Intent(c)
 		c = record
 	}
-	result, err := s.options.Replica.Propose(proposalContext(ctx), c)
+	setLimits(ctx, c)
+	result, err := s.options.Replica.Propose(ctx, c)
 	if err == nil {
 		err = state.Err(result)
 	}
@@ -292,15 +292,6 @@ func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result,
 func isRefusedRetry(ctx context.Context) bool {
 	call := hostCallFromContext(ctx)
 	return call != nil && call.refusal != nil
-}
-
-// proposalContext exempts the calls of the host program from the rates of
-// accounts.
-func proposalContext(ctx context.Context) context.Context {
-	if _, local := localUser(ctx); local {
-		return limit.Exempt(ctx)
-	}
-	return ctx
 }
 
 // proposeDraft proposes a command that sends or edits a message. newCommand

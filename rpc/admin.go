@@ -212,6 +212,9 @@ func (s adminService) UpdateSettings(
 	if err := cmp.Or(editErr, deletionErr, retentionErr); err != nil {
 		return nil, err
 	}
+	if r.GetQuotaBytes() < 0 {
+		return nil, grpcerr.Invalid("quota_bytes", "is negative; use 0 for no limit")
+	}
 	err := s.proposeChange(ctx, r, &state.AdminUpdateSettings{Settings: &state.Settings{
 		EditWindowMs:           edit,
 		DeleteWindowMs:         deletion,
@@ -219,6 +222,7 @@ func (s adminService) UpdateSettings(
 		GuestsAllowed:          r.GuestsAllowed,
 		RegistrationClosed:     r.RegistrationClosed,
 		LongerRetentionAllowed: r.LongerRetentionAllowed,
+		QuotaBytes:             r.QuotaBytes,
 	}})
 	if err != nil {
 		return nil, err

@@ -31,7 +31,8 @@ func (s adminService) ListAccounts(
 	resp := &adminpb.ListAccountsResponse{}
 	return resp, s.withViewInTurn(ctx, func(v *state.View) error {
 		next, err := v.Accounts(p.after, maxExaminedRecords, pattern.Matches, func(a state.Account) bool {
-			resp.Accounts = append(resp.Accounts, toManagedAccount(a))
+			account, _ := readManagedAccount(v, a) // Accounts returns the error
+			resp.Accounts = append(resp.Accounts, account)
 			return len(resp.Accounts) < p.size
 		})
 		resp.NextPageToken = encodePageToken(next)
@@ -39,10 +40,34 @@ func (s adminService) ListAccounts(
 	})
 }
 
-func toManagedAccount(a state.Account) *adminpb.ManagedAccount {
+func (s adminService) ListLargestAccounts(
+	ctx context.Context, r *adminpb.ListLargestAccountsRequest,
+) (*adminpb.ListLargestAccountsResponse, error) {
+	p, err := parsePageRequest(r.PageSize, "")
+	if err != nil {
+		return nil, err
+	}
+	resp := &adminpb.ListLargestAccountsResponse{}
+	return resp, s.withScanView(ctx, func(v *state.View) error {
+		largest, err := v.LargestAccounts(p.size)
+		for _, u := range largest {
+			a, _, _ := v.Account(u.ID) // readManagedAccount returns the error
+			account, readErr := readManagedAccount(v, a)
+			resp.Accounts, err = append(resp.Accounts, account), cmp.Or(err, readErr)
+		}
+		return err
+	})
+}
+
+// readManagedAccount converts an account, and adds its usage. The error is the
+// first error of the view.
+func readManagedAccount(v *state.View, a state.Account) (*adminpb.ManagedAccount, error) {
 	account := toOwnAccount(a)
 	account.Privacy = nil
-	return &adminpb.ManagedAccount{Account: account, Disabled: a.Disabled}
+	u, err := v.Usage(a.ID)
+	return &adminpb.ManagedAccount{
+		Account: account, Disabled: a.Disabled, StoredBytes: u.Bytes, QuotaBytes: u.Quota,
+	}, err
 }
 
 func (s adminService) CreateAccount(
@@ -71,6 +96,9 @@ func (s adminService) CreateAccount(
 func (s adminService) UpdateAccount(
 	ctx context.Context, r *adminpb.UpdateAccountRequest,
 ) (*adminpb.UpdateAccountResponse, error) {
+	if r.GetQuotaBytes() < -1 {
+		return nil, grpcerr.Invalid("quota_bytes", "is below -1; use 0 for no limit, or -1 for the quota of the cluster")
+	}
 	name, err := s.resolveUser(ctx, r)
 	if err != nil {
 		return nil, err
@@ -83,6 +111,7 @@ func (s adminService) UpdateAccount(
 		Operator:    r.Operator,
 		Disabled:    r.Disabled,
 		EndSessions: r.EndSessions,
+		QuotaBytes:  r.QuotaBytes,
 	})
 	return &adminpb.UpdateAccountResponse{Account: a}, err
 }
@@ -132,9 +161,9 @@ func (s adminService) changeAccount(
 	}
 	// This read skips requireAccess, because the change may have ended the
 	// operator's own access.
-	err = s.withView(func(v *state.View) error {
-		a, _, err := v.Account(result.Account)
-		account = toManagedAccount(a)
+	err = s.withView(func(v *state.View) (err error) {
+		a, _, _ := v.Account(result.Account) // readManagedAccount returns the error
+		account, err = readManagedAccount(v, a)
 		return err
 	})
 	return account, errorAfterChange(err)

@@ -88,7 +88,11 @@ func (s *Service) authenticateCall(ctx context.Context, method string) (context.
 	if err != nil {
 		return nil, err
 	}
-	return context.WithValue(ctx, callerKey{}, caller), nil
+	ctx = context.WithValue(ctx, callerKey{}, caller)
+	if s.isIdentifiedByHost(ctx) {
+		return ctx, nil
+	}
+	return s.withPool(ctx, caller.Account)
 }
 
 // bearerToken returns the session token in the metadata of a call, and its

@@ -45,5 +45,6 @@ func (s *Service) readSettings(v *state.View) (*chatpb.Settings, error) {
 		GuestsAllowed:          settings.GetGuestsAllowed(),
 		RegistrationClosed:     settings.GetRegistrationClosed(),
 		LongerRetentionAllowed: settings.GetLongerRetentionAllowed(),
+		QuotaBytes:             settings.GetQuotaBytes(),
 	}, err
 }

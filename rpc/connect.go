@@ -213,7 +213,7 @@ func (c *connectStream) readFrames() error {
 // repeats refused sends at once could otherwise occupy all processors.
 func (c *connectStream) pauseAfterFailures() error {
 	for {
-		wait := c.failedCalls.Wait(c.caller.Account)
+		wait := c.failedCalls.Wait(rateKey(c.ctx))
 		if wait == 0 {
 			return nil
 		}
@@ -232,7 +232,7 @@ func (c *connectStream) pauseAfterFailures() error {
 func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 	// An empty frame counts as a failure, because no other rate limits it.
 	if len(frame.Sends) == 0 {
-		c.failedCalls.Count(c.caller.Account)
+		c.failedCalls.CountN(rateKey(c.ctx), 1)
 	}
 	stall := c.checkStall(c.ctx)
 	if stall != nil {
@@ -263,7 +263,8 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 		commands, numbers = append(commands, command), append(numbers, c.lastNumber)
 	}
 	if len(commands) > 0 {
-		c.options.Replica.Submit(proposalContext(c.ctx), commands, func(i int, r *state.Result, err error) {
+		setLimits(c.ctx, commands...)
+		c.options.Replica.Submit(c.ctx, commands, func(i int, r *state.Result, err error) {
 			c.addOutcome(numbers[i], r, err)
 		})
 	}
@@ -340,7 +341,7 @@ func (c *connectStream) addOutcome(number uint64, result *state.Result, err erro
 	if err == nil {
 		outcome = toOutcome(number, result)
 	} else {
-		c.failedCalls.Count(c.caller.Account)
+		c.failedCalls.CountN(rateKey(c.ctx), 1)
 		failure := toFailure(c.toStatus(connectMethod, err))
 		outcome = &chatpb.SendOutcome{Number: number, Outcome: &chatpb.SendOutcome_Failure{Failure: failure}}
 	}

@@ -40,6 +40,7 @@ func (s accountService) CreateGuest(
 	hash, _ := auth.HashToken(token)
 	result, err := s.proposeCommand(ctx, "", &state.CreateGuest{
 		Name: name, Skeleton: text.Skeleton(name), DisplayName: r.DisplayName, TokenHash: hash,
+		Network: poolTag(s.clientAddressOf(ctx)), // also behind an unknown proxy, like guestsPerSecond
 	})
 	if err != nil {
 		if !errors.Is(err, chaterr.ErrUnknownOutcome) {

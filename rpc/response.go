@@ -39,12 +39,12 @@ func (s *Service) countResponse(ctx context.Context, method string, m proto.Mess
 // Responses are encoded and compressed outside of the turns for reads, so this
 // work could otherwise occupy all processors.
 func (s *Service) delayResponse(ctx context.Context, size int) error {
-	account := callerFromContext(ctx).Account
-	if _, local := localUser(ctx); local || account == 0 {
+	caller := rateKey(ctx)
+	if _, local := localUser(ctx); local || caller.Account == 0 {
 		return nil
 	}
-	s.responseBytes.CountN(account, size)
-	if wait := s.responseBytes.Wait(account); wait > 0 {
+	s.responseBytes.CountN(caller, size)
+	if wait := s.responseBytes.Wait(caller); wait > 0 {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():

@@ -119,7 +119,7 @@ func TestServerOptions_SlowCalls(t *testing.T) {
 func TestFailedCall_Pause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
-		h.failedCalls = limit.NewRates[uint64](1, time.Minute, time.Minute)
+		h.failedCalls = limit.NewPooledRates("failures", 1, 1, time.Minute, time.Minute)
 		eve := h.newUser("eve")
 		room := h.createLobby(eve)
 		for i, text := range []string{"", "", "valid"} {

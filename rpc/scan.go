@@ -12,7 +12,7 @@ import (
 // messages. These calls have separate turns on half of the processors, so that
 // lists never wait behind them.
 func (s *Service) withScanView(ctx context.Context, read func(*state.View) error) error {
-	return s.scans.Do(ctx, callerFromContext(ctx).Account, func() error { return s.withCancelableView(ctx, read) })
+	return s.scans.Do(ctx, turnKey(ctx), func() error { return s.withCancelableView(ctx, read) })
 }
 
 // withReplayView is withCancelableView for reading the stored events of a

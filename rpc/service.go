@@ -84,8 +84,7 @@ const (
 // methods must be safe for concurrent use.
 type Replica interface {
 	// Propose replicates a command, and returns its result after this node has
-	// applied the command. The rates of accounts do not apply if ctx comes from
-	// [limit.Exempt].
+	// applied the command.
 	Propose(ctx context.Context, c *state.Command) (*state.Result, error)
 
 	// Submit proposes several commands and does not wait for their results. It
@@ -220,9 +219,9 @@ type Service struct {
 
 	// failedCalls counts failed unary calls and failed sends on Connect
 	// streams, by account.
-	failedCalls   *limit.Rates[uint64]
+	failedCalls   *limit.PooledRates
 	responses     *guard.Responses
-	responseBytes *limit.Rates[uint64]        // by account
+	responseBytes *limit.PooledRates
 	userWaits     *limit.Shares[netip.Prefix] // see maxUserWaits; by client address
 
 	// anonymousWaits has the calls of waitLinearizableAnonymous, by client
@@ -230,7 +229,7 @@ type Service struct {
 	anonymousWaits *limit.Shares[netip.Prefix]
 	newGuests      *limit.Rates[netip.Prefix] // by client address
 	renewals       *limit.Rates[state.Actor]  // see renewSession
-	signalRates    *limit.Rates[uint64]       // by account
+	signalRates    *limit.PooledRates
 
 	scans       *limit.Turns[uint64] // see withScanView
 	replays     *limit.Turns[uint64] // see withReplayView
@@ -284,15 +283,15 @@ func New(o Options) *Service {
 		hostUsers:        hostUserCache{users: map[string]*hostUser{}},
 		passwords:        newPasswords(o),
 		reads:            limit.NewTurns[uint64](2*runtime.GOMAXPROCS(0), maxAccountReads, maxWaitingReads),
-		failedCalls:      limit.NewRates[uint64](failuresPerSecond, time.Second, failureBurst),
+		failedCalls:      ratesPerSecond("failures", failuresPerSecond, failureBurst),
 		anonymousWaits:   limit.NewShares[netip.Prefix](maxAnonymousWaits),
 		health:           newHealthReports(),
 		responses:        guard.NewResponses(guard.MaxUnreadBytes, guard.MaxAccountUnreadBytes),
-		responseBytes:    limit.NewRates[uint64](responseBytesPerSecond, time.Second, responseBurst),
+		responseBytes:    ratesPerSecond("response_bytes", responseBytesPerSecond, responseBurst),
 		userWaits:        limit.NewShares[netip.Prefix](maxUserWaits),
 		replays:          limit.NewTurns[uint64](math.MaxInt, 1, math.MaxInt),
 		hostCalls:        limit.NewTurns[uint64](math.MaxInt, maxAccountHostCalls, maxWaitingHostCalls),
-		signalRates:      limit.NewRates[uint64](signalsPerSecond, time.Second, signalBurst),
+		signalRates:      ratesPerSecond("signals", signalsPerSecond, signalBurst),
 		newGuests:        limit.NewRates[netip.Prefix](guestsPerSecond, time.Second, 10*time.Second),
 		securityLog:      &securityLog{log: o.Logger.Named("security")},
 		renewals:         limit.NewRates[state.Actor](1, time.Minute, time.Minute),
@@ -534,7 +533,7 @@ func (s *Service) runUnary(ctx context.Context, method string, req any, handle g
 // have failed. A caller who repeats refused calls at once could otherwise
 // occupy all processors. Calls that succeed do not pause here.
 func (s *Service) pauseFailedCall(ctx context.Context) {
-	if account := callerFromContext(ctx).Account; account == 0 || s.failedCalls.TakeN(account, unaryFailureCost) == 0 {
+	if caller := rateKey(ctx); caller.Account == 0 || s.failedCalls.Take(caller, unaryFailureCost) == nil {
 		return
 	}
 	// The pause is random, so that the calls do not all end at the same time.
@@ -683,7 +682,7 @@ func (s *Service) withCancelableView(ctx context.Context, read func(*state.View)
 // turns, so that one account cannot occupy all processors. read must not call
 // functions of the host program, because a slow function would hold the turn.
 func (s *Service) withViewInTurn(ctx context.Context, read func(*state.View) error) error {
-	return s.reads.Do(ctx, callerFromContext(ctx).Account, func() error { return s.withCancelableView(ctx, read) })
+	return s.reads.Do(ctx, turnKey(ctx), func() error { return s.withCancelableView(ctx, read) })
 }
 
 // proposeCommand proposes a command for the caller and returns its result.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/fanout"
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/node"
@@ -58,10 +57,7 @@ func (s *Service) takeSignalRate(ctx context.Context) error {
 	if _, local := localUser(ctx); local {
 		return nil
 	}
-	if wait := s.signalRates.Take(callerFromContext(ctx).Account); wait > 0 {
-		return &chaterr.RateError{Limit: "signals", Scope: "account", Delay: wait}
-	}
-	return nil
+	return s.signalRates.Take(rateKey(ctx), 1)
 }
 
 // collectSignals adds the queued signals and the changes of presence that the

@@ -15,6 +15,7 @@ export const texts = {
   NO_SUCH_USER: "There is no user with this name.",
   REGISTRATION_CLOSED: "The registration is closed. Ask an operator for an account.",
   REVISION_CHANGED: "This message was edited elsewhere in the meantime. Close the edit and start again.",
+  QUOTA_EXCEEDED: "Your storage is full. Delete messages, or ask an operator for more.",
   SLOW_DOWN: "This room is in slow mode. Wait a moment before you send again.",
   TOO_LATE: "This message is too old for this change. Send a new one, or ask a moderator or an operator to delete it.",
   UNAUTHENTICATED: "Your session has ended. Log in again.",

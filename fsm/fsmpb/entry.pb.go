@@ -508,6 +508,7 @@ const (
 	Reason_REASON_ACCOUNT_DISABLED    Reason = 21
 	Reason_REASON_REGISTRATION_CLOSED Reason = 22
 	Reason_REASON_NO_SUCH_REPORT      Reason = 23
+	Reason_REASON_QUOTA_EXCEEDED      Reason = 24
 )
 
 // Enum value maps for Reason.
@@ -537,6 +538,7 @@ var (
 		21: "REASON_ACCOUNT_DISABLED",
 		22: "REASON_REGISTRATION_CLOSED",
 		23: "REASON_NO_SUCH_REPORT",
+		24: "REASON_QUOTA_EXCEEDED",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":           0,
@@ -563,6 +565,7 @@ var (
 		"REASON_ACCOUNT_DISABLED":      21,
 		"REASON_REGISTRATION_CLOSED":   22,
 		"REASON_NO_SUCH_REPORT":        23,
+		"REASON_QUOTA_EXCEEDED":        24,
 	}
 )
 
@@ -676,7 +679,12 @@ type Command struct {
 	// Hash of the command that the caller asked for, if the host program has
 	// changed or refused that command. The state recognizes a retry by this hash,
 	// because the payloads of the attempts can differ.
-	Intent        []byte `protobuf:"bytes,6,opt,name=intent,proto3" json:"intent,omitempty"`
+	Intent []byte `protobuf:"bytes,6,opt,name=intent,proto3" json:"intent,omitempty"`
+	// Whether the host program acts as the caller. The rates of accounts and the
+	// quota of the cluster then do not apply.
+	Exempt bool `protobuf:"varint,7,opt,name=exempt,proto3" json:"exempt,omitempty"`
+	// Pool whose rates and turn the caller shares, or 0. The state ignores it.
+	Pool          uint64 `protobuf:"varint,8,opt,name=pool,proto3" json:"pool,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -753,6 +761,20 @@ func (x *Command) GetIntent() []byte {
 	return nil
 }
 
+func (x *Command) GetExempt() bool {
+	if x != nil {
+		return x.Exempt
+	}
+	return false
+}
+
+func (x *Command) GetPool() uint64 {
+	if x != nil {
+		return x.Pool
+	}
+	return 0
+}
+
 // FormCluster sets the ID of a new cluster.
 type FormCluster struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -809,7 +831,10 @@ type RegisterAccount struct {
 	PasswordHash string `protobuf:"bytes,2,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
 	// Skeleton of the name (UTS 39), which is equal for names that look alike.
 	// Empty means that the name is its own skeleton.
-	Skeleton      string `protobuf:"bytes,3,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
+	Skeleton string `protobuf:"bytes,3,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
+	// Tag of the caller's network, or 0. The new accounts with the same tag form
+	// a pool.
+	Network       uint32 `protobuf:"varint,4,opt,name=network,proto3" json:"network,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -863,6 +888,13 @@ func (x *RegisterAccount) GetSkeleton() string {
 		return x.Skeleton
 	}
 	return ""
+}
+
+func (x *RegisterAccount) GetNetwork() uint32 {
+	if x != nil {
+		return x.Network
+	}
+	return 0
 }
 
 // ChangePassword replaces the password hash and ends all sessions of the
@@ -3704,7 +3736,10 @@ type CreateGuest struct {
 	DisplayName string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	TokenHash   []byte                 `protobuf:"bytes,3,opt,name=token_hash,json=tokenHash,proto3" json:"token_hash,omitempty"`
 	// As in RegisterAccount.
-	Skeleton      string `protobuf:"bytes,4,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
+	Skeleton string `protobuf:"bytes,4,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
+	// Tag of the caller's network, or 0. The guests with the same tag form a
+	// pool.
+	Network       uint32 `protobuf:"varint,5,opt,name=network,proto3" json:"network,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3765,6 +3800,13 @@ func (x *CreateGuest) GetSkeleton() string {
 		return x.Skeleton
 	}
 	return ""
+}
+
+func (x *CreateGuest) GetNetwork() uint32 {
+	if x != nil {
+		return x.Network
+	}
+	return 0
 }
 
 // RenewSession stores that the caller still uses its session. For a guest, it
@@ -3914,7 +3956,9 @@ type AdminUpdateAccount struct {
 	Skeleton string `protobuf:"bytes,8,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
 	// Whether the new account is that of a user of the host program, whose
 	// skeleton need not be free.
-	HostUser      bool `protobuf:"varint,9,opt,name=host_user,json=hostUser,proto3" json:"host_user,omitempty"`
+	HostUser bool `protobuf:"varint,9,opt,name=host_user,json=hostUser,proto3" json:"host_user,omitempty"`
+	// As in Usage. A negative number removes the account's own quota.
+	QuotaBytes    *int64 `protobuf:"varint,10,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4010,6 +4054,13 @@ func (x *AdminUpdateAccount) GetHostUser() bool {
 		return x.HostUser
 	}
 	return false
+}
+
+func (x *AdminUpdateAccount) GetQuotaBytes() int64 {
+	if x != nil && x.QuotaBytes != nil {
+		return *x.QuotaBytes
+	}
+	return 0
 }
 
 // AdminCreateToken creates a session for a bot.
@@ -4458,8 +4509,11 @@ type Settings struct {
 	RegistrationClosed *bool                  `protobuf:"varint,5,opt,name=registration_closed,json=registrationClosed,proto3,oneof" json:"registration_closed,omitempty"`
 	// Whether the rules of a room can exceed retention_ms.
 	LongerRetentionAllowed *bool `protobuf:"varint,6,opt,name=longer_retention_allowed,json=longerRetentionAllowed,proto3,oneof" json:"longer_retention_allowed,omitempty"`
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	// Bytes that an account may store, unless it has a quota of its own or is a
+	// bot. 0 means no limit.
+	QuotaBytes    *int64 `protobuf:"varint,7,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Settings) Reset() {
@@ -4534,6 +4588,13 @@ func (x *Settings) GetLongerRetentionAllowed() bool {
 	return false
 }
 
+func (x *Settings) GetQuotaBytes() int64 {
+	if x != nil && x.QuotaBytes != nil {
+		return *x.QuotaBytes
+	}
+	return 0
+}
+
 // Result is the result of a command. The leader sends it to the node that
 // forwarded the command. The state keeps the result of a command with an
 // operation ID, for retries.
@@ -4559,7 +4620,12 @@ type Result struct {
 	RetryDelayMs int64 `protobuf:"varint,10,opt,name=retry_delay_ms,json=retryDelayMs,proto3" json:"retry_delay_ms,omitempty"`
 	// Bytes that the command has written beyond its payload and the usual
 	// records, for the rates of accounts. It is never stored.
-	ExtraBytes    uint32 `protobuf:"varint,11,opt,name=extra_bytes,json=extraBytes,proto3" json:"extra_bytes,omitempty"`
+	ExtraBytes uint32 `protobuf:"varint,11,opt,name=extra_bytes,json=extraBytes,proto3" json:"extra_bytes,omitempty"`
+	// Whether the command has lowered the usage of accounts or, if it has not,
+	// whether the caller is above its quota. Like extra_bytes, both fields are
+	// for the rates, and are never stored.
+	FreedSpace    bool `protobuf:"varint,12,opt,name=freed_space,json=freedSpace,proto3" json:"freed_space,omitempty"`
+	OverQuota     bool `protobuf:"varint,13,opt,name=over_quota,json=overQuota,proto3" json:"over_quota,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4671,6 +4737,20 @@ func (x *Result) GetExtraBytes() uint32 {
 	return 0
 }
 
+func (x *Result) GetFreedSpace() bool {
+	if x != nil {
+		return x.FreedSpace
+	}
+	return false
+}
+
+func (x *Result) GetOverQuota() bool {
+	if x != nil {
+		return x.OverQuota
+	}
+	return false
+}
+
 var File_chat_fsm_v1_entry_proto protoreflect.FileDescriptor
 
 const file_chat_fsm_v1_entry_proto_rawDesc = "" +
@@ -4679,21 +4759,24 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05Entry\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x120\n" +
-	"\bcommands\x18\x03 \x03(\v2\x14.chat.fsm.v1.CommandR\bcommands\"\xb9\x01\n" +
+	"\bcommands\x18\x03 \x03(\v2\x14.chat.fsm.v1.CommandR\bcommands\"\xe5\x01\n" +
 	"\aCommand\x12%\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\x12!\n" +
 	"\foperation_id\x18\x02 \x01(\fR\voperationId\x12\x18\n" +
 	"\aaccount\x18\x03 \x01(\x04R\aaccount\x12\x18\n" +
 	"\asession\x18\x04 \x01(\x04R\asession\x12\x18\n" +
 	"\apayload\x18\x05 \x01(\fR\apayload\x12\x16\n" +
-	"\x06intent\x18\x06 \x01(\fR\x06intent\",\n" +
+	"\x06intent\x18\x06 \x01(\fR\x06intent\x12\x16\n" +
+	"\x06exempt\x18\a \x01(\bR\x06exempt\x12\x12\n" +
+	"\x04pool\x18\b \x01(\x04R\x04pool\",\n" +
 	"\vFormCluster\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"f\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x80\x01\n" +
 	"\x0fRegisterAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x1a\n" +
-	"\bskeleton\x18\x03 \x01(\tR\bskeleton\"\x7f\n" +
+	"\bskeleton\x18\x03 \x01(\tR\bskeleton\x12\x18\n" +
+	"\anetwork\x18\x04 \x01(\rR\anetwork\"\x7f\n" +
 	"\x0eChangePassword\x12#\n" +
 	"\rpassword_hash\x18\x01 \x01(\tR\fpasswordHash\x12)\n" +
 	"\x10password_version\x18\x02 \x01(\x04R\x0fpasswordVersion\x12\x1d\n" +
@@ -4911,18 +4994,19 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\boperator\x18\x02 \x01(\tR\boperator\",\n" +
 	"\vKeepServers\x12\x1d\n" +
 	"\n" +
-	"server_ids\x18\x01 \x03(\tR\tserverIds\"\x7f\n" +
+	"server_ids\x18\x01 \x03(\tR\tserverIds\"\x99\x01\n" +
 	"\vCreateGuest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
 	"token_hash\x18\x03 \x01(\fR\ttokenHash\x12\x1a\n" +
-	"\bskeleton\x18\x04 \x01(\tR\bskeleton\"\x0e\n" +
+	"\bskeleton\x18\x04 \x01(\tR\bskeleton\x12\x18\n" +
+	"\anetwork\x18\x05 \x01(\rR\anetwork\"\x0e\n" +
 	"\fRenewSession\"'\n" +
 	"\vExpireGuest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\"*\n" +
 	"\vExpireNames\x12\x1b\n" +
-	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"\xcb\x02\n" +
+	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"\x81\x03\n" +
 	"\x12AdminUpdateAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06create\x18\x02 \x01(\bR\x06create\x12,\n" +
@@ -4932,9 +5016,13 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\bdisabled\x18\x06 \x01(\bH\x01R\bdisabled\x88\x01\x01\x12!\n" +
 	"\fend_sessions\x18\a \x01(\bR\vendSessions\x12\x1a\n" +
 	"\bskeleton\x18\b \x01(\tR\bskeleton\x12\x1b\n" +
-	"\thost_user\x18\t \x01(\bR\bhostUserB\v\n" +
+	"\thost_user\x18\t \x01(\bR\bhostUser\x12$\n" +
+	"\vquota_bytes\x18\n" +
+	" \x01(\x03H\x02R\n" +
+	"quotaBytes\x88\x01\x01B\v\n" +
 	"\t_operatorB\v\n" +
-	"\t_disabled\"[\n" +
+	"\t_disabledB\x0e\n" +
+	"\f_quota_bytes\"[\n" +
 	"\x10AdminCreateToken\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
@@ -4962,20 +5050,23 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"resolution\x18\x02 \x01(\tR\n" +
 	"resolution\"H\n" +
 	"\x13AdminUpdateSettings\x121\n" +
-	"\bsettings\x18\x01 \x01(\v2\x15.chat.fsm.v1.SettingsR\bsettings\"\xae\x03\n" +
+	"\bsettings\x18\x01 \x01(\v2\x15.chat.fsm.v1.SettingsR\bsettings\"\xe4\x03\n" +
 	"\bSettings\x12)\n" +
 	"\x0eedit_window_ms\x18\x01 \x01(\x03H\x00R\feditWindowMs\x88\x01\x01\x12-\n" +
 	"\x10delete_window_ms\x18\x02 \x01(\x03H\x01R\x0edeleteWindowMs\x88\x01\x01\x12&\n" +
 	"\fretention_ms\x18\x03 \x01(\x03H\x02R\vretentionMs\x88\x01\x01\x12*\n" +
 	"\x0eguests_allowed\x18\x04 \x01(\bH\x03R\rguestsAllowed\x88\x01\x01\x124\n" +
 	"\x13registration_closed\x18\x05 \x01(\bH\x04R\x12registrationClosed\x88\x01\x01\x12=\n" +
-	"\x18longer_retention_allowed\x18\x06 \x01(\bH\x05R\x16longerRetentionAllowed\x88\x01\x01B\x11\n" +
+	"\x18longer_retention_allowed\x18\x06 \x01(\bH\x05R\x16longerRetentionAllowed\x88\x01\x01\x12$\n" +
+	"\vquota_bytes\x18\a \x01(\x03H\x06R\n" +
+	"quotaBytes\x88\x01\x01B\x11\n" +
 	"\x0f_edit_window_msB\x13\n" +
 	"\x11_delete_window_msB\x0f\n" +
 	"\r_retention_msB\x11\n" +
 	"\x0f_guests_allowedB\x16\n" +
 	"\x14_registration_closedB\x1b\n" +
-	"\x19_longer_retention_allowed\"\xbb\x02\n" +
+	"\x19_longer_retention_allowedB\x0e\n" +
+	"\f_quota_bytes\"\xfb\x02\n" +
 	"\x06Result\x12+\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x13.chat.fsm.v1.ReasonR\x06reason\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -4989,7 +5080,11 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0eretry_delay_ms\x18\n" +
 	" \x01(\x03R\fretryDelayMs\x12\x1f\n" +
 	"\vextra_bytes\x18\v \x01(\rR\n" +
-	"extraBytes*\x8c\v\n" +
+	"extraBytes\x12\x1f\n" +
+	"\vfreed_space\x18\f \x01(\bR\n" +
+	"freedSpace\x12\x1d\n" +
+	"\n" +
+	"over_quota\x18\r \x01(\bR\toverQuota*\x8c\v\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -5076,7 +5171,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x18ACCOUNT_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13ACCOUNT_KIND_PERSON\x10\x01\x12\x16\n" +
 	"\x12ACCOUNT_KIND_GUEST\x10\x02\x12\x14\n" +
-	"\x10ACCOUNT_KIND_BOT\x10\x03*\xf6\x04\n" +
+	"\x10ACCOUNT_KIND_BOT\x10\x03*\x91\x05\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eREASON_INVALID\x10\x01\x12\x1d\n" +
@@ -5102,7 +5197,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x13REASON_NOT_ACCEPTED\x10\x14\x12\x1b\n" +
 	"\x17REASON_ACCOUNT_DISABLED\x10\x15\x12\x1e\n" +
 	"\x1aREASON_REGISTRATION_CLOSED\x10\x16\x12\x19\n" +
-	"\x15REASON_NO_SUCH_REPORT\x10\x17B\"Z example.com/chat/fsm/fsmpb;fsmpbb\x06proto3"
+	"\x15REASON_NO_SUCH_REPORT\x10\x17\x12\x19\n" +
+	"\x15REASON_QUOTA_EXCEEDED\x10\x18B\"Z example.com/chat/fsm/fsmpb;fsmpbb\x06proto3"
 
 var (
 	file_chat_fsm_v1_entry_proto_rawDescOnce sync.Once

@@ -770,6 +770,105 @@ func (x *Profile) GetLoginNetworks() []uint32 {
 	return nil
 }
 
+// Usage counts what an account or a pool of accounts stores.
+type Usage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Sum of the charges for all records, except for operations.
+	RecordBytes int64 `protobuf:"varint,1,opt,name=record_bytes,json=recordBytes,proto3" json:"record_bytes,omitempty"`
+	// Day of the last operation, counted from 1970, and the number of operations
+	// on that day and on the day before.
+	Day               int64 `protobuf:"varint,2,opt,name=day,proto3" json:"day,omitempty"`
+	Operations        int64 `protobuf:"varint,3,opt,name=operations,proto3" json:"operations,omitempty"`
+	EarlierOperations int64 `protobuf:"varint,4,opt,name=earlier_operations,json=earlierOperations,proto3" json:"earlier_operations,omitempty"`
+	// Quota that an operator has set for this account. 0 means no limit.
+	QuotaBytes *int64 `protobuf:"varint,5,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
+	// Pool whose usage includes that of the account, or 0.
+	Pool uint64 `protobuf:"varint,6,opt,name=pool,proto3" json:"pool,omitempty"`
+	// Time at which the account leaves the pool, or 0 for never.
+	PoolEndMs     int64 `protobuf:"varint,7,opt,name=pool_end_ms,json=poolEndMs,proto3" json:"pool_end_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Usage) Reset() {
+	*x = Usage{}
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Usage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Usage) ProtoMessage() {}
+
+func (x *Usage) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Usage.ProtoReflect.Descriptor instead.
+func (*Usage) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Usage) GetRecordBytes() int64 {
+	if x != nil {
+		return x.RecordBytes
+	}
+	return 0
+}
+
+func (x *Usage) GetDay() int64 {
+	if x != nil {
+		return x.Day
+	}
+	return 0
+}
+
+func (x *Usage) GetOperations() int64 {
+	if x != nil {
+		return x.Operations
+	}
+	return 0
+}
+
+func (x *Usage) GetEarlierOperations() int64 {
+	if x != nil {
+		return x.EarlierOperations
+	}
+	return 0
+}
+
+func (x *Usage) GetQuotaBytes() int64 {
+	if x != nil && x.QuotaBytes != nil {
+		return *x.QuotaBytes
+	}
+	return 0
+}
+
+func (x *Usage) GetPool() uint64 {
+	if x != nil {
+		return x.Pool
+	}
+	return 0
+}
+
+func (x *Usage) GetPoolEndMs() int64 {
+	if x != nil {
+		return x.PoolEndMs
+	}
+	return 0
+}
+
 // Session is the session of an account. Its key is the hash of its token.
 type Session struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -787,7 +886,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[6]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -799,7 +898,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[6]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -812,7 +911,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{6}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Session) GetAccount() uint64 {
@@ -894,7 +993,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[7]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -906,7 +1005,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[7]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -919,7 +1018,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{7}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Room) GetKind() RoomKind {
@@ -1052,14 +1151,16 @@ type RoomDetails struct {
 	// Invited account at which CleanRevocation continues.
 	NextInvited uint64 `protobuf:"varint,8,opt,name=next_invited,json=nextInvited,proto3" json:"next_invited,omitempty"`
 	// Key of the RoomSkeleton record of a public room.
-	SkeletonHash  uint64 `protobuf:"fixed64,9,opt,name=skeleton_hash,json=skeletonHash,proto3" json:"skeleton_hash,omitempty"`
+	SkeletonHash uint64 `protobuf:"fixed64,9,opt,name=skeleton_hash,json=skeletonHash,proto3" json:"skeleton_hash,omitempty"`
+	// Account that has last set one of the texts, and is charged for them.
+	Payer         uint64 `protobuf:"varint,12,opt,name=payer,proto3" json:"payer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RoomDetails) Reset() {
 	*x = RoomDetails{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[8]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1071,7 +1172,7 @@ func (x *RoomDetails) String() string {
 func (*RoomDetails) ProtoMessage() {}
 
 func (x *RoomDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[8]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1084,7 +1185,7 @@ func (x *RoomDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomDetails.ProtoReflect.Descriptor instead.
 func (*RoomDetails) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{8}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RoomDetails) GetDisplayName() string {
@@ -1150,6 +1251,13 @@ func (x *RoomDetails) GetSkeletonHash() uint64 {
 	return 0
 }
 
+func (x *RoomDetails) GetPayer() uint64 {
+	if x != nil {
+		return x.Payer
+	}
+	return 0
+}
+
 // Member is the membership of an account in a room. The record remains when the
 // account leaves. Accounts that are invited or banned have such a record, too.
 // In a thread, the accounts that follow it count as its members.
@@ -1205,14 +1313,17 @@ type Member struct {
 	// stands for an operator. Unspecified with all other roles.
 	RestrictedBy Role `protobuf:"varint,23,opt,name=restricted_by,json=restrictedBy,proto3,enum=chat.fsm.v1.Role" json:"restricted_by,omitempty"`
 	// Room.last_edit at the time at which the account has last read the room.
-	ReadEdit      uint64 `protobuf:"varint,13,opt,name=read_edit,json=readEdit,proto3" json:"read_edit,omitempty"`
+	ReadEdit uint64 `protobuf:"varint,13,opt,name=read_edit,json=readEdit,proto3" json:"read_edit,omitempty"`
+	// Account whose command has created the record, and which is charged for it.
+	// It never changes.
+	Payer         uint64 `protobuf:"varint,30,opt,name=payer,proto3" json:"payer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1224,7 +1335,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1237,7 +1348,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{9}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Member) GetLeft() bool {
@@ -1401,6 +1512,13 @@ func (x *Member) GetReadEdit() uint64 {
 	return 0
 }
 
+func (x *Member) GetPayer() uint64 {
+	if x != nil {
+		return x.Payer
+	}
+	return 0
+}
+
 // Message is a message in a room. Its key contains the room and the number of
 // the message.
 type Message struct {
@@ -1446,7 +1564,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1458,7 +1576,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1471,7 +1589,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{10}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -1656,7 +1774,7 @@ type FirstMention struct {
 
 func (x *FirstMention) Reset() {
 	*x = FirstMention{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1786,7 @@ func (x *FirstMention) String() string {
 func (*FirstMention) ProtoMessage() {}
 
 func (x *FirstMention) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +1799,7 @@ func (x *FirstMention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FirstMention.ProtoReflect.Descriptor instead.
 func (*FirstMention) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{11}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FirstMention) GetAccount() uint64 {
@@ -1711,7 +1829,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1841,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1854,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Reaction) GetKey() string {
@@ -1774,7 +1892,7 @@ type Reactions struct {
 
 func (x *Reactions) Reset() {
 	*x = Reactions{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1786,7 +1904,7 @@ func (x *Reactions) String() string {
 func (*Reactions) ProtoMessage() {}
 
 func (x *Reactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1799,7 +1917,7 @@ func (x *Reactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reactions.ProtoReflect.Descriptor instead.
 func (*Reactions) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Reactions) GetKeys() []string {
@@ -1833,7 +1951,7 @@ type RoomEvent struct {
 
 func (x *RoomEvent) Reset() {
 	*x = RoomEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1845,7 +1963,7 @@ func (x *RoomEvent) String() string {
 func (*RoomEvent) ProtoMessage() {}
 
 func (x *RoomEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1858,7 +1976,7 @@ func (x *RoomEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomEvent.ProtoReflect.Descriptor instead.
 func (*RoomEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RoomEvent) GetChange() isRoomEvent_Change {
@@ -1944,7 +2062,7 @@ type AccountEvent struct {
 
 func (x *AccountEvent) Reset() {
 	*x = AccountEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1956,7 +2074,7 @@ func (x *AccountEvent) String() string {
 func (*AccountEvent) ProtoMessage() {}
 
 func (x *AccountEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1969,7 +2087,7 @@ func (x *AccountEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountEvent.ProtoReflect.Descriptor instead.
 func (*AccountEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AccountEvent) GetChange() isAccountEvent_Change {
@@ -2051,7 +2169,7 @@ type Hidden struct {
 
 func (x *Hidden) Reset() {
 	*x = Hidden{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2063,7 +2181,7 @@ func (x *Hidden) String() string {
 func (*Hidden) ProtoMessage() {}
 
 func (x *Hidden) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2076,7 +2194,7 @@ func (x *Hidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hidden.ProtoReflect.Descriptor instead.
 func (*Hidden) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Hidden) GetRoom() uint64 {
@@ -2124,7 +2242,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2136,7 +2254,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2149,7 +2267,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Report) GetTimeMs() int64 {
@@ -2243,7 +2361,7 @@ type Sinks struct {
 
 func (x *Sinks) Reset() {
 	*x = Sinks{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2255,7 +2373,7 @@ func (x *Sinks) String() string {
 func (*Sinks) ProtoMessage() {}
 
 func (x *Sinks) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2268,7 +2386,7 @@ func (x *Sinks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sinks.ProtoReflect.Descriptor instead.
 func (*Sinks) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Sinks) GetSinks() []*Sink {
@@ -2310,7 +2428,7 @@ type Sink struct {
 
 func (x *Sink) Reset() {
 	*x = Sink{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2322,7 +2440,7 @@ func (x *Sink) String() string {
 func (*Sink) ProtoMessage() {}
 
 func (x *Sink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2335,7 +2453,7 @@ func (x *Sink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sink.ProtoReflect.Descriptor instead.
 func (*Sink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Sink) GetName() string {
@@ -2392,7 +2510,7 @@ type SinkEvents struct {
 
 func (x *SinkEvents) Reset() {
 	*x = SinkEvents{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2404,7 +2522,7 @@ func (x *SinkEvents) String() string {
 func (*SinkEvents) ProtoMessage() {}
 
 func (x *SinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2417,7 +2535,7 @@ func (x *SinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvents.ProtoReflect.Descriptor instead.
 func (*SinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SinkEvents) GetTimeMs() int64 {
@@ -2456,7 +2574,7 @@ type SinkEvent struct {
 
 func (x *SinkEvent) Reset() {
 	*x = SinkEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2468,7 +2586,7 @@ func (x *SinkEvent) String() string {
 func (*SinkEvent) ProtoMessage() {}
 
 func (x *SinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2481,7 +2599,7 @@ func (x *SinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvent.ProtoReflect.Descriptor instead.
 func (*SinkEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SinkEvent) GetNumber() uint32 {
@@ -2558,7 +2676,7 @@ type Effect struct {
 
 func (x *Effect) Reset() {
 	*x = Effect{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2570,7 +2688,7 @@ func (x *Effect) String() string {
 func (*Effect) ProtoMessage() {}
 
 func (x *Effect) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2583,7 +2701,7 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Effect.ProtoReflect.Descriptor instead.
 func (*Effect) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Effect) GetFirstSeq() uint64 {
@@ -2642,7 +2760,7 @@ type Operation struct {
 
 func (x *Operation) Reset() {
 	*x = Operation{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2654,7 +2772,7 @@ func (x *Operation) String() string {
 func (*Operation) ProtoMessage() {}
 
 func (x *Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2667,7 +2785,7 @@ func (x *Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Operation.ProtoReflect.Descriptor instead.
 func (*Operation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Operation) GetIntent() []byte {
@@ -2696,7 +2814,7 @@ type RemovedServers struct {
 
 func (x *RemovedServers) Reset() {
 	*x = RemovedServers{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2708,7 +2826,7 @@ func (x *RemovedServers) String() string {
 func (*RemovedServers) ProtoMessage() {}
 
 func (x *RemovedServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2721,7 +2839,7 @@ func (x *RemovedServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServers.ProtoReflect.Descriptor instead.
 func (*RemovedServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RemovedServers) GetServers() []*RemovedServer {
@@ -2745,7 +2863,7 @@ type RemovedServer struct {
 
 func (x *RemovedServer) Reset() {
 	*x = RemovedServer{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2757,7 +2875,7 @@ func (x *RemovedServer) String() string {
 func (*RemovedServer) ProtoMessage() {}
 
 func (x *RemovedServer) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2770,7 +2888,7 @@ func (x *RemovedServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServer.ProtoReflect.Descriptor instead.
 func (*RemovedServer) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RemovedServer) GetServerId() string {
@@ -2821,7 +2939,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2833,7 +2951,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2846,7 +2964,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Snapshot) GetFormat() uint32 {
@@ -2923,7 +3041,7 @@ type Report_Copy struct {
 
 func (x *Report_Copy) Reset() {
 	*x = Report_Copy{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2935,7 +3053,7 @@ func (x *Report_Copy) String() string {
 func (*Report_Copy) ProtoMessage() {}
 
 func (x *Report_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2948,7 +3066,7 @@ func (x *Report_Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report_Copy.ProtoReflect.Descriptor instead.
 func (*Report_Copy) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18, 0}
 }
 
 func (x *Report_Copy) GetSeq() uint64 {
@@ -2976,7 +3094,7 @@ type Snapshot_File struct {
 
 func (x *Snapshot_File) Reset() {
 	*x = Snapshot_File{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2988,7 +3106,7 @@ func (x *Snapshot_File) String() string {
 func (*Snapshot_File) ProtoMessage() {}
 
 func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3001,7 +3119,7 @@ func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot_File.ProtoReflect.Descriptor instead.
 func (*Snapshot_File) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{27, 0}
 }
 
 func (x *Snapshot_File) GetName() string {
@@ -3086,7 +3204,19 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\n" +
 	"report_day\x18\b \x01(\x03R\treportDay\x12\x18\n" +
 	"\areports\x18\t \x01(\rR\areports\x12%\n" +
-	"\x0elogin_networks\x18\x0f \x03(\rR\rloginNetworks\"\xb1\x01\n" +
+	"\x0elogin_networks\x18\x0f \x03(\rR\rloginNetworks\"\xf5\x01\n" +
+	"\x05Usage\x12!\n" +
+	"\frecord_bytes\x18\x01 \x01(\x03R\vrecordBytes\x12\x10\n" +
+	"\x03day\x18\x02 \x01(\x03R\x03day\x12\x1e\n" +
+	"\n" +
+	"operations\x18\x03 \x01(\x03R\n" +
+	"operations\x12-\n" +
+	"\x12earlier_operations\x18\x04 \x01(\x03R\x11earlierOperations\x12$\n" +
+	"\vquota_bytes\x18\x05 \x01(\x03H\x00R\n" +
+	"quotaBytes\x88\x01\x01\x12\x12\n" +
+	"\x04pool\x18\x06 \x01(\x04R\x04pool\x12\x1e\n" +
+	"\vpool_end_ms\x18\a \x01(\x03R\tpoolEndMsB\x0e\n" +
+	"\f_quota_bytes\"\xb1\x01\n" +
 	"\aSession\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12$\n" +
@@ -3114,7 +3244,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06parent\x18\r \x01(\x04R\x06parent\x12\x19\n" +
 	"\broot_seq\x18\x0e \x01(\x04R\arootSeq\x12$\n" +
 	"\x0edelete_time_ms\x18\x10 \x01(\x03R\fdeleteTimeMs\x12\x1b\n" +
-	"\tlast_edit\x18\x14 \x01(\x04R\blastEdit\"\xae\x02\n" +
+	"\tlast_edit\x18\x14 \x01(\x04R\blastEdit\"\xc4\x02\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -3125,7 +3255,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rchange_number\x18\x06 \x01(\rR\fchangeNumber\x12#\n" +
 	"\rinvite_losses\x18\a \x03(\x03R\finviteLosses\x12!\n" +
 	"\fnext_invited\x18\b \x01(\x04R\vnextInvited\x12#\n" +
-	"\rskeleton_hash\x18\t \x01(\x06R\fskeletonHash\"\xc0\x06\n" +
+	"\rskeleton_hash\x18\t \x01(\x06R\fskeletonHash\x12\x14\n" +
+	"\x05payer\x18\f \x01(\x04R\x05payer\"\xd6\x06\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -3156,7 +3287,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\finviter_role\x18\x15 \x01(\x0e2\x11.chat.fsm.v1.RoleR\vinviterRole\x12%\n" +
 	"\x0einviter_offset\x18\x16 \x01(\x03R\rinviterOffset\x126\n" +
 	"\rrestricted_by\x18\x17 \x01(\x0e2\x11.chat.fsm.v1.RoleR\frestrictedBy\x12\x1b\n" +
-	"\tread_edit\x18\r \x01(\x04R\breadEdit\"\xcd\x06\n" +
+	"\tread_edit\x18\r \x01(\x04R\breadEdit\x12\x14\n" +
+	"\x05payer\x18\x1e \x01(\x04R\x05payer\"\xcd\x06\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -3314,7 +3446,7 @@ func file_chat_fsm_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(SinkEventKind)(0),           // 0: chat.fsm.v1.SinkEventKind
 	(*Meta)(nil),                 // 1: chat.fsm.v1.Meta
@@ -3323,60 +3455,61 @@ var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(*Account)(nil),              // 4: chat.fsm.v1.Account
 	(*AccountSkeleton)(nil),      // 5: chat.fsm.v1.AccountSkeleton
 	(*Profile)(nil),              // 6: chat.fsm.v1.Profile
-	(*Session)(nil),              // 7: chat.fsm.v1.Session
-	(*Room)(nil),                 // 8: chat.fsm.v1.Room
-	(*RoomDetails)(nil),          // 9: chat.fsm.v1.RoomDetails
-	(*Member)(nil),               // 10: chat.fsm.v1.Member
-	(*Message)(nil),              // 11: chat.fsm.v1.Message
-	(*FirstMention)(nil),         // 12: chat.fsm.v1.FirstMention
-	(*Reaction)(nil),             // 13: chat.fsm.v1.Reaction
-	(*Reactions)(nil),            // 14: chat.fsm.v1.Reactions
-	(*RoomEvent)(nil),            // 15: chat.fsm.v1.RoomEvent
-	(*AccountEvent)(nil),         // 16: chat.fsm.v1.AccountEvent
-	(*Hidden)(nil),               // 17: chat.fsm.v1.Hidden
-	(*Report)(nil),               // 18: chat.fsm.v1.Report
-	(*Sinks)(nil),                // 19: chat.fsm.v1.Sinks
-	(*Sink)(nil),                 // 20: chat.fsm.v1.Sink
-	(*SinkEvents)(nil),           // 21: chat.fsm.v1.SinkEvents
-	(*SinkEvent)(nil),            // 22: chat.fsm.v1.SinkEvent
-	(*Effect)(nil),               // 23: chat.fsm.v1.Effect
-	(*Operation)(nil),            // 24: chat.fsm.v1.Operation
-	(*RemovedServers)(nil),       // 25: chat.fsm.v1.RemovedServers
-	(*RemovedServer)(nil),        // 26: chat.fsm.v1.RemovedServer
-	(*Snapshot)(nil),             // 27: chat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 28: chat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 29: chat.fsm.v1.Snapshot.File
-	(Kind)(0),                    // 30: chat.fsm.v1.Kind
-	(AccountKind)(0),             // 31: chat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 32: chat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 33: chat.fsm.v1.Rules
-	(Role)(0),                    // 34: chat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 35: chat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 36: chat.fsm.v1.Attachment
-	(*Result)(nil),               // 37: chat.fsm.v1.Result
+	(*Usage)(nil),                // 7: chat.fsm.v1.Usage
+	(*Session)(nil),              // 8: chat.fsm.v1.Session
+	(*Room)(nil),                 // 9: chat.fsm.v1.Room
+	(*RoomDetails)(nil),          // 10: chat.fsm.v1.RoomDetails
+	(*Member)(nil),               // 11: chat.fsm.v1.Member
+	(*Message)(nil),              // 12: chat.fsm.v1.Message
+	(*FirstMention)(nil),         // 13: chat.fsm.v1.FirstMention
+	(*Reaction)(nil),             // 14: chat.fsm.v1.Reaction
+	(*Reactions)(nil),            // 15: chat.fsm.v1.Reactions
+	(*RoomEvent)(nil),            // 16: chat.fsm.v1.RoomEvent
+	(*AccountEvent)(nil),         // 17: chat.fsm.v1.AccountEvent
+	(*Hidden)(nil),               // 18: chat.fsm.v1.Hidden
+	(*Report)(nil),               // 19: chat.fsm.v1.Report
+	(*Sinks)(nil),                // 20: chat.fsm.v1.Sinks
+	(*Sink)(nil),                 // 21: chat.fsm.v1.Sink
+	(*SinkEvents)(nil),           // 22: chat.fsm.v1.SinkEvents
+	(*SinkEvent)(nil),            // 23: chat.fsm.v1.SinkEvent
+	(*Effect)(nil),               // 24: chat.fsm.v1.Effect
+	(*Operation)(nil),            // 25: chat.fsm.v1.Operation
+	(*RemovedServers)(nil),       // 26: chat.fsm.v1.RemovedServers
+	(*RemovedServer)(nil),        // 27: chat.fsm.v1.RemovedServer
+	(*Snapshot)(nil),             // 28: chat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 29: chat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 30: chat.fsm.v1.Snapshot.File
+	(Kind)(0),                    // 31: chat.fsm.v1.Kind
+	(AccountKind)(0),             // 32: chat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 33: chat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 34: chat.fsm.v1.Rules
+	(Role)(0),                    // 35: chat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 36: chat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 37: chat.fsm.v1.Attachment
+	(*Result)(nil),               // 38: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_record_proto_depIdxs = []int32{
 	2,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
-	30, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
-	31, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
-	32, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
-	33, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
-	34, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
-	35, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
-	34, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
-	34, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
-	36, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
-	13, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
-	12, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
-	28, // 12: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
-	20, // 13: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
-	22, // 14: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
+	31, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
+	32, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
+	33, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
+	34, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
+	35, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
+	36, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
+	35, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
+	35, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
+	37, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	14, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
+	13, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
+	29, // 12: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
+	21, // 13: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
+	23, // 14: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
 	0,  // 15: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
-	23, // 16: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
-	37, // 17: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
-	26, // 18: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
-	29, // 19: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
-	11, // 20: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
+	24, // 16: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
+	38, // 17: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
+	27, // 18: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
+	30, // 19: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
+	12, // 20: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
 	21, // [21:21] is the sub-list for method output_type
 	21, // [21:21] is the sub-list for method input_type
 	21, // [21:21] is the sub-list for extension type_name
@@ -3391,12 +3524,13 @@ func file_chat_fsm_v1_record_proto_init() {
 	}
 	file_chat_fsm_v1_entry_proto_init()
 	file_chat_fsm_v1_record_proto_msgTypes[4].OneofWrappers = []any{}
-	file_chat_fsm_v1_record_proto_msgTypes[14].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[6].OneofWrappers = []any{}
+	file_chat_fsm_v1_record_proto_msgTypes[15].OneofWrappers = []any{
 		(*RoomEvent_Message)(nil),
 		(*RoomEvent_Member)(nil),
 		(*RoomEvent_Room)(nil),
 	}
-	file_chat_fsm_v1_record_proto_msgTypes[15].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[16].OneofWrappers = []any{
 		(*AccountEvent_Settings)(nil),
 		(*AccountEvent_Account)(nil),
 		(*AccountEvent_Blocks)(nil),
@@ -3407,7 +3541,7 @@ func file_chat_fsm_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_record_proto_rawDesc), len(file_chat_fsm_v1_record_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

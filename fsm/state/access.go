@@ -83,7 +83,7 @@ func (t *tx) putMember(a *access) {
 	if a.isThread() {
 		letter = keyFollower
 	}
-	t.put(t.newKey(letter, a.account, a.room), a.member)
+	t.putMemberRecord(t.newKey(letter, a.account, a.room), a.member)
 }
 
 // parentOf returns the room whose rules apply to a room: the parent of a

@@ -30,7 +30,11 @@ func (t *tx) registerAccount(c *RegisterAccount) *Result {
 		return newRefusal(fsmpb.Reason_REASON_REGISTRATION_CLOSED)
 	}
 	id, _, r := t.addAccount(newName{c.Name, c.Skeleton, c.PasswordHash == noPassword}, c.PasswordHash)
-	return cmp.Or(r, &Result{Account: id})
+	if r != nil {
+		return r
+	}
+	t.joinPool(id, Person, c.Network)
+	return &Result{Account: id}
 }
 
 // addAccount creates an account with a name that is not in use.

@@ -34,7 +34,11 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	}
 	if kind != kindOf(a) {
 		t.unlistGuest(account, a)
+		t.leavePool(account)
 		a.Kind = kind
+	}
+	if c.QuotaBytes != nil {
+		t.setQuota(account, *c.QuotaBytes)
 	}
 	if c.PasswordHash != "" || kind == Bot && a.PasswordHash != noPassword {
 		a.PasswordHash = cmp.Or(c.PasswordHash, noPassword)

@@ -68,6 +68,7 @@ func TestDeterminism(t *testing.T) {
 				got.applyBatch(entries)
 			}
 			checkEqual(t, got, want)
+			got.checkUsage()
 		})
 	}
 	for kind, k := range commandKinds {

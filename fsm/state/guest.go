@@ -15,6 +15,7 @@ func (t *tx) createGuest(c *CreateGuest) *Result {
 		return r
 	}
 	a.Kind = Guest
+	t.joinPool(account, Guest, c.Network)
 	t.put(key(keyProfile, account), &fsmpb.Profile{DisplayName: c.DisplayName})
 	return t.addSession(account, a, c.TokenHash, &fsmpb.Session{})
 }

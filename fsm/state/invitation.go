@@ -14,7 +14,7 @@ func mayInvite(rules *Rules, r Role) bool { return allows(rules.GetInvite(), Rol
 func (t *tx) invite(room uint64, rec *fsmpb.Room, inviter *fsmpb.Member, account uint64, m *fsmpb.Member) {
 	if inviter.InviterRole == 0 {
 		t.setInviterRole(room, inviter, roleOf(rec, t.account, inviter))
-		t.put(key(keyMember, t.account, room), inviter)
+		t.putMemberRecord(key(keyMember, t.account, room), inviter)
 	}
 	if m.Inviter == 0 {
 		t.limitInvitations(account)
@@ -77,7 +77,7 @@ func (t *tx) voidAllInvitations(account uint64) {
 	for _, room := range t.roomIDs(account, false) {
 		if m := t.member(account, room); m.GetInviterRole() != 0 {
 			t.voidInvitations(room, m)
-			t.put(key(keyMember, account, room), m)
+			t.putMemberRecord(key(keyMember, account, room), m)
 		}
 	}
 }

@@ -803,6 +803,7 @@ func (m *model) setRole(room *modelRoom, actor uint64, p *SetRole) fsmpb.Reason 
 // checkViews compares everything that users and operators can read with the
 // model.
 func (m *model) checkViews(h *harness) {
+	h.checkUsage()
 	h.t.Helper()
 	v := h.newView()
 	if got := removedServers(h); !slices.Equal(got, m.removed) {
@@ -972,7 +973,7 @@ func TestModel(t *testing.T) {
 					m.index = h.index
 					g.Learn([]*Command{c}, results)
 					got, want := proto.CloneOf(results[0]), m.apply(actor, op, payload)
-					got.Index, got.Number, got.TimeMs = 0, 0, 0
+					got.Index, got.Number, got.TimeMs, got.FreedSpace = 0, 0, 0, false
 					if !proto.Equal(got, want) {
 						t.Fatalf("command %d, %T %v by %v: got %v, want %v", i, payload, payload, actor, got, want)
 					}
@@ -991,7 +992,7 @@ func (m *model) applyBoth(h *harness, seed uint64) func(Actor, proto.Message) *R
 	return func(actor Actor, payload proto.Message) *Result {
 		op := h.newULID()
 		got, want := proto.CloneOf(h.apply(actor, op, payload)), m.apply(actor, op, payload)
-		if got.Index, got.Number, got.TimeMs = 0, 0, 0; !proto.Equal(got, want) {
+		if got.Index, got.Number, got.TimeMs, got.FreedSpace = 0, 0, 0, false; !proto.Equal(got, want) {
 			h.t.Fatalf("seed %d, %T %v by %v: got %v, want %v", seed, payload, payload, actor, got, want)
 		}
 		return got

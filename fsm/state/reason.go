@@ -33,6 +33,7 @@ var reasonErrors = map[fsmpb.Reason]error{
 	fsmpb.Reason_REASON_ACCOUNT_DISABLED:      chaterr.ErrAccountDisabled,
 	fsmpb.Reason_REASON_REGISTRATION_CLOSED:   chaterr.ErrRegistrationClosed,
 	fsmpb.Reason_REASON_NO_SUCH_REPORT:        chaterr.ErrNoSuchReport,
+	fsmpb.Reason_REASON_QUOTA_EXCEEDED:        chaterr.ErrQuotaExceeded,
 }
 
 // Err returns the error for a result. It returns nil if the command was carried

@@ -27,6 +27,7 @@ func (s *scratch) decodeEntry(data []byte) (*fsmpb.Entry, error) {
 // allocates each record.
 type recordMemory struct {
 	accounts reusable[fsmpb.Account]
+	usages   reusable[fsmpb.Usage]
 	rooms    reusable[fsmpb.Room]
 	members  reusable[fsmpb.Member]
 }
@@ -34,6 +35,7 @@ type recordMemory struct {
 // reset makes the memory of all records available again.
 func (m *recordMemory) reset() {
 	m.accounts.reset()
+	m.usages.reset()
 	m.rooms.reset()
 	m.members.reset()
 }
@@ -43,6 +45,13 @@ func (m *recordMemory) newAccount() *fsmpb.Account {
 		return new(fsmpb.Account)
 	}
 	return m.accounts.next()
+}
+
+func (m *recordMemory) newUsage() *fsmpb.Usage {
+	if m == nil {
+		return new(fsmpb.Usage)
+	}
+	return m.usages.next()
 }
 
 func (m *recordMemory) newRoom() *fsmpb.Room {

@@ -17,7 +17,11 @@ func (t *tx) adminUpdateSettings(c *AdminUpdateSettings) *Result {
 			return newRefusal(fsmpb.Reason_REASON_INVALID)
 		}
 	}
+	if s.GetQuotaBytes() < 0 {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
 	t.put(key(keySettings), s)
+	t.batch.quota = nil
 	return &Result{}
 }
 
@@ -25,6 +29,9 @@ func (r *reader) settings() *Settings {
 	s := &Settings{}
 	if r.get(key(keySettings), s); s.EditWindowMs == nil {
 		s.EditWindowMs = new(EditWindow.Milliseconds())
+	}
+	if s.QuotaBytes == nil {
+		s.QuotaBytes = new(int64(DefaultQuota))
 	}
 	return s
 }

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -22,27 +23,20 @@ type Rates struct {
 // Only one goroutine may call [Limiter.Admit]. The other methods are safe for
 // concurrent use.
 type Limiter struct {
-	view    func() (*state.View, error)
-	noSpace atomic.Bool
+	view       func() (*state.View, error)
+	usageLimit atomic.Int64 // see SetUsageLimit
 
-	messages, messageBytes, rooms *limit.Rates[uint64]     // by account
-	changes                       *limit.Rates[changeKind] // commands that do not count as messages
-	changesWithoutSpace           *limit.Rates[changeKind] // all commands while the disks are full
-	knownRooms                    map[directRoom]struct{}  // exist, or were counted
-}
-
-// changeKind is a kind of command of an account. Each kind has its own rate, so
-// that no other command can keep an account from logging out, blocking or
-// deleting.
-type changeKind struct {
-	account uint64
-	kind    int32
+	messages, messageBytes *limit.PooledRates
+	changes                *limit.PooledRates      // commands that do not count as messages, by kind
+	slowChanges            *limit.PooledRates      // commands of accounts that store too much, by kind
+	rooms                  *limit.Rates[uint64]    // by account
+	knownRooms             map[directRoom]struct{} // exist, or were counted
 }
 
 const (
-	// minChangesPerSecond is the rate of a changeKind, unless the rate of
-	// messages is higher. The burst lets an account make one change in each of
-	// its rooms.
+	// minChangesPerSecond is the rate of each kind of change, unless the rate
+	// of messages is higher. The burst lets an account make one change in each
+	// of its rooms.
 	minChangesPerSecond = 50
 	changeBurst         = state.MaxRooms / minChangesPerSecond * time.Second
 
@@ -52,9 +46,10 @@ const (
 	extraBytesPerChange = 5 << 10
 
 	// Even a command without an effect stores the ID of its operation for a
-	// day. While the disks are full, the rate of a changeKind is therefore
-	// divided by noSpaceSlowdown. The burst stays the same.
-	noSpaceSlowdown = 500
+	// day. For an account that stores too much, the rate of each kind of change
+	// is therefore divided by slowdown. The burst stays the same, and commands
+	// that free space do not count.
+	slowdown = 500
 )
 
 // directRoom is the direct room of an account and the user with this name.
@@ -68,69 +63,97 @@ type directRoom struct {
 const maxKnownRooms = 65_536
 
 // NewLimiter returns a Limiter. view returns a view of the state, in which the
-// Limiter looks up whether a message creates a direct room.
+// Limiter looks up whether a message creates a direct room, and how much an
+// account stores.
 func NewLimiter(r Rates, view func() (*state.View, error)) *Limiter {
 	const messageBurst, day = 5 * time.Second, 24 * time.Hour
 	changesPerSecond := r.MessagesPerSecond
 	if changesPerSecond > 0 {
 		changesPerSecond = max(changesPerSecond, minChangesPerSecond)
 	}
-	withoutSpace := limit.NewRates[changeKind](
-		changesPerSecond, noSpaceSlowdown*time.Second, noSpaceSlowdown*changeBurst)
-	return &Limiter{
-		view:                view,
-		changes:             limit.NewRates[changeKind](changesPerSecond, time.Second, changeBurst),
-		changesWithoutSpace: withoutSpace,
-		messages:            limit.NewRates[uint64](r.MessagesPerSecond, time.Second, messageBurst),
-		messageBytes:        limit.NewRates[uint64](r.MessageBytesPerSecond, time.Second, messageBurst),
-		rooms:               limit.NewRates[uint64](r.RoomsPerDay, day, day),
-		knownRooms:          map[directRoom]struct{}{},
+	newRates := func(name string, n int, period, burst time.Duration) *limit.PooledRates {
+		return limit.NewPooledRates(name, n, state.PoolFactor, period, burst)
 	}
+	l := &Limiter{
+		view:         view,
+		changes:      newRates("changes", changesPerSecond, time.Second, changeBurst),
+		slowChanges:  newRates("changes", changesPerSecond, slowdown*time.Second, slowdown*changeBurst),
+		messages:     newRates("messages", r.MessagesPerSecond, time.Second, messageBurst),
+		messageBytes: newRates("message_bytes", r.MessageBytesPerSecond, time.Second, messageBurst),
+		rooms:        limit.NewRates[uint64](r.RoomsPerDay, day, day),
+		knownRooms:   map[directRoom]struct{}{},
+	}
+	l.usageLimit.Store(math.MaxInt64)
+	return l
 }
 
-// SetNoSpace says whether the disks of the cluster are full. It reports whether
-// that is a change.
-func (l *Limiter) SetNoSpace(noSpace bool) (changed bool) { return l.noSpace.Swap(noSpace) != noSpace }
+// SetUsageLimit makes the Limiter refuse new data of accounts that store this
+// many bytes or more, because the disks of the cluster are low. 0 refuses all
+// accounts, and [math.MaxInt64] none. It reports whether that is a change.
+func (l *Limiter) SetUsageLimit(bytes int64) (changed bool) { return l.usageLimit.Swap(bytes) != bytes }
 
 // Admit counts a proposal from [Queue.NextBatch], and returns nil if the leader
 // may write it to the log. Otherwise it returns a [chaterr.RateError] or, while
-// the disks are full, [chaterr.ErrNoSpace].
+// the disks are low, [chaterr.ErrNoSpace].
 func (l *Limiter) Admit(p *Proposal) error {
 	switch {
-	case l.noSpace.Load() && !l.allowWithoutSpace(p):
+	case l.isTooLarge(p.Command) && !l.allowWithoutSpace(p):
 		return chaterr.ErrNoSpace
-	case p.Exempt:
+	case p.Command.Exempt:
 		return nil
 	default:
 		return l.checkRates(p)
 	}
 }
 
-// allowWithoutSpace counts a command while the disks are full, and reports
-// whether it may be proposed.
+// isTooLarge reports whether the disks are too low for the account of a
+// command, or for its pool.
+func (l *Limiter) isTooLarge(c *state.Command) bool {
+	usageLimit := l.usageLimit.Load()
+	if usageLimit == math.MaxInt64 || usageLimit == 0 {
+		return usageLimit == 0
+	}
+	v, err := l.view()
+	if err != nil {
+		return true // the node has failed
+	}
+	defer func() { _ = v.Close() }() // the view is only read
+	own, _ := v.Usage(c.Account)     // the next call returns the error
+	pool, err := v.Usage(own.Pool)
+	return err != nil || max(own.Bytes, pool.Bytes/state.PoolFactor) >= usageLimit
+}
+
+// allowWithoutSpace counts a command of an account that is too large for the
+// disks, and reports whether it may be proposed.
 func (l *Limiter) allowWithoutSpace(p *Proposal) bool {
 	c := p.Command
 	if state.AddsData(c) {
 		return false
 	}
-	return p.Exempt || c.Account == 0 || l.changesWithoutSpace.Take(changeKind{c.Account, int32(c.Kind)}) == 0
+	if c.Exempt || c.Account == 0 {
+		return true
+	}
+	p.isRestricted = l.slowChanges.Take(callerByKind(c), 1) == nil
+	return p.isRestricted
 }
 
 // checkRates counts a command, or returns a chaterr.RateError.
 func (l *Limiter) checkRates(p *Proposal) error {
 	c := p.Command
+	if wait := l.slowChanges.Wait(callerByKind(c)); wait > 0 {
+		return &chaterr.RateError{Limit: "changes", Scope: "account", Delay: wait}
+	}
 	if state.NotifiesOthers(c) {
-		if wait := l.messages.Take(c.Account); wait > 0 {
-			return &chaterr.RateError{Limit: "messages", Scope: "account", Delay: wait}
+		if err := l.messages.Take(caller(c), 1); err != nil {
+			return err
 		}
-		if wait := l.messageBytes.TakeN(c.Account, len(c.Payload)); wait > 0 {
-			l.messages.Return(c.Account)
-			return &chaterr.RateError{Limit: "message_bytes", Scope: "account", Delay: wait}
+		if err := l.messageBytes.Take(caller(c), len(c.Payload)); err != nil {
+			l.messages.Return(caller(c))
+			return err
 		}
 	} else if c.Account != 0 { // package rpc limits logins and registrations by address
-		n := 1 + p.extraWork + len(c.Payload)/bytesPerChange
-		if wait := l.changes.TakeN(changeKind{c.Account, int32(c.Kind)}, n); wait > 0 {
-			return &chaterr.RateError{Limit: "changes", Scope: "account", Delay: wait}
+		if err := l.changes.Take(callerByKind(c), 1+p.extraWork+len(c.Payload)/bytesPerChange); err != nil {
+			return err
 		}
 	}
 	switch creates, directName := state.CreatesRoom(c); {
@@ -142,17 +165,35 @@ func (l *Limiter) checkRates(p *Proposal) error {
 	return nil
 }
 
-// CountExtraBytes counts work that the size of a command does not show, after
-// the command was applied. For example, a small reaction writes and delivers
-// its whole message again. results has the result of each proposal in batch.
-func (l *Limiter) CountExtraBytes(batch []*Proposal, results []*state.Result) {
+func caller(c *state.Command) limit.Caller { return limit.Caller{Account: c.Account, Pool: c.Pool} }
+
+// callerByKind gives each kind of command its own rate, so that no other
+// command can keep an account from logging out, blocking or deleting.
+func callerByKind(c *state.Command) limit.Caller {
+	return limit.Caller{Account: c.Account, Pool: c.Pool, Kind: int32(c.Kind)}
+}
+
+// CountResults counts what only the state knows, after the commands were
+// applied. For example, a small reaction writes and delivers its whole message
+// again. results has the result of each proposal in batch.
+func (l *Limiter) CountResults(batch []*Proposal, results []*state.Result) {
 	for i, p := range batch {
-		switch c, n := p.Command, int(results[i].ExtraBytes); {
-		case n == 0 || p.Exempt:
+		c, r := p.Command, results[i]
+		if c.Exempt {
+			continue
+		}
+		switch {
+		case p.isRestricted && r.FreedSpace:
+			l.slowChanges.Return(callerByKind(c))
+		case !p.isRestricted && r.OverQuota:
+			l.slowChanges.CountN(callerByKind(c), 1)
+		}
+		switch n := int(r.ExtraBytes); {
+		case n == 0:
 		case state.NotifiesOthers(c):
-			l.messageBytes.CountN(c.Account, n)
+			l.messageBytes.CountN(caller(c), n)
 		default:
-			l.changes.CountN(changeKind{c.Account, int32(c.Kind)}, n/extraBytesPerChange)
+			l.changes.CountN(callerByKind(c), n/extraBytesPerChange)
 		}
 	}
 }

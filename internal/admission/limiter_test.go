@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"math"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -76,7 +78,7 @@ func TestLimiter_AllCommands(t *testing.T) {
 func TestLimiter_NoSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, allowed := NewLimiter(Rates{MessagesPerSecond: 50}, noView), 0
-		a.SetNoSpace(true)
+		a.SetUsageLimit(0)
 		c, _ := state.NewCommand(state.Actor{Account: 1}, nil, &state.MarkRead{})
 		for range 3600 {
 			if time.Sleep(time.Second); a.Admit(&Proposal{Command: c}) == nil {
@@ -87,4 +89,73 @@ func TestLimiter_NoSpace(t *testing.T) {
 			t.Errorf("%d commands are allowed", allowed)
 		}
 	})
+}
+
+// TestLimiter_StoresTooMuch: an account that is above its quota, or too large
+// for the disks, is slowed down unless its commands free space.
+func TestLimiter_StoresTooMuch(t *testing.T) {
+	for _, tt := range []struct {
+		usageLimit int64
+		result     *state.Result
+		wantSlow   bool
+	}{
+		{math.MaxInt64, &state.Result{}, false},
+		{math.MaxInt64, &state.Result{OverQuota: true}, true},
+		{0, &state.Result{}, true},
+		{0, &state.Result{FreedSpace: true}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a, allowed := NewLimiter(Rates{MessagesPerSecond: 50}, noView), 0
+			a.SetUsageLimit(tt.usageLimit)
+			c, _ := state.NewCommand(state.Actor{Account: 1}, nil, &state.DeleteMessages{})
+			for range 2000 {
+				time.Sleep(time.Second)
+				if p := (&Proposal{Command: c}); a.Admit(p) == nil {
+					a.CountResults([]*Proposal{p}, []*state.Result{tt.result})
+					allowed++
+				}
+			}
+			if isSlow := allowed < 1300; isSlow != tt.wantSlow || !isSlow && allowed != 2000 {
+				t.Errorf("%+v: %d commands are allowed", tt, allowed)
+			}
+		})
+	}
+}
+
+// TestLimiter_Pool: the accounts of a pool together have twice the rate of one
+// account, and one of them cannot use that up.
+func TestLimiter_Pool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := NewLimiter(Rates{MessagesPerSecond: 10}, noView)
+		for i, want := range []int{50, 50, 0, 0} {
+			c, _ := state.NewCommand(state.Actor{Account: uint64(1 + i)}, nil, &state.SendMessage{})
+			if c.Pool = 99; countAdmitted(a, c) != want {
+				t.Errorf("account %d: want %d messages", c.Account, want)
+			}
+			if c.Pool = 0; countAdmitted(a, c) != 50-want {
+				t.Errorf("account %d has paid for refused messages", c.Account)
+			}
+		}
+	})
+}
+
+// TestQueue_Pool: the accounts of a pool have one turn, and one share of a full
+// queue.
+func TestQueue_Pool(t *testing.T) {
+	q := NewQueue(300, MaxPendingBytes, nil)
+	push := func(account, pool uint64) {
+		c := &state.Command{Account: account, Pool: pool, Payload: make([]byte, 16<<10)}
+		q.Push(&Proposal{Command: c, Done: func(o Outcome) {
+			if pool == 0 {
+				t.Errorf("the other account is refused: %v", o.Err)
+			}
+		}})
+	}
+	for account := range uint64(400) {
+		push(2+account, 999)
+	}
+	push(1, 0)
+	if batch := q.NextBatch(); !slices.ContainsFunc(batch, func(p *Proposal) bool { return p.Command.Account == 1 }) {
+		t.Error("the other account waits behind the pool")
+	}
 }

@@ -9,6 +9,7 @@
 package admission
 
 import (
+	"cmp"
 	"time"
 
 	"example.com/chat/fsm/state"
@@ -34,9 +35,6 @@ type Proposal struct {
 	// not forwarded again.
 	Forwarded bool
 
-	// Exempt is true if the rates of accounts do not apply to the command.
-	Exempt bool
-
 	// Done is called once with the outcome. It must not block.
 	Done func(Outcome)
 
@@ -44,6 +42,10 @@ type Proposal struct {
 	size      int // of the encoded command, in bytes
 	extraWork int // state.Cost minus 1
 	start     time.Time
+
+	// isRestricted is true if the Limiter has admitted the command at the slow
+	// rate, because the disks are low.
+	isRestricted bool
 }
 
 // Outcome is the result of a proposal, or the reason why there is none.
@@ -52,6 +54,10 @@ type Outcome struct {
 	Index  uint64 // of the log entry with the command
 	Err    error
 }
+
+// party returns the ID under which a proposal waits for its turn. The accounts
+// of a pool count as one account.
+func (p *Proposal) party() uint64 { return cmp.Or(p.Command.Pool, p.Command.Account) }
 
 // cost returns the share of a log entry that a proposal uses, in bytes. Each
 // command counts as more than its size, because MaxBatch small commands also
@@ -68,15 +74,15 @@ func (p *Proposal) cost() int { return p.size + (1+p.extraWork)*(maxBatchBytes/M
 func SplitBatch(batch []*Proposal) (forwarded, small []*Proposal, large map[uint64][]*Proposal) {
 	costs := map[uint64]int{}
 	for _, p := range batch {
-		costs[p.Command.Account] += p.cost()
+		costs[p.party()] += p.cost()
 	}
 	large = map[uint64][]*Proposal{}
 	for _, p := range batch {
-		switch account := p.Command.Account; {
+		switch party := p.party(); {
 		case p.Forwarded:
 			forwarded = append(forwarded, p)
-		case costs[account] > maxBatchBytes/8:
-			large[account] = append(large[account], p)
+		case costs[party] > maxBatchBytes/8:
+			large[party] = append(large[party], p)
 		default:
 			small = append(small, p)
 		}

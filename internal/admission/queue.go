@@ -56,13 +56,13 @@ type load struct{ count, bytes int }
 func (l *load) add(p *Proposal)      { l.count, l.bytes = l.count+1, l.bytes+p.size }
 func (l *load) subtract(p *Proposal) { l.count, l.bytes = l.count-1, l.bytes-p.size }
 
-// sender is whoever has a turn: an account, or 0 for commands without an
-// account. At the leader, the commands that other nodes have forwarded for an
-// account have a separate turn. Otherwise they could wait behind the many
+// sender is whoever has a turn: an account, a pool, or 0 for commands without
+// an account. At the leader, the commands that other nodes have forwarded for
+// an account have a separate turn. Otherwise they could wait behind the many
 // commands that this account sends directly to the leader, and would delay the
 // commands of other accounts in the same call.
 type sender struct {
-	account   uint64
+	party     uint64
 	forwarded bool
 }
 
@@ -144,7 +144,7 @@ func (q *Queue) wake() {
 // p itself, which is not in the queue yet.
 func (q *Queue) evictLocked(p *Proposal) *Proposal {
 	share := p.cost()
-	if own := q.senders[sender{p.Command.Account, p.Forwarded}]; own != nil {
+	if own := q.senders[sender{p.party(), p.Forwarded}]; own != nil {
 		share += own.share
 	}
 	if len(q.shares) == 0 || q.shares[0].share <= share {
@@ -157,7 +157,7 @@ func (q *Queue) evictLocked(p *Proposal) *Proposal {
 // senderLocked returns the queue of the sender of p. It creates one if
 // necessary.
 func (q *Queue) senderLocked(p *Proposal) *senderQueue {
-	key := sender{p.Command.Account, p.Forwarded}
+	key := sender{p.party(), p.Forwarded}
 	s := q.senders[key]
 	if s == nil {
 		s = &senderQueue{sender: key, credit: turnCredit}

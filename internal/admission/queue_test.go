@@ -37,7 +37,7 @@ func TestQueue_Limits(t *testing.T) {
 	for range 6 {
 		q.Push(newProposal(1, 10, &attacker))
 	}
-	if got := refused(); got != [2]int{2, 0} || q.senders[sender{account: 1}].waiting[0] != first {
+	if got := refused(); got != [2]int{2, 0} || q.senders[sender{party: 1}].waiting[0] != first {
 		t.Errorf("refused %v", got)
 	}
 	q.Push(newProposal(2, 10, &user), newProposal(2, 10, &user))

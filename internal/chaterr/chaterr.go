@@ -55,8 +55,8 @@ var (
 var ErrUnknownOutcome = errors.New("the outcome is unknown")
 
 // These errors mean that the call was refused, and that repeating it at once
-// does not help. After ErrRateLimited, ErrSlowDown, ErrLimit and ErrNoSpace,
-// the same call can succeed later.
+// does not help. After ErrRateLimited, ErrSlowDown, ErrLimit, ErrQuotaExceeded
+// and ErrNoSpace, the same call can succeed later.
 var (
 	// ErrInvalid means that an argument is outside its documented range.
 	// Correct the argument, or give up.
@@ -152,6 +152,12 @@ var (
 	// ErrLimit means that a documented limit is reached. Depending on the
 	// limit, leave a room, close a stream, or wait.
 	ErrLimit = errors.New("limit reached")
+
+	// ErrQuotaExceeded means that the account would store more than its quota,
+	// alone or together with the guests or new accounts from its address.
+	// Delete messages, or ask an operator for a higher quota.
+	ErrQuotaExceeded = errors.New(
+		"the storage quota is used up; delete messages, or ask an operator for a higher quota")
 
 	// ErrNoSpace means that the disks of the cluster are almost full. Reads and
 	// deletions still work, but deletions may free too little. Add disk space.

@@ -73,6 +73,7 @@ var mappings = []mapping{
 	{chaterr.ErrRateLimited, codes.ResourceExhausted, "RATE_LIMITED", 0},
 	{chaterr.ErrDirectRoom, codes.FailedPrecondition, "DIRECT_ROOM", 0},
 	{chaterr.ErrLimit, codes.ResourceExhausted, "LIMIT", 0},
+	{chaterr.ErrQuotaExceeded, codes.ResourceExhausted, "QUOTA_EXCEEDED", 0},
 	{chaterr.ErrNoSpace, codes.ResourceExhausted, "NO_SPACE", 0},
 	{chaterr.ErrOperationMismatch, codes.AlreadyExists, "OPERATION_MISMATCH", 0},
 	{chaterr.ErrOperationTooOld, codes.FailedPrecondition, "OPERATION_TOO_OLD", 0},

@@ -92,11 +92,14 @@ func (r *Rates[K]) Wait(caller K) time.Duration {
 }
 
 // Return gives a caller back one event that [Rates.Take] has counted.
-func (r *Rates[K]) Return(caller K) {
+func (r *Rates[K]) Return(caller K) { r.ReturnN(caller, 1) }
+
+// ReturnN is like [Rates.Return] for n events.
+func (r *Rates[K]) ReturnN(caller K, n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if until, ok := r.usedUntil[caller]; ok {
-		r.usedUntil[caller] = until.Add(-r.interval)
+		r.usedUntil[caller] = until.Add(-time.Duration(n) * r.interval)
 	}
 }
 

@@ -25,6 +25,10 @@ const (
 	// node needs 16 MiB to start.
 	leastMinFreeDisk = 64 << 20
 
+	// firstUsageLimit is the usageLimit of a disk that has just become low. The
+	// limit has usageLimitSteps values above 0, each half of the one before.
+	firstUsageLimit, usageLimitSteps = 16 << 20, 10
+
 	// reclaimInterval is the time between two snapshots that free disk space.
 	reclaimInterval = time.Minute
 
@@ -57,12 +61,17 @@ type Disk struct {
 	log     *zap.Logger
 	minFree int64 // see Options.MinFreeDisk
 
-	low atomic.Bool
+	low        atomic.Bool
+	usageLimit atomic.Int64
 }
 
 // Low reports whether the node had little free disk space at the last check. It
 // does not block.
 func (d *Disk) Low() bool { return d.low.Load() }
+
+// UsageLimit returns the result of [Disk.Low], and the usage in bytes below
+// which an account may still add data if the disk is low. It does not block.
+func (d *Disk) UsageLimit() (bytes int64, low bool) { return d.usageLimit.Load(), d.Low() }
 
 // Run checks the disk every second until ctx ends. It does not wait for a disk
 // operation that hangs.
@@ -79,6 +88,7 @@ func (d *Disk) Run(ctx context.Context) {
 			d.replica.Fail(err)
 		}
 		free, total := d.dir.Space()
+		d.usageLimit.Store(usageLimit(free, reserve(total, d.minFree)))
 		d.low.Store(isLow(free, total, d.minFree, d.Low()))
 		if d.dir.OnDisk() && ctx.Err() == nil && !d.hasFailed() {
 			deletedPath = d.replaceDeletedFiles(ctx, deletedPath)
@@ -171,14 +181,35 @@ func awaitDisk(ctx context.Context, f func()) bool {
 // low needs an eighth more, so that the cluster does not change between
 // refusing and accepting messages every second.
 func isLow(free, total uint64, minFree int64, wasLow bool) bool {
-	if total == 0 || minFree < 0 {
-		return false
-	}
-	if minFree == 0 {
-		minFree = int64(min(max(total/10, min(leastMinFreeDisk, total/2)), maxMinFreeDisk))
-	}
+	need := reserve(total, minFree)
 	if wasLow {
-		minFree += minFree / 8
+		need += need / 8
 	}
-	return free < uint64(minFree)
+	return free < need
+}
+
+// reserve returns the free space in bytes below which a disk is low. minFree is
+// Options.MinFreeDisk.
+func reserve(total uint64, minFree int64) uint64 {
+	switch {
+	case total == 0 || minFree < 0:
+		return 0
+	case minFree == 0:
+		return min(max(total/10, min(leastMinFreeDisk, total/2)), maxMinFreeDisk)
+	default:
+		return uint64(minFree)
+	}
+}
+
+// usageLimit returns the usage in bytes below which an account may add data to
+// a low disk. One account must not stop all others by filling the disks. So the
+// first half of the reserve is for small accounts, and the limit falls while
+// they use it. The last leastMinFreeDisk bytes are for no account.
+func usageLimit(free, reserve uint64) int64 {
+	floor := max(reserve/2, leastMinFreeDisk)
+	if free <= floor || reserve <= floor {
+		return 0
+	}
+	used := reserve - min(free, reserve)
+	return firstUsageLimit >> (used / ((reserve-floor)/usageLimitSteps + 1))
 }

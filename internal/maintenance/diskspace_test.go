@@ -28,3 +28,24 @@ func TestIsLow(t *testing.T) {
 		}
 	}
 }
+
+func TestUsageLimit(t *testing.T) {
+	const mib = 1 << 20
+	for _, tt := range []struct {
+		free, reserve uint64
+		want          int64
+	}{
+		{free: 1100 * mib, reserve: 1000 * mib, want: 16 * mib},
+		{free: 999 * mib, reserve: 1000 * mib, want: 16 * mib},
+		{free: 940 * mib, reserve: 1000 * mib, want: 8 * mib},
+		{free: 500*mib + 1, reserve: 1000 * mib, want: 32 << 10},
+		{free: 500 * mib, reserve: 1000 * mib},
+		{free: 64 * mib, reserve: 100 * mib},
+		{free: 65 * mib, reserve: 64 * mib},
+		{free: 1000 * mib, reserve: 1<<63 - 1},
+	} {
+		if got := usageLimit(tt.free, tt.reserve); got != tt.want {
+			t.Errorf("%+v: got %v", tt, got)
+		}
+	}
+}

@@ -26,7 +26,7 @@ import (
 // fakeReplica and fakeMembership call their fields. A test must set those that
 // it uses.
 type fakeReplica struct {
-	forwarded func(ctx context.Context, commands []node.Command) ([]node.Outcome, uint64, error)
+	forwarded func(ctx context.Context, commands [][]byte) ([]node.Outcome, uint64, error)
 	readIndex func(ctx context.Context) (uint64, error)
 	mark      func(ctx context.Context, index uint64) (uint64, error)
 	backup    func(ctx context.Context, w io.Writer) error
@@ -40,7 +40,7 @@ func (f fakeReplica) HasServer(id string) bool {
 	return id != f.stranger && (f.removed == nil || !f.removed.Load())
 }
 
-func (f fakeReplica) Forwarded(ctx context.Context, commands []node.Command) ([]node.Outcome, uint64, error) {
+func (f fakeReplica) Forwarded(ctx context.Context, commands [][]byte) ([]node.Outcome, uint64, error) {
 	return f.forwarded(ctx, commands)
 }
 func (f fakeReplica) LeaderReadIndex(ctx context.Context) (uint64, error) { return f.readIndex(ctx) }
@@ -100,7 +100,7 @@ func withTimeout(t testing.TB, d time.Duration) context.Context {
 
 // Requests and responses arrive unchanged.
 func TestCalls_RoundTrip(t *testing.T) {
-	info := node.Info{ID: "n", Address: "n:1", Instance: "i", ServerID: "n/i", ClusterID: "c", Formed: true, Expect: 3, Level: 2, Applied: 7, ReadReplica: true, MaxVoters: 3, LowDisk: true, Options: "o"}
+	info := node.Info{ID: "n", Address: "n:1", Instance: "i", ServerID: "n/i", ClusterID: "c", Formed: true, Expect: 3, Level: 2, Applied: 7, ReadReplica: true, MaxVoters: 3, LowDisk: true, UsageLimit: 5, Options: "o"}
 	formed := node.Cluster{ID: "c", Servers: []node.Info{info, {ID: "m", ServerID: "m", Address: "m:1"}}}
 	same := func(got, want any) {
 		t.Helper()
@@ -110,8 +110,8 @@ func TestCalls_RoundTrip(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _ := newCallPair(t, fakeReplica{
-			forwarded: func(_ context.Context, commands []node.Command) ([]node.Outcome, uint64, error) {
-				same(commands, []node.Command{{Data: []byte("one")}, {Data: []byte{}, Exempt: true}, {Data: []byte("three")}})
+			forwarded: func(_ context.Context, commands [][]byte) ([]node.Outcome, uint64, error) {
+				same(commands, [][]byte{[]byte("one"), {}, []byte("three")})
 				return []node.Outcome{{Result: []byte("r1")}, {Err: chaterr.ErrOverloaded}, {Result: []byte{}}}, 42, nil
 			},
 			readIndex: func(context.Context) (uint64, error) { return 43, nil },
@@ -132,7 +132,7 @@ func TestCalls_RoundTrip(t *testing.T) {
 			self: func() node.Info { return info },
 		})
 		ctx := withTimeout(t, time.Second)
-		outcomes, index, err := a.Forward(ctx, "b", "b", []node.Command{{Data: []byte("one")}, {Exempt: true}, {Data: []byte("three")}})
+		outcomes, index, err := a.Forward(ctx, "b", "b", [][]byte{[]byte("one"), nil, []byte("three")})
 		same([]any{len(outcomes), index, err}, []any{3, uint64(42), nil})
 		same([]any{outcomes[0], errors.Is(outcomes[1].Err, chaterr.ErrOverloaded), outcomes[2]}, []any{node.Outcome{Result: []byte("r1")}, true, node.Outcome{Result: []byte{}}})
 		index, err = a.ReadIndex(ctx, "b", "b")
@@ -202,7 +202,7 @@ func TestCalls_Strangers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _ := newCallPair(t, fakeReplica{
 			stranger: "a",
-			forwarded: func(context.Context, []node.Command) ([]node.Outcome, uint64, error) {
+			forwarded: func(context.Context, [][]byte) ([]node.Outcome, uint64, error) {
 				return nil, 1, errors.New("executed")
 			},
 			readIndex: func(context.Context) (uint64, error) { return 1, errors.New("executed") },
@@ -234,7 +234,7 @@ func TestCalls_Errors(t *testing.T) {
 			failure := errors.Join(want, errors.New("and more"))
 			_, a, _ := newCallPair(t,
 				fakeReplica{
-					forwarded: func(context.Context, []node.Command) ([]node.Outcome, uint64, error) { return nil, 0, failure },
+					forwarded: func(context.Context, [][]byte) ([]node.Outcome, uint64, error) { return nil, 0, failure },
 					readIndex: func(context.Context) (uint64, error) { return 0, failure },
 					term:      func() (uint64, error) { return 0, failure },
 				},
@@ -297,7 +297,7 @@ func TestCalls_Unanswered(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				given := make(chan time.Duration, 1)
-				n, a, b := newCallPair(t, fakeReplica{forwarded: func(ctx context.Context, _ []node.Command) ([]node.Outcome, uint64, error) {
+				n, a, b := newCallPair(t, fakeReplica{forwarded: func(ctx context.Context, _ [][]byte) ([]node.Outcome, uint64, error) {
 					by, _ := ctx.Deadline()
 					given <- time.Until(by)
 					<-ctx.Done()

@@ -72,13 +72,13 @@ func (r *Replica) callLeader(batch []*admission.Proposal) ([]admission.Outcome, 
 	if id == "" || id == r.options.NodeID {
 		return nil, 0, chaterr.ErrNoLeader
 	}
-	commands := make([]node.Command, len(batch))
+	commands := make([][]byte, len(batch))
 	for i, p := range batch {
 		b, err := proto.Marshal(p.Command)
 		if err != nil {
 			return nil, 0, err
 		}
-		commands[i] = node.Command{Data: b, Exempt: p.Exempt}
+		commands[i] = b
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, ProposeTimeout)
 	defer cancel()
@@ -111,7 +111,7 @@ func (r *Replica) callLeader(batch []*admission.Proposal) ([]admission.Outcome, 
 // higher level than the cluster has, or a newer version than this node, it
 // executes nothing and returns [chaterr.ErrUpgradeNeeded].
 func (r *Replica) Forwarded(
-	ctx context.Context, commands []node.Command,
+	ctx context.Context, commands [][]byte,
 ) (outcomes []node.Outcome, index uint64, err error) {
 	if !r.Leading() {
 		return nil, 0, chaterr.ErrNoLeader
@@ -124,9 +124,9 @@ func (r *Replica) Forwarded(
 	var pending atomic.Int64
 	pending.Store(int64(len(commands)))
 	allDone := make(chan struct{})
-	for i, forwarded := range commands {
+	for i, encoded := range commands {
 		c := new(state.Command)
-		if err := proto.Unmarshal(forwarded.Data, c); err != nil {
+		if err := proto.Unmarshal(encoded, c); err != nil {
 			return nil, 0, fmt.Errorf("%w: command %d: %w", chaterr.ErrInvalid, i, err)
 		}
 		if !state.Supported(c, r.options.FSM.MaxLevel()) {
@@ -135,7 +135,7 @@ func (r *Replica) Forwarded(
 		if err := r.checkLevel(c); err != nil {
 			return nil, 0, err
 		}
-		proposals[i] = &admission.Proposal{Command: c, Forwarded: true, Exempt: forwarded.Exempt}
+		proposals[i] = &admission.Proposal{Command: c, Forwarded: true}
 		proposals[i].Done = func(o admission.Outcome) {
 			if done[i] = o; pending.Add(-1) == 0 {
 				close(allDone)

@@ -74,7 +74,7 @@ func TestPropose_AboveLevel(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := leader.Forwarded(t.Context(), []node.Command{{Data: b}}); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
+		if _, _, err := leader.Forwarded(t.Context(), [][]byte{b}); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
 			t.Errorf("the leader returned to a node that forwards: %v", err)
 		}
 		time.Sleep(time.Second)

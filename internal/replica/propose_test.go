@@ -305,7 +305,7 @@ func TestPropose_DeletedReply(t *testing.T) {
 		c, _ := state.NewCommand(l.actor, nil, deletion)
 		limiter := admission.NewLimiter(admission.Rates{MessagesPerSecond: 50}, nil)
 		p, n := &admission.Proposal{Command: c}, 0
-		limiter.CountExtraBytes([]*admission.Proposal{p}, []*state.Result{l.propose(l.sim.rng, nil, deletion)})
+		limiter.CountResults([]*admission.Proposal{p}, []*state.Result{l.propose(l.sim.rng, nil, deletion)})
 		for limiter.Admit(p) == nil {
 			n++
 		}

@@ -104,7 +104,8 @@ const (
 // Findings about the machine of a node.
 const (
 	// LowDisk means that a node is short of free disk space. While most voters
-	// are, the cluster refuses new messages.
+	// are, the cluster refuses new messages, first those of the largest
+	// accounts.
 	LowDisk Code = "LOW_DISK"
 	// SlowDisk means that writes to the raft log take so long that they delay
 	// messages.

@@ -31,7 +31,11 @@ type ManagedAccount struct {
 	Account *chatpb.Account `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	// The account has no sessions, and its logins fail with ACCOUNT_DISABLED. Its
 	// data remains.
-	Disabled      bool `protobuf:"varint,2,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	Disabled bool `protobuf:"varint,2,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	// The bytes that count towards the quota; see chat.v1.Settings.quota_bytes.
+	StoredBytes int64 `protobuf:"varint,3,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`
+	// Set if the account has a quota of its own. 0 means no limit.
+	QuotaBytes    *int64 `protobuf:"varint,4,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -78,6 +82,20 @@ func (x *ManagedAccount) GetDisabled() bool {
 		return x.Disabled
 	}
 	return false
+}
+
+func (x *ManagedAccount) GetStoredBytes() int64 {
+	if x != nil {
+		return x.StoredBytes
+	}
+	return 0
+}
+
+func (x *ManagedAccount) GetQuotaBytes() int64 {
+	if x != nil && x.QuotaBytes != nil {
+		return *x.QuotaBytes
+	}
+	return 0
 }
 
 // ManagedReport is a report as operators see it.
@@ -357,6 +375,95 @@ func (x *ListAccountsResponse) GetNextPageToken() string {
 	return ""
 }
 
+type ListLargestAccountsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of accounts, with the default and the maximum of other lists.
+	PageSize      int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListLargestAccountsRequest) Reset() {
+	*x = ListLargestAccountsRequest{}
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListLargestAccountsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListLargestAccountsRequest) ProtoMessage() {}
+
+func (x *ListLargestAccountsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListLargestAccountsRequest.ProtoReflect.Descriptor instead.
+func (*ListLargestAccountsRequest) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ListLargestAccountsRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+type ListLargestAccountsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Accounts      []*ManagedAccount      `protobuf:"bytes,1,rep,name=accounts,proto3" json:"accounts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListLargestAccountsResponse) Reset() {
+	*x = ListLargestAccountsResponse{}
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListLargestAccountsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListLargestAccountsResponse) ProtoMessage() {}
+
+func (x *ListLargestAccountsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListLargestAccountsResponse.ProtoReflect.Descriptor instead.
+func (*ListLargestAccountsResponse) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ListLargestAccountsResponse) GetAccounts() []*ManagedAccount {
+	if x != nil {
+		return x.Accounts
+	}
+	return nil
+}
+
 type CreateAccountRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -373,7 +480,7 @@ type CreateAccountRequest struct {
 
 func (x *CreateAccountRequest) Reset() {
 	*x = CreateAccountRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[5]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -385,7 +492,7 @@ func (x *CreateAccountRequest) String() string {
 func (*CreateAccountRequest) ProtoMessage() {}
 
 func (x *CreateAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[5]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -398,7 +505,7 @@ func (x *CreateAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccountRequest.ProtoReflect.Descriptor instead.
 func (*CreateAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{5}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *CreateAccountRequest) GetOperationId() string {
@@ -445,7 +552,7 @@ type CreateAccountResponse struct {
 
 func (x *CreateAccountResponse) Reset() {
 	*x = CreateAccountResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[6]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -457,7 +564,7 @@ func (x *CreateAccountResponse) String() string {
 func (*CreateAccountResponse) ProtoMessage() {}
 
 func (x *CreateAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[6]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -470,7 +577,7 @@ func (x *CreateAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccountResponse.ProtoReflect.Descriptor instead.
 func (*CreateAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{6}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CreateAccountResponse) GetAccount() *ManagedAccount {
@@ -491,14 +598,18 @@ type UpdateAccountRequest struct {
 	Operator *bool  `protobuf:"varint,5,opt,name=operator,proto3,oneof" json:"operator,omitempty"`
 	Disabled *bool  `protobuf:"varint,6,opt,name=disabled,proto3,oneof" json:"disabled,omitempty"`
 	// End all sessions of the account. This revokes the tokens of a bot.
-	EndSessions   bool `protobuf:"varint,7,opt,name=end_sessions,json=endSessions,proto3" json:"end_sessions,omitempty"`
+	EndSessions bool `protobuf:"varint,7,opt,name=end_sessions,json=endSessions,proto3" json:"end_sessions,omitempty"`
+	// A quota for this account in place of chat.v1.Settings.quota_bytes. It also
+	// applies to a bot, and to the calls that the host program makes as this
+	// user. 0 means no limit, and -1 removes the account's own quota.
+	QuotaBytes    *int64 `protobuf:"varint,8,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateAccountRequest) Reset() {
 	*x = UpdateAccountRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[7]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -510,7 +621,7 @@ func (x *UpdateAccountRequest) String() string {
 func (*UpdateAccountRequest) ProtoMessage() {}
 
 func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[7]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -523,7 +634,7 @@ func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountRequest.ProtoReflect.Descriptor instead.
 func (*UpdateAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{7}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *UpdateAccountRequest) GetOperationId() string {
@@ -575,6 +686,13 @@ func (x *UpdateAccountRequest) GetEndSessions() bool {
 	return false
 }
 
+func (x *UpdateAccountRequest) GetQuotaBytes() int64 {
+	if x != nil && x.QuotaBytes != nil {
+		return *x.QuotaBytes
+	}
+	return 0
+}
+
 type UpdateAccountResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Account       *ManagedAccount        `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
@@ -584,7 +702,7 @@ type UpdateAccountResponse struct {
 
 func (x *UpdateAccountResponse) Reset() {
 	*x = UpdateAccountResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[8]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -596,7 +714,7 @@ func (x *UpdateAccountResponse) String() string {
 func (*UpdateAccountResponse) ProtoMessage() {}
 
 func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[8]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -609,7 +727,7 @@ func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountResponse.ProtoReflect.Descriptor instead.
 func (*UpdateAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{8}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UpdateAccountResponse) GetAccount() *ManagedAccount {
@@ -630,7 +748,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[9]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -642,7 +760,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[9]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -655,7 +773,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{9}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CreateTokenRequest) GetUser() string {
@@ -683,7 +801,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[10]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -695,7 +813,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[10]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -708,7 +826,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{10}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CreateTokenResponse) GetToken() string {
@@ -731,7 +849,7 @@ type DeleteAccountRequest struct {
 
 func (x *DeleteAccountRequest) Reset() {
 	*x = DeleteAccountRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[11]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -743,7 +861,7 @@ func (x *DeleteAccountRequest) String() string {
 func (*DeleteAccountRequest) ProtoMessage() {}
 
 func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[11]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -756,7 +874,7 @@ func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountRequest.ProtoReflect.Descriptor instead.
 func (*DeleteAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeleteAccountRequest) GetOperationId() string {
@@ -788,7 +906,7 @@ type DeleteAccountResponse struct {
 
 func (x *DeleteAccountResponse) Reset() {
 	*x = DeleteAccountResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -800,7 +918,7 @@ func (x *DeleteAccountResponse) String() string {
 func (*DeleteAccountResponse) ProtoMessage() {}
 
 func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -813,7 +931,7 @@ func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountResponse.ProtoReflect.Descriptor instead.
 func (*DeleteAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{12}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{14}
 }
 
 type ReleaseNameRequest struct {
@@ -826,7 +944,7 @@ type ReleaseNameRequest struct {
 
 func (x *ReleaseNameRequest) Reset() {
 	*x = ReleaseNameRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -838,7 +956,7 @@ func (x *ReleaseNameRequest) String() string {
 func (*ReleaseNameRequest) ProtoMessage() {}
 
 func (x *ReleaseNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -851,7 +969,7 @@ func (x *ReleaseNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseNameRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseNameRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReleaseNameRequest) GetOperationId() string {
@@ -876,7 +994,7 @@ type ReleaseNameResponse struct {
 
 func (x *ReleaseNameResponse) Reset() {
 	*x = ReleaseNameResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -888,7 +1006,7 @@ func (x *ReleaseNameResponse) String() string {
 func (*ReleaseNameResponse) ProtoMessage() {}
 
 func (x *ReleaseNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -901,7 +1019,7 @@ func (x *ReleaseNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseNameResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseNameResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 type ListRoomsRequest struct {
@@ -918,7 +1036,7 @@ type ListRoomsRequest struct {
 
 func (x *ListRoomsRequest) Reset() {
 	*x = ListRoomsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -930,7 +1048,7 @@ func (x *ListRoomsRequest) String() string {
 func (*ListRoomsRequest) ProtoMessage() {}
 
 func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -943,7 +1061,7 @@ func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsRequest.ProtoReflect.Descriptor instead.
 func (*ListRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListRoomsRequest) GetPattern() string {
@@ -986,7 +1104,7 @@ type ListRoomsResponse struct {
 
 func (x *ListRoomsResponse) Reset() {
 	*x = ListRoomsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -998,7 +1116,7 @@ func (x *ListRoomsResponse) String() string {
 func (*ListRoomsResponse) ProtoMessage() {}
 
 func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1011,7 +1129,7 @@ func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsResponse.ProtoReflect.Descriptor instead.
 func (*ListRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListRoomsResponse) GetRooms() []*chatpb.Room {
@@ -1041,7 +1159,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1053,7 +1171,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1066,7 +1184,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListMembersRequest) GetRoomId() string {
@@ -1107,7 +1225,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1119,7 +1237,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1132,7 +1250,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListMembersResponse) GetMembers() []*chatpb.Member {
@@ -1166,7 +1284,7 @@ type SetRoleRequest struct {
 
 func (x *SetRoleRequest) Reset() {
 	*x = SetRoleRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1178,7 +1296,7 @@ func (x *SetRoleRequest) String() string {
 func (*SetRoleRequest) ProtoMessage() {}
 
 func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1191,7 +1309,7 @@ func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SetRoleRequest) GetOperationId() string {
@@ -1237,7 +1355,7 @@ type SetRoleResponse struct {
 
 func (x *SetRoleResponse) Reset() {
 	*x = SetRoleResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1249,7 +1367,7 @@ func (x *SetRoleResponse) String() string {
 func (*SetRoleResponse) ProtoMessage() {}
 
 func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1262,7 +1380,7 @@ func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{20}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
 type DeleteRoomRequest struct {
@@ -1275,7 +1393,7 @@ type DeleteRoomRequest struct {
 
 func (x *DeleteRoomRequest) Reset() {
 	*x = DeleteRoomRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1287,7 +1405,7 @@ func (x *DeleteRoomRequest) String() string {
 func (*DeleteRoomRequest) ProtoMessage() {}
 
 func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1300,7 +1418,7 @@ func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{21}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteRoomRequest) GetOperationId() string {
@@ -1325,7 +1443,7 @@ type DeleteRoomResponse struct {
 
 func (x *DeleteRoomResponse) Reset() {
 	*x = DeleteRoomResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1337,7 +1455,7 @@ func (x *DeleteRoomResponse) String() string {
 func (*DeleteRoomResponse) ProtoMessage() {}
 
 func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1350,7 +1468,7 @@ func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
 }
 
 type DeleteMessagesRequest struct {
@@ -1369,7 +1487,7 @@ type DeleteMessagesRequest struct {
 
 func (x *DeleteMessagesRequest) Reset() {
 	*x = DeleteMessagesRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1381,7 +1499,7 @@ func (x *DeleteMessagesRequest) String() string {
 func (*DeleteMessagesRequest) ProtoMessage() {}
 
 func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1394,7 +1512,7 @@ func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeleteMessagesRequest) GetOperationId() string {
@@ -1433,7 +1551,7 @@ type DeleteMessagesResponse struct {
 
 func (x *DeleteMessagesResponse) Reset() {
 	*x = DeleteMessagesResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1445,7 +1563,7 @@ func (x *DeleteMessagesResponse) String() string {
 func (*DeleteMessagesResponse) ProtoMessage() {}
 
 func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1458,7 +1576,7 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
 }
 
 type ListReportsRequest struct {
@@ -1473,7 +1591,7 @@ type ListReportsRequest struct {
 
 func (x *ListReportsRequest) Reset() {
 	*x = ListReportsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1485,7 +1603,7 @@ func (x *ListReportsRequest) String() string {
 func (*ListReportsRequest) ProtoMessage() {}
 
 func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1498,7 +1616,7 @@ func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsRequest.ProtoReflect.Descriptor instead.
 func (*ListReportsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListReportsRequest) GetPageSize() int32 {
@@ -1532,7 +1650,7 @@ type ListReportsResponse struct {
 
 func (x *ListReportsResponse) Reset() {
 	*x = ListReportsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1544,7 +1662,7 @@ func (x *ListReportsResponse) String() string {
 func (*ListReportsResponse) ProtoMessage() {}
 
 func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1557,7 +1675,7 @@ func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsResponse.ProtoReflect.Descriptor instead.
 func (*ListReportsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListReportsResponse) GetReports() []*ManagedReport {
@@ -1586,7 +1704,7 @@ type ResolveReportRequest struct {
 
 func (x *ResolveReportRequest) Reset() {
 	*x = ResolveReportRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1598,7 +1716,7 @@ func (x *ResolveReportRequest) String() string {
 func (*ResolveReportRequest) ProtoMessage() {}
 
 func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1611,7 +1729,7 @@ func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportRequest.ProtoReflect.Descriptor instead.
 func (*ResolveReportRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ResolveReportRequest) GetOperationId() string {
@@ -1643,7 +1761,7 @@ type ResolveReportResponse struct {
 
 func (x *ResolveReportResponse) Reset() {
 	*x = ResolveReportResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1655,7 +1773,7 @@ func (x *ResolveReportResponse) String() string {
 func (*ResolveReportResponse) ProtoMessage() {}
 
 func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1668,7 +1786,7 @@ func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportResponse.ProtoReflect.Descriptor instead.
 func (*ResolveReportResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
 }
 
 type GetSettingsRequest struct {
@@ -1679,7 +1797,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1691,7 +1809,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1704,7 +1822,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
 }
 
 type GetSettingsResponse struct {
@@ -1716,7 +1834,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1728,7 +1846,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1741,7 +1859,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
@@ -1768,13 +1886,15 @@ type UpdateSettingsRequest struct {
 	RegistrationClosed *bool                `protobuf:"varint,6,opt,name=registration_closed,json=registrationClosed,proto3,oneof" json:"registration_closed,omitempty"`
 	// Turning it off removes the messages that rooms have kept longer.
 	LongerRetentionAllowed *bool `protobuf:"varint,7,opt,name=longer_retention_allowed,json=longerRetentionAllowed,proto3,oneof" json:"longer_retention_allowed,omitempty"`
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	// 0 means no limit. A lower quota removes no data.
+	QuotaBytes    *int64 `protobuf:"varint,8,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateSettingsRequest) Reset() {
 	*x = UpdateSettingsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1786,7 +1906,7 @@ func (x *UpdateSettingsRequest) String() string {
 func (*UpdateSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1799,7 +1919,7 @@ func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *UpdateSettingsRequest) GetOperationId() string {
@@ -1851,6 +1971,13 @@ func (x *UpdateSettingsRequest) GetLongerRetentionAllowed() bool {
 	return false
 }
 
+func (x *UpdateSettingsRequest) GetQuotaBytes() int64 {
+	if x != nil && x.QuotaBytes != nil {
+		return *x.QuotaBytes
+	}
+	return 0
+}
+
 type UpdateSettingsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Settings      *chatpb.Settings       `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
@@ -1860,7 +1987,7 @@ type UpdateSettingsResponse struct {
 
 func (x *UpdateSettingsResponse) Reset() {
 	*x = UpdateSettingsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1872,7 +1999,7 @@ func (x *UpdateSettingsResponse) String() string {
 func (*UpdateSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1885,7 +2012,7 @@ func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *UpdateSettingsResponse) GetSettings() *chatpb.Settings {
@@ -1907,7 +2034,7 @@ type ListAttachmentsRequest struct {
 
 func (x *ListAttachmentsRequest) Reset() {
 	*x = ListAttachmentsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1919,7 +2046,7 @@ func (x *ListAttachmentsRequest) String() string {
 func (*ListAttachmentsRequest) ProtoMessage() {}
 
 func (x *ListAttachmentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1932,7 +2059,7 @@ func (x *ListAttachmentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAttachmentsRequest.ProtoReflect.Descriptor instead.
 func (*ListAttachmentsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListAttachmentsRequest) GetPageSize() int32 {
@@ -1959,7 +2086,7 @@ type ListAttachmentsResponse struct {
 
 func (x *ListAttachmentsResponse) Reset() {
 	*x = ListAttachmentsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1971,7 +2098,7 @@ func (x *ListAttachmentsResponse) String() string {
 func (*ListAttachmentsResponse) ProtoMessage() {}
 
 func (x *ListAttachmentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1984,7 +2111,7 @@ func (x *ListAttachmentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAttachmentsResponse.ProtoReflect.Descriptor instead.
 func (*ListAttachmentsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListAttachmentsResponse) GetUris() []string {
@@ -2009,7 +2136,7 @@ type ListSinksRequest struct {
 
 func (x *ListSinksRequest) Reset() {
 	*x = ListSinksRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2021,7 +2148,7 @@ func (x *ListSinksRequest) String() string {
 func (*ListSinksRequest) ProtoMessage() {}
 
 func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2034,7 +2161,7 @@ func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksRequest.ProtoReflect.Descriptor instead.
 func (*ListSinksRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{37}
 }
 
 type ListSinksResponse struct {
@@ -2046,7 +2173,7 @@ type ListSinksResponse struct {
 
 func (x *ListSinksResponse) Reset() {
 	*x = ListSinksResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2058,7 +2185,7 @@ func (x *ListSinksResponse) String() string {
 func (*ListSinksResponse) ProtoMessage() {}
 
 func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2071,7 +2198,7 @@ func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksResponse.ProtoReflect.Descriptor instead.
 func (*ListSinksResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListSinksResponse) GetSinks() []*Sink {
@@ -2085,10 +2212,14 @@ var File_chat_admin_v1_admin_proto protoreflect.FileDescriptor
 
 const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x19chat/admin/v1/admin.proto\x12\rchat.admin.v1\x1a\x15chat/v1/account.proto\x1a\x15chat/v1/cluster.proto\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"X\n" +
+	"\x19chat/admin/v1/admin.proto\x12\rchat.admin.v1\x1a\x15chat/v1/account.proto\x1a\x15chat/v1/cluster.proto\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\x01\n" +
 	"\x0eManagedAccount\x12*\n" +
 	"\aaccount\x18\x01 \x01(\v2\x10.chat.v1.AccountR\aaccount\x12\x1a\n" +
-	"\bdisabled\x18\x02 \x01(\bR\bdisabled\"\xbc\x02\n" +
+	"\bdisabled\x18\x02 \x01(\bR\bdisabled\x12!\n" +
+	"\fstored_bytes\x18\x03 \x01(\x03R\vstoredBytes\x12$\n" +
+	"\vquota_bytes\x18\x04 \x01(\x03H\x00R\n" +
+	"quotaBytes\x88\x01\x01B\x0e\n" +
+	"\f_quota_bytes\"\xbc\x02\n" +
 	"\rManagedReport\x12'\n" +
 	"\x06report\x18\x01 \x01(\v2\x0f.chat.v1.ReportR\x06report\x12;\n" +
 	"\vcreate_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
@@ -2111,7 +2242,11 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"y\n" +
 	"\x14ListAccountsResponse\x129\n" +
 	"\baccounts\x18\x01 \x03(\v2\x1d.chat.admin.v1.ManagedAccountR\baccounts\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xaf\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"9\n" +
+	"\x1aListLargestAccountsRequest\x12\x1b\n" +
+	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\"X\n" +
+	"\x1bListLargestAccountsResponse\x129\n" +
+	"\baccounts\x18\x01 \x03(\v2\x1d.chat.admin.v1.ManagedAccountR\baccounts\"\xaf\x01\n" +
 	"\x14CreateAccountRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12(\n" +
@@ -2119,7 +2254,7 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\bpassword\x18\x04 \x01(\tR\bpassword\x12\x1a\n" +
 	"\boperator\x18\x05 \x01(\bR\boperator\"P\n" +
 	"\x15CreateAccountResponse\x127\n" +
-	"\aaccount\x18\x01 \x01(\v2\x1d.chat.admin.v1.ManagedAccountR\aaccount\"\x92\x02\n" +
+	"\aaccount\x18\x01 \x01(\v2\x1d.chat.admin.v1.ManagedAccountR\aaccount\"\xc8\x02\n" +
 	"\x14UpdateAccountRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12(\n" +
@@ -2127,9 +2262,12 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\bpassword\x18\x04 \x01(\tR\bpassword\x12\x1f\n" +
 	"\boperator\x18\x05 \x01(\bH\x00R\boperator\x88\x01\x01\x12\x1f\n" +
 	"\bdisabled\x18\x06 \x01(\bH\x01R\bdisabled\x88\x01\x01\x12!\n" +
-	"\fend_sessions\x18\a \x01(\bR\vendSessionsB\v\n" +
+	"\fend_sessions\x18\a \x01(\bR\vendSessions\x12$\n" +
+	"\vquota_bytes\x18\b \x01(\x03H\x02R\n" +
+	"quotaBytes\x88\x01\x01B\v\n" +
 	"\t_operatorB\v\n" +
-	"\t_disabled\"P\n" +
+	"\t_disabledB\x0e\n" +
+	"\f_quota_bytes\"P\n" +
 	"\x15UpdateAccountResponse\x127\n" +
 	"\aaccount\x18\x01 \x01(\v2\x1d.chat.admin.v1.ManagedAccountR\aaccount\">\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +
@@ -2198,7 +2336,7 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x15ResolveReportResponse\"\x14\n" +
 	"\x12GetSettingsRequest\"D\n" +
 	"\x13GetSettingsResponse\x12-\n" +
-	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\xd8\x03\n" +
+	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\x8e\x04\n" +
 	"\x15UpdateSettingsRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12:\n" +
 	"\vedit_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
@@ -2207,10 +2345,13 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\tretention\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\tretention\x12*\n" +
 	"\x0eguests_allowed\x18\x05 \x01(\bH\x00R\rguestsAllowed\x88\x01\x01\x124\n" +
 	"\x13registration_closed\x18\x06 \x01(\bH\x01R\x12registrationClosed\x88\x01\x01\x12=\n" +
-	"\x18longer_retention_allowed\x18\a \x01(\bH\x02R\x16longerRetentionAllowed\x88\x01\x01B\x11\n" +
+	"\x18longer_retention_allowed\x18\a \x01(\bH\x02R\x16longerRetentionAllowed\x88\x01\x01\x12$\n" +
+	"\vquota_bytes\x18\b \x01(\x03H\x03R\n" +
+	"quotaBytes\x88\x01\x01B\x11\n" +
 	"\x0f_guests_allowedB\x16\n" +
 	"\x14_registration_closedB\x1b\n" +
-	"\x19_longer_retention_allowed\"G\n" +
+	"\x19_longer_retention_allowedB\x0e\n" +
+	"\f_quota_bytes\"G\n" +
 	"\x16UpdateSettingsResponse\x12-\n" +
 	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"T\n" +
 	"\x16ListAttachmentsRequest\x12\x1b\n" +
@@ -2222,9 +2363,10 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x12\n" +
 	"\x10ListSinksRequest\">\n" +
 	"\x11ListSinksResponse\x12)\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x13.chat.admin.v1.SinkR\x05sinks2\xe2\v\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x13.chat.admin.v1.SinkR\x05sinks2\xd0\f\n" +
 	"\fAdminService\x12W\n" +
-	"\fListAccounts\x12\".chat.admin.v1.ListAccountsRequest\x1a#.chat.admin.v1.ListAccountsResponse\x12Z\n" +
+	"\fListAccounts\x12\".chat.admin.v1.ListAccountsRequest\x1a#.chat.admin.v1.ListAccountsResponse\x12l\n" +
+	"\x13ListLargestAccounts\x12).chat.admin.v1.ListLargestAccountsRequest\x1a*.chat.admin.v1.ListLargestAccountsResponse\x12Z\n" +
 	"\rCreateAccount\x12#.chat.admin.v1.CreateAccountRequest\x1a$.chat.admin.v1.CreateAccountResponse\x12Z\n" +
 	"\rUpdateAccount\x12#.chat.admin.v1.UpdateAccountRequest\x1a$.chat.admin.v1.UpdateAccountResponse\x12T\n" +
 	"\vCreateToken\x12!.chat.admin.v1.CreateTokenRequest\x1a\".chat.admin.v1.CreateTokenResponse\x12Z\n" +
@@ -2255,118 +2397,123 @@ func file_chat_admin_v1_admin_proto_rawDescGZIP() []byte {
 	return file_chat_admin_v1_admin_proto_rawDescData
 }
 
-var file_chat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_chat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_chat_admin_v1_admin_proto_goTypes = []any{
-	(*ManagedAccount)(nil),          // 0: chat.admin.v1.ManagedAccount
-	(*ManagedReport)(nil),           // 1: chat.admin.v1.ManagedReport
-	(*Sink)(nil),                    // 2: chat.admin.v1.Sink
-	(*ListAccountsRequest)(nil),     // 3: chat.admin.v1.ListAccountsRequest
-	(*ListAccountsResponse)(nil),    // 4: chat.admin.v1.ListAccountsResponse
-	(*CreateAccountRequest)(nil),    // 5: chat.admin.v1.CreateAccountRequest
-	(*CreateAccountResponse)(nil),   // 6: chat.admin.v1.CreateAccountResponse
-	(*UpdateAccountRequest)(nil),    // 7: chat.admin.v1.UpdateAccountRequest
-	(*UpdateAccountResponse)(nil),   // 8: chat.admin.v1.UpdateAccountResponse
-	(*CreateTokenRequest)(nil),      // 9: chat.admin.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),     // 10: chat.admin.v1.CreateTokenResponse
-	(*DeleteAccountRequest)(nil),    // 11: chat.admin.v1.DeleteAccountRequest
-	(*DeleteAccountResponse)(nil),   // 12: chat.admin.v1.DeleteAccountResponse
-	(*ReleaseNameRequest)(nil),      // 13: chat.admin.v1.ReleaseNameRequest
-	(*ReleaseNameResponse)(nil),     // 14: chat.admin.v1.ReleaseNameResponse
-	(*ListRoomsRequest)(nil),        // 15: chat.admin.v1.ListRoomsRequest
-	(*ListRoomsResponse)(nil),       // 16: chat.admin.v1.ListRoomsResponse
-	(*ListMembersRequest)(nil),      // 17: chat.admin.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),     // 18: chat.admin.v1.ListMembersResponse
-	(*SetRoleRequest)(nil),          // 19: chat.admin.v1.SetRoleRequest
-	(*SetRoleResponse)(nil),         // 20: chat.admin.v1.SetRoleResponse
-	(*DeleteRoomRequest)(nil),       // 21: chat.admin.v1.DeleteRoomRequest
-	(*DeleteRoomResponse)(nil),      // 22: chat.admin.v1.DeleteRoomResponse
-	(*DeleteMessagesRequest)(nil),   // 23: chat.admin.v1.DeleteMessagesRequest
-	(*DeleteMessagesResponse)(nil),  // 24: chat.admin.v1.DeleteMessagesResponse
-	(*ListReportsRequest)(nil),      // 25: chat.admin.v1.ListReportsRequest
-	(*ListReportsResponse)(nil),     // 26: chat.admin.v1.ListReportsResponse
-	(*ResolveReportRequest)(nil),    // 27: chat.admin.v1.ResolveReportRequest
-	(*ResolveReportResponse)(nil),   // 28: chat.admin.v1.ResolveReportResponse
-	(*GetSettingsRequest)(nil),      // 29: chat.admin.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),     // 30: chat.admin.v1.GetSettingsResponse
-	(*UpdateSettingsRequest)(nil),   // 31: chat.admin.v1.UpdateSettingsRequest
-	(*UpdateSettingsResponse)(nil),  // 32: chat.admin.v1.UpdateSettingsResponse
-	(*ListAttachmentsRequest)(nil),  // 33: chat.admin.v1.ListAttachmentsRequest
-	(*ListAttachmentsResponse)(nil), // 34: chat.admin.v1.ListAttachmentsResponse
-	(*ListSinksRequest)(nil),        // 35: chat.admin.v1.ListSinksRequest
-	(*ListSinksResponse)(nil),       // 36: chat.admin.v1.ListSinksResponse
-	(*chatpb.Account)(nil),          // 37: chat.v1.Account
-	(*chatpb.Report)(nil),           // 38: chat.v1.Report
-	(*timestamppb.Timestamp)(nil),   // 39: google.protobuf.Timestamp
-	(*chatpb.Room)(nil),             // 40: chat.v1.Room
-	(*durationpb.Duration)(nil),     // 41: google.protobuf.Duration
-	(chatpb.AccountKind)(0),         // 42: chat.v1.AccountKind
-	(chatpb.MemberRole)(0),          // 43: chat.v1.MemberRole
-	(*chatpb.Member)(nil),           // 44: chat.v1.Member
-	(*chatpb.Settings)(nil),         // 45: chat.v1.Settings
+	(*ManagedAccount)(nil),              // 0: chat.admin.v1.ManagedAccount
+	(*ManagedReport)(nil),               // 1: chat.admin.v1.ManagedReport
+	(*Sink)(nil),                        // 2: chat.admin.v1.Sink
+	(*ListAccountsRequest)(nil),         // 3: chat.admin.v1.ListAccountsRequest
+	(*ListAccountsResponse)(nil),        // 4: chat.admin.v1.ListAccountsResponse
+	(*ListLargestAccountsRequest)(nil),  // 5: chat.admin.v1.ListLargestAccountsRequest
+	(*ListLargestAccountsResponse)(nil), // 6: chat.admin.v1.ListLargestAccountsResponse
+	(*CreateAccountRequest)(nil),        // 7: chat.admin.v1.CreateAccountRequest
+	(*CreateAccountResponse)(nil),       // 8: chat.admin.v1.CreateAccountResponse
+	(*UpdateAccountRequest)(nil),        // 9: chat.admin.v1.UpdateAccountRequest
+	(*UpdateAccountResponse)(nil),       // 10: chat.admin.v1.UpdateAccountResponse
+	(*CreateTokenRequest)(nil),          // 11: chat.admin.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),         // 12: chat.admin.v1.CreateTokenResponse
+	(*DeleteAccountRequest)(nil),        // 13: chat.admin.v1.DeleteAccountRequest
+	(*DeleteAccountResponse)(nil),       // 14: chat.admin.v1.DeleteAccountResponse
+	(*ReleaseNameRequest)(nil),          // 15: chat.admin.v1.ReleaseNameRequest
+	(*ReleaseNameResponse)(nil),         // 16: chat.admin.v1.ReleaseNameResponse
+	(*ListRoomsRequest)(nil),            // 17: chat.admin.v1.ListRoomsRequest
+	(*ListRoomsResponse)(nil),           // 18: chat.admin.v1.ListRoomsResponse
+	(*ListMembersRequest)(nil),          // 19: chat.admin.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),         // 20: chat.admin.v1.ListMembersResponse
+	(*SetRoleRequest)(nil),              // 21: chat.admin.v1.SetRoleRequest
+	(*SetRoleResponse)(nil),             // 22: chat.admin.v1.SetRoleResponse
+	(*DeleteRoomRequest)(nil),           // 23: chat.admin.v1.DeleteRoomRequest
+	(*DeleteRoomResponse)(nil),          // 24: chat.admin.v1.DeleteRoomResponse
+	(*DeleteMessagesRequest)(nil),       // 25: chat.admin.v1.DeleteMessagesRequest
+	(*DeleteMessagesResponse)(nil),      // 26: chat.admin.v1.DeleteMessagesResponse
+	(*ListReportsRequest)(nil),          // 27: chat.admin.v1.ListReportsRequest
+	(*ListReportsResponse)(nil),         // 28: chat.admin.v1.ListReportsResponse
+	(*ResolveReportRequest)(nil),        // 29: chat.admin.v1.ResolveReportRequest
+	(*ResolveReportResponse)(nil),       // 30: chat.admin.v1.ResolveReportResponse
+	(*GetSettingsRequest)(nil),          // 31: chat.admin.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),         // 32: chat.admin.v1.GetSettingsResponse
+	(*UpdateSettingsRequest)(nil),       // 33: chat.admin.v1.UpdateSettingsRequest
+	(*UpdateSettingsResponse)(nil),      // 34: chat.admin.v1.UpdateSettingsResponse
+	(*ListAttachmentsRequest)(nil),      // 35: chat.admin.v1.ListAttachmentsRequest
+	(*ListAttachmentsResponse)(nil),     // 36: chat.admin.v1.ListAttachmentsResponse
+	(*ListSinksRequest)(nil),            // 37: chat.admin.v1.ListSinksRequest
+	(*ListSinksResponse)(nil),           // 38: chat.admin.v1.ListSinksResponse
+	(*chatpb.Account)(nil),              // 39: chat.v1.Account
+	(*chatpb.Report)(nil),               // 40: chat.v1.Report
+	(*timestamppb.Timestamp)(nil),       // 41: google.protobuf.Timestamp
+	(*chatpb.Room)(nil),                 // 42: chat.v1.Room
+	(*durationpb.Duration)(nil),         // 43: google.protobuf.Duration
+	(chatpb.AccountKind)(0),             // 44: chat.v1.AccountKind
+	(chatpb.MemberRole)(0),              // 45: chat.v1.MemberRole
+	(*chatpb.Member)(nil),               // 46: chat.v1.Member
+	(*chatpb.Settings)(nil),             // 47: chat.v1.Settings
 }
 var file_chat_admin_v1_admin_proto_depIdxs = []int32{
-	37, // 0: chat.admin.v1.ManagedAccount.account:type_name -> chat.v1.Account
-	38, // 1: chat.admin.v1.ManagedReport.report:type_name -> chat.v1.Report
-	39, // 2: chat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
-	40, // 3: chat.admin.v1.ManagedReport.room:type_name -> chat.v1.Room
-	39, // 4: chat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
-	41, // 5: chat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
-	41, // 6: chat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
+	39, // 0: chat.admin.v1.ManagedAccount.account:type_name -> chat.v1.Account
+	40, // 1: chat.admin.v1.ManagedReport.report:type_name -> chat.v1.Report
+	41, // 2: chat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
+	42, // 3: chat.admin.v1.ManagedReport.room:type_name -> chat.v1.Room
+	41, // 4: chat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
+	43, // 5: chat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
+	43, // 6: chat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
 	0,  // 7: chat.admin.v1.ListAccountsResponse.accounts:type_name -> chat.admin.v1.ManagedAccount
-	42, // 8: chat.admin.v1.CreateAccountRequest.kind:type_name -> chat.v1.AccountKind
-	0,  // 9: chat.admin.v1.CreateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
-	42, // 10: chat.admin.v1.UpdateAccountRequest.kind:type_name -> chat.v1.AccountKind
-	0,  // 11: chat.admin.v1.UpdateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
-	40, // 12: chat.admin.v1.ListRoomsResponse.rooms:type_name -> chat.v1.Room
-	43, // 13: chat.admin.v1.ListMembersRequest.role:type_name -> chat.v1.MemberRole
-	44, // 14: chat.admin.v1.ListMembersResponse.members:type_name -> chat.v1.Member
-	43, // 15: chat.admin.v1.SetRoleRequest.role:type_name -> chat.v1.MemberRole
-	1,  // 16: chat.admin.v1.ListReportsResponse.reports:type_name -> chat.admin.v1.ManagedReport
-	45, // 17: chat.admin.v1.GetSettingsResponse.settings:type_name -> chat.v1.Settings
-	41, // 18: chat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
-	41, // 19: chat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
-	41, // 20: chat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
-	45, // 21: chat.admin.v1.UpdateSettingsResponse.settings:type_name -> chat.v1.Settings
-	2,  // 22: chat.admin.v1.ListSinksResponse.sinks:type_name -> chat.admin.v1.Sink
-	3,  // 23: chat.admin.v1.AdminService.ListAccounts:input_type -> chat.admin.v1.ListAccountsRequest
-	5,  // 24: chat.admin.v1.AdminService.CreateAccount:input_type -> chat.admin.v1.CreateAccountRequest
-	7,  // 25: chat.admin.v1.AdminService.UpdateAccount:input_type -> chat.admin.v1.UpdateAccountRequest
-	9,  // 26: chat.admin.v1.AdminService.CreateToken:input_type -> chat.admin.v1.CreateTokenRequest
-	11, // 27: chat.admin.v1.AdminService.DeleteAccount:input_type -> chat.admin.v1.DeleteAccountRequest
-	13, // 28: chat.admin.v1.AdminService.ReleaseName:input_type -> chat.admin.v1.ReleaseNameRequest
-	15, // 29: chat.admin.v1.AdminService.ListRooms:input_type -> chat.admin.v1.ListRoomsRequest
-	17, // 30: chat.admin.v1.AdminService.ListMembers:input_type -> chat.admin.v1.ListMembersRequest
-	19, // 31: chat.admin.v1.AdminService.SetRole:input_type -> chat.admin.v1.SetRoleRequest
-	21, // 32: chat.admin.v1.AdminService.DeleteRoom:input_type -> chat.admin.v1.DeleteRoomRequest
-	23, // 33: chat.admin.v1.AdminService.DeleteMessages:input_type -> chat.admin.v1.DeleteMessagesRequest
-	25, // 34: chat.admin.v1.AdminService.ListReports:input_type -> chat.admin.v1.ListReportsRequest
-	27, // 35: chat.admin.v1.AdminService.ResolveReport:input_type -> chat.admin.v1.ResolveReportRequest
-	29, // 36: chat.admin.v1.AdminService.GetSettings:input_type -> chat.admin.v1.GetSettingsRequest
-	31, // 37: chat.admin.v1.AdminService.UpdateSettings:input_type -> chat.admin.v1.UpdateSettingsRequest
-	33, // 38: chat.admin.v1.AdminService.ListAttachments:input_type -> chat.admin.v1.ListAttachmentsRequest
-	35, // 39: chat.admin.v1.AdminService.ListSinks:input_type -> chat.admin.v1.ListSinksRequest
-	4,  // 40: chat.admin.v1.AdminService.ListAccounts:output_type -> chat.admin.v1.ListAccountsResponse
-	6,  // 41: chat.admin.v1.AdminService.CreateAccount:output_type -> chat.admin.v1.CreateAccountResponse
-	8,  // 42: chat.admin.v1.AdminService.UpdateAccount:output_type -> chat.admin.v1.UpdateAccountResponse
-	10, // 43: chat.admin.v1.AdminService.CreateToken:output_type -> chat.admin.v1.CreateTokenResponse
-	12, // 44: chat.admin.v1.AdminService.DeleteAccount:output_type -> chat.admin.v1.DeleteAccountResponse
-	14, // 45: chat.admin.v1.AdminService.ReleaseName:output_type -> chat.admin.v1.ReleaseNameResponse
-	16, // 46: chat.admin.v1.AdminService.ListRooms:output_type -> chat.admin.v1.ListRoomsResponse
-	18, // 47: chat.admin.v1.AdminService.ListMembers:output_type -> chat.admin.v1.ListMembersResponse
-	20, // 48: chat.admin.v1.AdminService.SetRole:output_type -> chat.admin.v1.SetRoleResponse
-	22, // 49: chat.admin.v1.AdminService.DeleteRoom:output_type -> chat.admin.v1.DeleteRoomResponse
-	24, // 50: chat.admin.v1.AdminService.DeleteMessages:output_type -> chat.admin.v1.DeleteMessagesResponse
-	26, // 51: chat.admin.v1.AdminService.ListReports:output_type -> chat.admin.v1.ListReportsResponse
-	28, // 52: chat.admin.v1.AdminService.ResolveReport:output_type -> chat.admin.v1.ResolveReportResponse
-	30, // 53: chat.admin.v1.AdminService.GetSettings:output_type -> chat.admin.v1.GetSettingsResponse
-	32, // 54: chat.admin.v1.AdminService.UpdateSettings:output_type -> chat.admin.v1.UpdateSettingsResponse
-	34, // 55: chat.admin.v1.AdminService.ListAttachments:output_type -> chat.admin.v1.ListAttachmentsResponse
-	36, // 56: chat.admin.v1.AdminService.ListSinks:output_type -> chat.admin.v1.ListSinksResponse
-	40, // [40:57] is the sub-list for method output_type
-	23, // [23:40] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	0,  // 8: chat.admin.v1.ListLargestAccountsResponse.accounts:type_name -> chat.admin.v1.ManagedAccount
+	44, // 9: chat.admin.v1.CreateAccountRequest.kind:type_name -> chat.v1.AccountKind
+	0,  // 10: chat.admin.v1.CreateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
+	44, // 11: chat.admin.v1.UpdateAccountRequest.kind:type_name -> chat.v1.AccountKind
+	0,  // 12: chat.admin.v1.UpdateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
+	42, // 13: chat.admin.v1.ListRoomsResponse.rooms:type_name -> chat.v1.Room
+	45, // 14: chat.admin.v1.ListMembersRequest.role:type_name -> chat.v1.MemberRole
+	46, // 15: chat.admin.v1.ListMembersResponse.members:type_name -> chat.v1.Member
+	45, // 16: chat.admin.v1.SetRoleRequest.role:type_name -> chat.v1.MemberRole
+	1,  // 17: chat.admin.v1.ListReportsResponse.reports:type_name -> chat.admin.v1.ManagedReport
+	47, // 18: chat.admin.v1.GetSettingsResponse.settings:type_name -> chat.v1.Settings
+	43, // 19: chat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
+	43, // 20: chat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
+	43, // 21: chat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
+	47, // 22: chat.admin.v1.UpdateSettingsResponse.settings:type_name -> chat.v1.Settings
+	2,  // 23: chat.admin.v1.ListSinksResponse.sinks:type_name -> chat.admin.v1.Sink
+	3,  // 24: chat.admin.v1.AdminService.ListAccounts:input_type -> chat.admin.v1.ListAccountsRequest
+	5,  // 25: chat.admin.v1.AdminService.ListLargestAccounts:input_type -> chat.admin.v1.ListLargestAccountsRequest
+	7,  // 26: chat.admin.v1.AdminService.CreateAccount:input_type -> chat.admin.v1.CreateAccountRequest
+	9,  // 27: chat.admin.v1.AdminService.UpdateAccount:input_type -> chat.admin.v1.UpdateAccountRequest
+	11, // 28: chat.admin.v1.AdminService.CreateToken:input_type -> chat.admin.v1.CreateTokenRequest
+	13, // 29: chat.admin.v1.AdminService.DeleteAccount:input_type -> chat.admin.v1.DeleteAccountRequest
+	15, // 30: chat.admin.v1.AdminService.ReleaseName:input_type -> chat.admin.v1.ReleaseNameRequest
+	17, // 31: chat.admin.v1.AdminService.ListRooms:input_type -> chat.admin.v1.ListRoomsRequest
+	19, // 32: chat.admin.v1.AdminService.ListMembers:input_type -> chat.admin.v1.ListMembersRequest
+	21, // 33: chat.admin.v1.AdminService.SetRole:input_type -> chat.admin.v1.SetRoleRequest
+	23, // 34: chat.admin.v1.AdminService.DeleteRoom:input_type -> chat.admin.v1.DeleteRoomRequest
+	25, // 35: chat.admin.v1.AdminService.DeleteMessages:input_type -> chat.admin.v1.DeleteMessagesRequest
+	27, // 36: chat.admin.v1.AdminService.ListReports:input_type -> chat.admin.v1.ListReportsRequest
+	29, // 37: chat.admin.v1.AdminService.ResolveReport:input_type -> chat.admin.v1.ResolveReportRequest
+	31, // 38: chat.admin.v1.AdminService.GetSettings:input_type -> chat.admin.v1.GetSettingsRequest
+	33, // 39: chat.admin.v1.AdminService.UpdateSettings:input_type -> chat.admin.v1.UpdateSettingsRequest
+	35, // 40: chat.admin.v1.AdminService.ListAttachments:input_type -> chat.admin.v1.ListAttachmentsRequest
+	37, // 41: chat.admin.v1.AdminService.ListSinks:input_type -> chat.admin.v1.ListSinksRequest
+	4,  // 42: chat.admin.v1.AdminService.ListAccounts:output_type -> chat.admin.v1.ListAccountsResponse
+	6,  // 43: chat.admin.v1.AdminService.ListLargestAccounts:output_type -> chat.admin.v1.ListLargestAccountsResponse
+	8,  // 44: chat.admin.v1.AdminService.CreateAccount:output_type -> chat.admin.v1.CreateAccountResponse
+	10, // 45: chat.admin.v1.AdminService.UpdateAccount:output_type -> chat.admin.v1.UpdateAccountResponse
+	12, // 46: chat.admin.v1.AdminService.CreateToken:output_type -> chat.admin.v1.CreateTokenResponse
+	14, // 47: chat.admin.v1.AdminService.DeleteAccount:output_type -> chat.admin.v1.DeleteAccountResponse
+	16, // 48: chat.admin.v1.AdminService.ReleaseName:output_type -> chat.admin.v1.ReleaseNameResponse
+	18, // 49: chat.admin.v1.AdminService.ListRooms:output_type -> chat.admin.v1.ListRoomsResponse
+	20, // 50: chat.admin.v1.AdminService.ListMembers:output_type -> chat.admin.v1.ListMembersResponse
+	22, // 51: chat.admin.v1.AdminService.SetRole:output_type -> chat.admin.v1.SetRoleResponse
+	24, // 52: chat.admin.v1.AdminService.DeleteRoom:output_type -> chat.admin.v1.DeleteRoomResponse
+	26, // 53: chat.admin.v1.AdminService.DeleteMessages:output_type -> chat.admin.v1.DeleteMessagesResponse
+	28, // 54: chat.admin.v1.AdminService.ListReports:output_type -> chat.admin.v1.ListReportsResponse
+	30, // 55: chat.admin.v1.AdminService.ResolveReport:output_type -> chat.admin.v1.ResolveReportResponse
+	32, // 56: chat.admin.v1.AdminService.GetSettings:output_type -> chat.admin.v1.GetSettingsResponse
+	34, // 57: chat.admin.v1.AdminService.UpdateSettings:output_type -> chat.admin.v1.UpdateSettingsResponse
+	36, // 58: chat.admin.v1.AdminService.ListAttachments:output_type -> chat.admin.v1.ListAttachmentsResponse
+	38, // 59: chat.admin.v1.AdminService.ListSinks:output_type -> chat.admin.v1.ListSinksResponse
+	42, // [42:60] is the sub-list for method output_type
+	24, // [24:42] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_chat_admin_v1_admin_proto_init() }
@@ -2374,15 +2521,16 @@ func file_chat_admin_v1_admin_proto_init() {
 	if File_chat_admin_v1_admin_proto != nil {
 		return
 	}
-	file_chat_admin_v1_admin_proto_msgTypes[7].OneofWrappers = []any{}
-	file_chat_admin_v1_admin_proto_msgTypes[31].OneofWrappers = []any{}
+	file_chat_admin_v1_admin_proto_msgTypes[0].OneofWrappers = []any{}
+	file_chat_admin_v1_admin_proto_msgTypes[9].OneofWrappers = []any{}
+	file_chat_admin_v1_admin_proto_msgTypes[33].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_admin_proto_rawDesc), len(file_chat_admin_v1_admin_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   37,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,23 +19,24 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	AdminService_ListAccounts_FullMethodName    = "/chat.admin.v1.AdminService/ListAccounts"
-	AdminService_CreateAccount_FullMethodName   = "/chat.admin.v1.AdminService/CreateAccount"
-	AdminService_UpdateAccount_FullMethodName   = "/chat.admin.v1.AdminService/UpdateAccount"
-	AdminService_CreateToken_FullMethodName     = "/chat.admin.v1.AdminService/CreateToken"
-	AdminService_DeleteAccount_FullMethodName   = "/chat.admin.v1.AdminService/DeleteAccount"
-	AdminService_ReleaseName_FullMethodName     = "/chat.admin.v1.AdminService/ReleaseName"
-	AdminService_ListRooms_FullMethodName       = "/chat.admin.v1.AdminService/ListRooms"
-	AdminService_ListMembers_FullMethodName     = "/chat.admin.v1.AdminService/ListMembers"
-	AdminService_SetRole_FullMethodName         = "/chat.admin.v1.AdminService/SetRole"
-	AdminService_DeleteRoom_FullMethodName      = "/chat.admin.v1.AdminService/DeleteRoom"
-	AdminService_DeleteMessages_FullMethodName  = "/chat.admin.v1.AdminService/DeleteMessages"
-	AdminService_ListReports_FullMethodName     = "/chat.admin.v1.AdminService/ListReports"
-	AdminService_ResolveReport_FullMethodName   = "/chat.admin.v1.AdminService/ResolveReport"
-	AdminService_GetSettings_FullMethodName     = "/chat.admin.v1.AdminService/GetSettings"
-	AdminService_UpdateSettings_FullMethodName  = "/chat.admin.v1.AdminService/UpdateSettings"
-	AdminService_ListAttachments_FullMethodName = "/chat.admin.v1.AdminService/ListAttachments"
-	AdminService_ListSinks_FullMethodName       = "/chat.admin.v1.AdminService/ListSinks"
+	AdminService_ListAccounts_FullMethodName        = "/chat.admin.v1.AdminService/ListAccounts"
+	AdminService_ListLargestAccounts_FullMethodName = "/chat.admin.v1.AdminService/ListLargestAccounts"
+	AdminService_CreateAccount_FullMethodName       = "/chat.admin.v1.AdminService/CreateAccount"
+	AdminService_UpdateAccount_FullMethodName       = "/chat.admin.v1.AdminService/UpdateAccount"
+	AdminService_CreateToken_FullMethodName         = "/chat.admin.v1.AdminService/CreateToken"
+	AdminService_DeleteAccount_FullMethodName       = "/chat.admin.v1.AdminService/DeleteAccount"
+	AdminService_ReleaseName_FullMethodName         = "/chat.admin.v1.AdminService/ReleaseName"
+	AdminService_ListRooms_FullMethodName           = "/chat.admin.v1.AdminService/ListRooms"
+	AdminService_ListMembers_FullMethodName         = "/chat.admin.v1.AdminService/ListMembers"
+	AdminService_SetRole_FullMethodName             = "/chat.admin.v1.AdminService/SetRole"
+	AdminService_DeleteRoom_FullMethodName          = "/chat.admin.v1.AdminService/DeleteRoom"
+	AdminService_DeleteMessages_FullMethodName      = "/chat.admin.v1.AdminService/DeleteMessages"
+	AdminService_ListReports_FullMethodName         = "/chat.admin.v1.AdminService/ListReports"
+	AdminService_ResolveReport_FullMethodName       = "/chat.admin.v1.AdminService/ResolveReport"
+	AdminService_GetSettings_FullMethodName         = "/chat.admin.v1.AdminService/GetSettings"
+	AdminService_UpdateSettings_FullMethodName      = "/chat.admin.v1.AdminService/UpdateSettings"
+	AdminService_ListAttachments_FullMethodName     = "/chat.admin.v1.AdminService/ListAttachments"
+	AdminService_ListSinks_FullMethodName           = "/chat.admin.v1.AdminService/ListSinks"
 )
 
 // AdminServiceClient is the client API for AdminService service.
@@ -76,6 +77,9 @@ type AdminServiceClient interface {
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
 	// name.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
+	// ListLargestAccounts lists the accounts that store the most, largest first.
+	// It reads a small record of every account, and has no further pages.
+	ListLargestAccounts(ctx context.Context, in *ListLargestAccountsRequest, opts ...grpc.CallOption) (*ListLargestAccountsResponse, error)
 	// CreateAccount creates the account of a person or a bot, even if the
 	// registration is closed.
 	//
@@ -231,6 +235,16 @@ func (c *adminServiceClient) ListAccounts(ctx context.Context, in *ListAccountsR
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListAccountsResponse)
 	err := c.cc.Invoke(ctx, AdminService_ListAccounts_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) ListLargestAccounts(ctx context.Context, in *ListLargestAccountsRequest, opts ...grpc.CallOption) (*ListLargestAccountsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListLargestAccountsResponse)
+	err := c.cc.Invoke(ctx, AdminService_ListLargestAccounts_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -435,6 +449,9 @@ type AdminServiceServer interface {
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
 	// name.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
+	// ListLargestAccounts lists the accounts that store the most, largest first.
+	// It reads a small record of every account, and has no further pages.
+	ListLargestAccounts(context.Context, *ListLargestAccountsRequest) (*ListLargestAccountsResponse, error)
 	// CreateAccount creates the account of a person or a bot, even if the
 	// registration is closed.
 	//
@@ -589,6 +606,9 @@ type UnimplementedAdminServiceServer struct{}
 func (UnimplementedAdminServiceServer) ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListAccounts not implemented")
 }
+func (UnimplementedAdminServiceServer) ListLargestAccounts(context.Context, *ListLargestAccountsRequest) (*ListLargestAccountsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListLargestAccounts not implemented")
+}
 func (UnimplementedAdminServiceServer) CreateAccount(context.Context, *CreateAccountRequest) (*CreateAccountResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateAccount not implemented")
 }
@@ -672,6 +692,24 @@ func _AdminService_ListAccounts_Handler(srv interface{}, ctx context.Context, de
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AdminServiceServer).ListAccounts(ctx, req.(*ListAccountsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_ListLargestAccounts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListLargestAccountsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ListLargestAccounts(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ListLargestAccounts_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ListLargestAccounts(ctx, req.(*ListLargestAccountsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -974,6 +1012,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListAccounts",
 			Handler:    _AdminService_ListAccounts_Handler,
+		},
+		{
+			MethodName: "ListLargestAccounts",
+			Handler:    _AdminService_ListLargestAccounts_Handler,
 		},
 		{
 			MethodName: "CreateAccount",

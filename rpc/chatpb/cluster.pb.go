@@ -339,8 +339,22 @@ type Settings struct {
 	RegistrationClosed bool `protobuf:"varint,5,opt,name=registration_closed,json=registrationClosed,proto3" json:"registration_closed,omitempty"`
 	// Whether the Rules.retention of a room can be longer than retention.
 	LongerRetentionAllowed bool `protobuf:"varint,6,opt,name=longer_retention_allowed,json=longerRetentionAllowed,proto3" json:"longer_retention_allowed,omitempty"`
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	// The bytes that one account may store. The default is 100 MiB, which is half
+	// a million messages of 100 bytes, and 0 means no limit. Operators can give
+	// an account another quota. Without that, bots and the host program have no
+	// quota.
+	//
+	// Messages, reactions, rooms, memberships, profiles, reports, and the marks
+	// of hidden and saved messages count until they are deleted or expire. What
+	// the cluster must keep of a deleted message or room still counts, with 100
+	// to 200 bytes. An operation ID counts with 96 bytes for up to two days.
+	// Nobody is charged for what another user does.
+	//
+	// All guests from one address together have twice the quota and the rates of
+	// one account. So have the accounts from one address on their first day.
+	QuotaBytes    int64 `protobuf:"varint,7,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Settings) Reset() {
@@ -413,6 +427,13 @@ func (x *Settings) GetLongerRetentionAllowed() bool {
 		return x.LongerRetentionAllowed
 	}
 	return false
+}
+
+func (x *Settings) GetQuotaBytes() int64 {
+	if x != nil {
+		return x.QuotaBytes
+	}
+	return 0
 }
 
 // Server is a server of the raft configuration.
@@ -505,7 +526,7 @@ const file_chat_v1_cluster_proto_rawDesc = "" +
 	"cluster_id\x18\t \x01(\tR\tclusterId\"\x14\n" +
 	"\x12GetSettingsRequest\"D\n" +
 	"\x13GetSettingsResponse\x12-\n" +
-	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\xd1\x02\n" +
+	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\xf2\x02\n" +
 	"\bSettings\x12:\n" +
 	"\vedit_window\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"editWindow\x12>\n" +
@@ -513,7 +534,9 @@ const file_chat_v1_cluster_proto_rawDesc = "" +
 	"\tretention\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\tretention\x12%\n" +
 	"\x0eguests_allowed\x18\x04 \x01(\bR\rguestsAllowed\x12/\n" +
 	"\x13registration_closed\x18\x05 \x01(\bR\x12registrationClosed\x128\n" +
-	"\x18longer_retention_allowed\x18\x06 \x01(\bR\x16longerRetentionAllowed\"^\n" +
+	"\x18longer_retention_allowed\x18\x06 \x01(\bR\x16longerRetentionAllowed\x12\x1f\n" +
+	"\vquota_bytes\x18\a \x01(\x03R\n" +
+	"quotaBytes\"^\n" +
 	"\x06Server\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +

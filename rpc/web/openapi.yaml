@@ -151,9 +151,12 @@ tags:
           the client.
         - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version,
           which does not support the call. Retry after all nodes are upgraded.
+        - QUOTA_EXCEEDED (RESOURCE_EXHAUSTED): not done, because the account would
+          store more than Settings.quota_bytes. Delete messages, or ask an operator
+          for a higher quota.
         - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
-          full. After an earlier attempt with an unknown outcome, the outcome
-          remains unknown.
+          full. The largest accounts are refused first. After an earlier attempt
+          with an unknown outcome, the outcome remains unknown.
         - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have
           skipped it. Do not retry.
         - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A
@@ -3355,6 +3358,23 @@ definitions:
       longerRetentionAllowed:
         type: boolean
         description: Whether the Rules.retention of a room can be longer than retention.
+      quotaBytes:
+        type: string
+        format: int64
+        description: |-
+          The bytes that one account may store. The default is 100 MiB, which is half
+          a million messages of 100 bytes, and 0 means no limit. Operators can give
+          an account another quota. Without that, bots and the host program have no
+          quota.
+
+          Messages, reactions, rooms, memberships, profiles, reports, and the marks
+          of hidden and saved messages count until they are deleted or expire. What
+          the cluster must keep of a deleted message or room still counts, with 100
+          to 200 bytes. An operation ID counts with 96 bytes for up to two days.
+          Nobody is charged for what another user does.
+
+          All guests from one address together have twice the quota and the rates of
+          one account. So have the accounts from one address on their first day.
     description: |-
       Settings apply to the whole cluster. A duration of 0 means that there is no
       limit.

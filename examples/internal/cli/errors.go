@@ -59,6 +59,10 @@ var explanations = []struct {
 	},
 	{client.ErrRevisionChanged, "the message has just been edited", "read it before you try again"},
 	{client.ErrUpgradeNeeded, "some nodes of the cluster are too old for this", "upgrade all nodes"},
+	{
+		client.ErrQuotaExceeded, "your storage quota is used up",
+		"delete messages, or ask an operator for a higher quota",
+	},
 	{client.ErrNoSpace, "", "ask an operator to free disk space"},
 	{client.ErrSlowDown, "", ""},
 	{client.ErrRateLimited, "", ""},

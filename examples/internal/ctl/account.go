@@ -23,8 +23,16 @@ func listAccounts(ctx context.Context, c *call) error {
 	return err
 }
 
+func listLargestAccounts(ctx context.Context, c *call) error {
+	resp, err := c.cluster.ListLargestAccounts(ctx, &adminpb.ListLargestAccountsRequest{})
+	if err == nil {
+		printAccounts(c, resp.Accounts...)
+	}
+	return err
+}
+
 func printAccounts(c *call, accounts ...*adminpb.ManagedAccount) {
-	c.printRow(nil, "NAME", "KIND", "LAST LOGIN", "DISPLAY NAME")
+	c.printRow(nil, "NAME", "KIND", "LAST LOGIN", "STORED", "DISPLAY NAME")
 	for _, m := range accounts {
 		kind := formatEnum(m.Account.Kind)
 		if m.Account.Operator {
@@ -33,7 +41,12 @@ func printAccounts(c *call, accounts ...*adminpb.ManagedAccount) {
 		if m.Disabled {
 			kind += ", disabled"
 		}
-		c.printRow(m, m.Account.Name, kind, formatTimestamp(m.Account.LoginTime), cmp.Or(m.Account.DisplayName, "-"))
+		stored := formatSize(m.StoredBytes)
+		if m.QuotaBytes != nil {
+			stored += ", quota " + formatQuota(*m.QuotaBytes)
+		}
+		c.printRow(m, m.Account.Name, kind, formatTimestamp(m.Account.LoginTime), stored,
+			cmp.Or(m.Account.DisplayName, "-"))
 	}
 }
 
@@ -58,7 +71,8 @@ func createAccount(ctx context.Context, c *call) error {
 }
 
 func updateAccount(ctx context.Context, c *call) error {
-	if c.kind == 0 && !c.password && c.operator == nil && c.disabled == nil && !c.endSessions {
+	quota := c.settings.QuotaBytes
+	if c.kind == 0 && !c.password && c.operator == nil && c.disabled == nil && !c.endSessions && quota == nil {
 		return c.wrapUsage(errors.New("no flag names a change"))
 	}
 	password, err := readPassword(ctx, c)
@@ -67,7 +81,7 @@ func updateAccount(ctx context.Context, c *call) error {
 	}
 	resp, err := c.cluster.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{
 		User: c.arguments[0], Kind: c.kind, Password: password,
-		Operator: c.operator, Disabled: c.disabled, EndSessions: c.endSessions,
+		Operator: c.operator, Disabled: c.disabled, EndSessions: c.endSessions, QuotaBytes: quota,
 	})
 	if err == nil {
 		printAccounts(c, resp.Account)

@@ -53,9 +53,10 @@ type adminCommand struct {
 // adminCommands contains all commands, in the order of the help.
 var adminCommands = []adminCommand{
 	{"list-accounts", "[PATTERN]", "list accounts", listAccounts},
+	{"list-largest-accounts", "", "list the accounts that store the most", listLargestAccounts},
 	{"create-account", "NAME [--kind KIND] [--password] [--operator]",
 		"create the account of a person or a bot", createAccount},
-	{"update-account", "NAME [--kind KIND] [--password] [--operator] [--disabled] [--end-sessions]",
+	{"update-account", "NAME [--kind KIND] [--password] [--operator] [--disabled] [--end-sessions] [--quota SIZE]",
 		"change or disable an account, or end its sessions", updateAccount},
 	{"create-token", "NAME [--label TEXT]", "print a new token for a bot", createToken},
 	{"delete-account", "NAME [--erase] [--yes]", "delete an account", deleteAccount},
@@ -71,7 +72,7 @@ var adminCommands = []adminCommand{
 	{"get-settings", "", "show the settings of the cluster", getSettings},
 	{"update-settings",
 		"[--edit-window TIME] [--delete-window TIME] [--retention TIME] " +
-			"[--longer-retention-allowed] [--guests-allowed] [--registration-closed] [--yes]",
+			"[--longer-retention-allowed] [--guests-allowed] [--registration-closed] [--quota SIZE] [--yes]",
 		"change settings of the cluster", updateSettings},
 	{"list-attachments", "", "list the URIs to which messages refer", listAttachments},
 	{"list-sinks", "", "show the progress of sinks, such as push notifications", listSinks},
@@ -88,7 +89,7 @@ func runAdmin(ctx context.Context, args []string, in io.Reader, out io.Writer) e
 			return newCall(t, in, out).execute(ctx, args[1:])
 		}
 		names = append(names, c.name)
-		fmt.Fprintf(&list, "  %-16s  %s\n", c.name, c.description)
+		fmt.Fprintf(&list, "  %-21s  %s\n", c.name, c.description)
 	}
 	switch {
 	case len(args) == 0 || slices.Contains([]string{"h", "help"}, strings.TrimLeft(args[0], "-")):
@@ -161,6 +162,11 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 	addSwitch(&f.settings.GuestsAllowed, "guests-allowed", "let people chat as guests, without a registration")
 	addSwitch(&f.settings.RegistrationClosed, "registration-closed",
 		"let only operators create accounts with passwords")
+	s.Func("quota", "the `size` that an account may store, such as 500MiB; 0 for no limit;\n"+
+		"for one account also default, which is the quota of the cluster", func(text string) (err error) {
+		f.settings.QuotaBytes, err = parseQuota(text)
+		return err
+	})
 	addLimit(&f.settings.EditWindow, "edit-window", "the `time` in which authors can edit their messages")
 	addLimit(&f.settings.DeleteWindow, "delete-window", "the `time` in which authors can delete their messages")
 	addLimit(&f.settings.Retention, "retention", "the `time` after which messages are removed")

@@ -73,6 +73,44 @@ func printSettings(c *call, s *chatpb.Settings) {
 	c.printRow(nil, "longer-retention-allowed", fmt.Sprint(s.LongerRetentionAllowed))
 	c.printRow(nil, "guests-allowed", fmt.Sprint(s.GuestsAllowed))
 	c.printRow(nil, "registration-closed", fmt.Sprint(s.RegistrationClosed))
+	c.printRow(nil, "quota", formatQuota(s.QuotaBytes))
+}
+
+// sizeUnits has the units of sizes. Each is 1,024 times the one before.
+var sizeUnits = []string{"B", "KiB", "MiB", "GiB"}
+
+// parseQuota returns the bytes of a size such as 500MiB, and -1 for "default".
+func parseQuota(text string) (*int64, error) {
+	switch text {
+	case "default":
+		return new(int64(-1)), nil
+	case "0":
+		return new(int64(0)), nil
+	}
+	for i, unit := range sizeUnits {
+		digits, hasUnit := strings.CutSuffix(text, unit)
+		// A number with 32 bits cannot overflow the result.
+		if n, err := strconv.ParseUint(strings.TrimSpace(digits), 10, 32); err == nil && hasUnit {
+			return new(int64(n) << (10 * i)), nil
+		}
+	}
+	return nil, errors.New("want a size such as 500MiB or 2GiB, or 0 for no limit")
+}
+
+func formatQuota(bytes int64) string {
+	if bytes == 0 {
+		return "no limit"
+	}
+	return formatSize(bytes)
+}
+
+// formatSize rounds a size down to at most four digits.
+func formatSize(bytes int64) string {
+	unit := 0
+	for ; bytes >= 10_000 && unit < len(sizeUnits)-1; unit++ {
+		bytes >>= 10
+	}
+	return fmt.Sprint(bytes, " ", sizeUnits[unit])
 }
 
 // parseTimeLimit is time.ParseDuration, but also accepts a number of days.

@@ -67,9 +67,9 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	}
 	if n := len(g.Accounts); n == 0 || n < userCount && g.IntN(4) == 0 || g.IntN(40) == 0 {
 		if !g.KeepAccounts && g.IntN(3) == 0 { // a guest may expire
-			return 0, 0, &fsmpb.CreateGuest{Name: g.userName(), TokenHash: g.tokenHash()}
+			return 0, 0, &fsmpb.CreateGuest{Name: g.userName(), TokenHash: g.tokenHash(), Network: uint32(n % 3)}
 		}
-		return 0, 0, &fsmpb.RegisterAccount{Name: g.userName(), PasswordHash: "hash"}
+		return 0, 0, &fsmpb.RegisterAccount{Name: g.userName(), PasswordHash: "hash", Network: uint32(n % 3)}
 	}
 	if g.IntN(30) == 0 {
 		return 0, 0, g.serverPayload()

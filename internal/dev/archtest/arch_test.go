@@ -39,7 +39,7 @@ var allowedImports = map[string][]string{
 	"internal/peer/peerpb": {},
 	"membership":           {"internal/clock", "internal/node"},
 	"membership/cluster":   {},
-	"internal/replica":     {"internal/admission", "internal/clock", "internal/limit", "internal/datadir", "internal/replication", "fsm", "fsm/state", "internal/raftlog", "internal/node", "internal/zaplog"},
+	"internal/replica":     {"internal/admission", "internal/clock", "internal/datadir", "internal/replication", "fsm", "fsm/state", "internal/raftlog", "internal/node", "internal/zaplog"},
 	"internal/maintenance": {"fsm", "fsm/state", "internal/datadir", "internal/node"},
 	"internal/admission":   {"fsm/state", "internal/limit"},
 	"internal/clock":       {"internal/node"},

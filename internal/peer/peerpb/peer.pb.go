@@ -220,9 +220,7 @@ func (x *Hello) GetNonce() []byte {
 type ForwardRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Encoded as in the log.
-	Commands [][]byte `protobuf:"bytes,1,rep,name=commands,proto3" json:"commands,omitempty"`
-	// The indices of the commands to which no rates apply.
-	Exempt        []uint32 `protobuf:"varint,2,rep,packed,name=exempt,proto3" json:"exempt,omitempty"`
+	Commands      [][]byte `protobuf:"bytes,1,rep,name=commands,proto3" json:"commands,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -260,13 +258,6 @@ func (*ForwardRequest) Descriptor() ([]byte, []int) {
 func (x *ForwardRequest) GetCommands() [][]byte {
 	if x != nil {
 		return x.Commands
-	}
-	return nil
-}
-
-func (x *ForwardRequest) GetExempt() []uint32 {
-	if x != nil {
-		return x.Exempt
 	}
 	return nil
 }
@@ -1176,7 +1167,9 @@ type Node struct {
 	// The ID of the leader, if the node knows one and its calls to it fail.
 	UnreachableLeader string `protobuf:"bytes,15,opt,name=unreachable_leader,json=unreachableLeader,proto3" json:"unreachable_leader,omitempty"`
 	// The number of servers in the node's raft configuration.
-	Servers       uint32 `protobuf:"varint,16,opt,name=servers,proto3" json:"servers,omitempty"`
+	Servers uint32 `protobuf:"varint,16,opt,name=servers,proto3" json:"servers,omitempty"`
+	// With low_disk, only accounts that store fewer bytes may add data.
+	UsageLimit    int64 `protobuf:"varint,17,opt,name=usage_limit,json=usageLimit,proto3" json:"usage_limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1319,6 +1312,13 @@ func (x *Node) GetUnreachableLeader() string {
 func (x *Node) GetServers() uint32 {
 	if x != nil {
 		return x.Servers
+	}
+	return 0
+}
+
+func (x *Node) GetUsageLimit() int64 {
+	if x != nil {
+		return x.UsageLimit
 	}
 	return 0
 }
@@ -1518,10 +1518,9 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\x04from\x18\x04 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x05 \x01(\tR\x02to\x12\x18\n" +
 	"\apurpose\x18\x06 \x01(\tR\apurpose\x12\x14\n" +
-	"\x05nonce\x18\a \x01(\fR\x05nonce\"D\n" +
+	"\x05nonce\x18\a \x01(\fR\x05nonce\",\n" +
 	"\x0eForwardRequest\x12\x1a\n" +
-	"\bcommands\x18\x01 \x03(\fR\bcommands\x12\x16\n" +
-	"\x06exempt\x18\x02 \x03(\rR\x06exempt\"u\n" +
+	"\bcommands\x18\x01 \x03(\fR\bcommands\"u\n" +
 	"\x0fForwardResponse\x12\x18\n" +
 	"\aresults\x18\x01 \x03(\fR\aresults\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x122\n" +
@@ -1567,7 +1566,7 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\fProbeRequest\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\"7\n" +
 	"\rProbeResponse\x12&\n" +
-	"\x04node\x18\x01 \x01(\v2\x12.chat.peer.v1.NodeR\x04node\"\xcc\x03\n" +
+	"\x04node\x18\x01 \x01(\v2\x12.chat.peer.v1.NodeR\x04node\"\xed\x03\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -1587,7 +1586,9 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\aoptions\x18\r \x01(\tR\aoptions\x12\x19\n" +
 	"\blow_disk\x18\x0e \x01(\bR\alowDisk\x12-\n" +
 	"\x12unreachable_leader\x18\x0f \x01(\tR\x11unreachableLeader\x12\x18\n" +
-	"\aservers\x18\x10 \x01(\rR\aservers\"\xf6\x01\n" +
+	"\aservers\x18\x10 \x01(\rR\aservers\x12\x1f\n" +
+	"\vusage_limit\x18\x11 \x01(\x03R\n" +
+	"usageLimit\"\xf6\x01\n" +
 	"\x12SendSignalsRequest\x12M\n" +
 	"\tpresences\x18\x01 \x03(\v2/.chat.peer.v1.SendSignalsRequest.PresencesEntryR\tpresences\x12.\n" +
 	"\asignals\x18\x02 \x03(\v2\x14.chat.peer.v1.SignalR\asignals\x12#\n" +

@@ -1312,9 +1312,12 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *     the client.
  *   - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version,
  *     which does not support the call. Retry after all nodes are upgraded.
+ *   - QUOTA_EXCEEDED (RESOURCE_EXHAUSTED): not done, because the account would
+ *     store more than Settings.quota_bytes. Delete messages, or ask an operator
+ *     for a higher quota.
  *   - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
- *     full. After an earlier attempt with an unknown outcome, the outcome
- *     remains unknown.
+ *     full. The largest accounts are refused first. After an earlier attempt
+ *     with an unknown outcome, the outcome remains unknown.
  *   - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have
  *     skipped it. Do not retry.
  *   - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/v1/cluster.proto.
  */
 export const file_chat_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChVjaGF0L3YxL2NsdXN0ZXIucHJvdG8SB2NoYXQudjEiEgoQR2V0U3RhdHVzUmVxdWVzdCLOAQoRR2V0U3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoCRIbCgRyb2xlGAIgASgOMg0uY2hhdC52MS5Sb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgJEhUKDWFwcGxpZWRfaW5kZXgYBSABKAQSDQoFcmVhZHkYBiABKAgSDgoGZGV0YWlsGAcgASgJEiAKB3NlcnZlcnMYCCADKAsyDy5jaGF0LnYxLlNlcnZlchISCgpjbHVzdGVyX2lkGAkgASgJIhQKEkdldFNldHRpbmdzUmVxdWVzdCI6ChNHZXRTZXR0aW5nc1Jlc3BvbnNlEiMKCHNldHRpbmdzGAEgASgLMhEuY2hhdC52MS5TZXR0aW5ncyLxAQoIU2V0dGluZ3MSLgoLZWRpdF93aW5kb3cYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SMAoNZGVsZXRlX3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIsCglyZXRlbnRpb24YAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFgoOZ3Vlc3RzX2FsbG93ZWQYBCABKAgSGwoTcmVnaXN0cmF0aW9uX2Nsb3NlZBgFIAEoCBIgChhsb25nZXJfcmV0ZW50aW9uX2FsbG93ZWQYBiABKAgiQwoGU2VydmVyEgoKAmlkGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSDQoFdm90ZXIYAyABKAgSDQoFYWxpdmUYBCABKAgqdwoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASEAoMUk9MRV9PVVRTSURFEAESEQoNUk9MRV9GT0xMT1dFUhACEhIKDlJPTEVfQ0FORElEQVRFEAMSDwoLUk9MRV9MRUFERVIQBBIPCgtST0xFX0ZBSUxFRBAFMp4BCg5DbHVzdGVyU2VydmljZRJCCglHZXRTdGF0dXMSGS5jaGF0LnYxLkdldFN0YXR1c1JlcXVlc3QaGi5jaGF0LnYxLkdldFN0YXR1c1Jlc3BvbnNlEkgKC0dldFNldHRpbmdzEhsuY2hhdC52MS5HZXRTZXR0aW5nc1JlcXVlc3QaHC5jaGF0LnYxLkdldFNldHRpbmdzUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_google_protobuf_duration]);
+  fileDesc("ChVjaGF0L3YxL2NsdXN0ZXIucHJvdG8SB2NoYXQudjEiEgoQR2V0U3RhdHVzUmVxdWVzdCLOAQoRR2V0U3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoCRIbCgRyb2xlGAIgASgOMg0uY2hhdC52MS5Sb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgJEhUKDWFwcGxpZWRfaW5kZXgYBSABKAQSDQoFcmVhZHkYBiABKAgSDgoGZGV0YWlsGAcgASgJEiAKB3NlcnZlcnMYCCADKAsyDy5jaGF0LnYxLlNlcnZlchISCgpjbHVzdGVyX2lkGAkgASgJIhQKEkdldFNldHRpbmdzUmVxdWVzdCI6ChNHZXRTZXR0aW5nc1Jlc3BvbnNlEiMKCHNldHRpbmdzGAEgASgLMhEuY2hhdC52MS5TZXR0aW5ncyKGAgoIU2V0dGluZ3MSLgoLZWRpdF93aW5kb3cYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SMAoNZGVsZXRlX3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIsCglyZXRlbnRpb24YAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFgoOZ3Vlc3RzX2FsbG93ZWQYBCABKAgSGwoTcmVnaXN0cmF0aW9uX2Nsb3NlZBgFIAEoCBIgChhsb25nZXJfcmV0ZW50aW9uX2FsbG93ZWQYBiABKAgSEwoLcXVvdGFfYnl0ZXMYByABKAMiQwoGU2VydmVyEgoKAmlkGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSDQoFdm90ZXIYAyABKAgSDQoFYWxpdmUYBCABKAgqdwoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASEAoMUk9MRV9PVVRTSURFEAESEQoNUk9MRV9GT0xMT1dFUhACEhIKDlJPTEVfQ0FORElEQVRFEAMSDwoLUk9MRV9MRUFERVIQBBIPCgtST0xFX0ZBSUxFRBAFMp4BCg5DbHVzdGVyU2VydmljZRJCCglHZXRTdGF0dXMSGS5jaGF0LnYxLkdldFN0YXR1c1JlcXVlc3QaGi5jaGF0LnYxLkdldFN0YXR1c1Jlc3BvbnNlEkgKC0dldFNldHRpbmdzEhsuY2hhdC52MS5HZXRTZXR0aW5nc1JlcXVlc3QaHC5jaGF0LnYxLkdldFNldHRpbmdzUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_google_protobuf_duration]);
 
 /**
  * @generated from message chat.v1.GetStatusRequest
@@ -182,6 +182,25 @@ export type Settings = Message<"chat.v1.Settings"> & {
    * @generated from field: bool longer_retention_allowed = 6;
    */
   longerRetentionAllowed: boolean;
+
+  /**
+   * The bytes that one account may store. The default is 100 MiB, which is half
+   * a million messages of 100 bytes, and 0 means no limit. Operators can give
+   * an account another quota. Without that, bots and the host program have no
+   * quota.
+   *
+   * Messages, reactions, rooms, memberships, profiles, reports, and the marks
+   * of hidden and saved messages count until they are deleted or expire. What
+   * the cluster must keep of a deleted message or room still counts, with 100
+   * to 200 bytes. An operation ID counts with 96 bytes for up to two days.
+   * Nobody is charged for what another user does.
+   *
+   * All guests from one address together have twice the quota and the rates of
+   * one account. So have the accounts from one address on their first day.
+   *
+   * @generated from field: int64 quota_bytes = 7;
+   */
+  quotaBytes: bigint;
 };
 
 /**

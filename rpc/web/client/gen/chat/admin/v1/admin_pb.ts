@@ -20,7 +20,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/admin/v1/admin.proto.
  */
 export const file_chat_admin_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("ChljaGF0L2FkbWluL3YxL2FkbWluLnByb3RvEg1jaGF0LmFkbWluLnYxIkUKDk1hbmFnZWRBY2NvdW50EiEKB2FjY291bnQYASABKAsyEC5jaGF0LnYxLkFjY291bnQSEAoIZGlzYWJsZWQYAiABKAgi7wEKDU1hbmFnZWRSZXBvcnQSHwoGcmVwb3J0GAEgASgLMg8uY2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhsKBHJvb20YAyABKAsyDS5jaGF0LnYxLlJvb20SFwoPbWVzc2FnZV9kZWxldGVkGAQgASgIEjAKDHJlc29sdmVfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVzb2x2ZXIYBiABKAkSEgoKcmVzb2x1dGlvbhgHIAEoCSJoCgRTaW5rEgwKBG5hbWUYASABKAkSJgoDbGFnGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKB21heF9sYWcYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iTQoTTGlzdEFjY291bnRzUmVxdWVzdBIPCgdwYXR0ZXJuGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJImAKFExpc3RBY2NvdW50c1Jlc3BvbnNlEi8KCGFjY291bnRzGAEgAygLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiggEKFENyZWF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEiIKBGtpbmQYAyABKA4yFC5jaGF0LnYxLkFjY291bnRLaW5kEhAKCHBhc3N3b3JkGAQgASgJEhAKCG9wZXJhdG9yGAUgASgIIkcKFUNyZWF0ZUFjY291bnRSZXNwb25zZRIuCgdhY2NvdW50GAEgASgLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudCLOAQoUVXBkYXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSIgoEa2luZBgDIAEoDjIULmNoYXQudjEuQWNjb3VudEtpbmQSEAoIcGFzc3dvcmQYBCABKAkSFQoIb3BlcmF0b3IYBSABKAhIAIgBARIVCghkaXNhYmxlZBgGIAEoCEgBiAEBEhQKDGVuZF9zZXNzaW9ucxgHIAEoCEILCglfb3BlcmF0b3JCCwoJX2Rpc2FibGVkIkcKFVVwZGF0ZUFjY291bnRSZXNwb25zZRIuCgdhY2NvdW50GAEgASgLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudCIxChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEdXNlchgBIAEoCRINCgVsYWJlbBgCIAEoCSIkChNDcmVhdGVUb2tlblJlc3BvbnNlEg0KBXRva2VuGAEgASgJIkkKFERlbGV0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgR1c2VyGAIgASgJEg0KBWVyYXNlGAMgASgIIhcKFURlbGV0ZUFjY291bnRSZXNwb25zZSI4ChJSZWxlYXNlTmFtZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBG5hbWUYAiABKAkiFQoTUmVsZWFzZU5hbWVSZXNwb25zZSJYChBMaXN0Um9vbXNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSDAoEdXNlchgEIAEoCSJKChFMaXN0Um9vbXNSZXNwb25zZRIcCgVyb29tcxgBIAMoCzINLmNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkibwoSTGlzdE1lbWJlcnNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSIQoEcm9sZRgEIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZSJQChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiAKB21lbWJlcnMYASADKAsyDy5jaGF0LnYxLk1lbWJlchIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkieQoOU2V0Um9sZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEdXNlchgDIAEoCRIhCgRyb2xlGAQgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEg8KB2VuZF9iYW4YBSABKAgiEQoPU2V0Um9sZVJlc3BvbnNlIjoKEURlbGV0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJIhQKEkRlbGV0ZVJvb21SZXNwb25zZSJrChVEZWxldGVNZXNzYWdlc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEc2VxcxgDIAMoBBIdChVlcmFzZV9kZWxldGVkX3NlbmRlcnMYBCABKAgiGAoWRGVsZXRlTWVzc2FnZXNSZXNwb25zZSJNChJMaXN0UmVwb3J0c1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkSEAoIcmVzb2x2ZWQYAyABKAgiXQoTTGlzdFJlcG9ydHNSZXNwb25zZRItCgdyZXBvcnRzGAEgAygLMhwuY2hhdC5hZG1pbi52MS5NYW5hZ2VkUmVwb3J0EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJTChRSZXNvbHZlUmVwb3J0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEQoJcmVwb3J0X2lkGAIgASgJEhIKCnJlc29sdXRpb24YAyABKAkiFwoVUmVzb2x2ZVJlcG9ydFJlc3BvbnNlIhQKEkdldFNldHRpbmdzUmVxdWVzdCI6ChNHZXRTZXR0aW5nc1Jlc3BvbnNlEiMKCHNldHRpbmdzGAEgASgLMhEuY2hhdC52MS5TZXR0aW5ncyLrAgoVVXBkYXRlU2V0dGluZ3NSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIuCgtlZGl0X3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIwCg1kZWxldGVfd2luZG93GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEiwKCXJldGVudGlvbhgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIbCg5ndWVzdHNfYWxsb3dlZBgFIAEoCEgAiAEBEiAKE3JlZ2lzdHJhdGlvbl9jbG9zZWQYBiABKAhIAYgBARIlChhsb25nZXJfcmV0ZW50aW9uX2FsbG93ZWQYByABKAhIAogBAUIRCg9fZ3Vlc3RzX2FsbG93ZWRCFgoUX3JlZ2lzdHJhdGlvbl9jbG9zZWRCGwoZX2xvbmdlcl9yZXRlbnRpb25fYWxsb3dlZCI9ChZVcGRhdGVTZXR0aW5nc1Jlc3BvbnNlEiMKCHNldHRpbmdzGAEgASgLMhEuY2hhdC52MS5TZXR0aW5ncyI/ChZMaXN0QXR0YWNobWVudHNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIkAKF0xpc3RBdHRhY2htZW50c1Jlc3BvbnNlEgwKBHVyaXMYASADKAkSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIhIKEExpc3RTaW5rc1JlcXVlc3QiNwoRTGlzdFNpbmtzUmVzcG9uc2USIgoFc2lua3MYASADKAsyEy5jaGF0LmFkbWluLnYxLlNpbmsy4gsKDEFkbWluU2VydmljZRJXCgxMaXN0QWNjb3VudHMSIi5jaGF0LmFkbWluLnYxLkxpc3RBY2NvdW50c1JlcXVlc3QaIy5jaGF0LmFkbWluLnYxLkxpc3RBY2NvdW50c1Jlc3BvbnNlEloKDUNyZWF0ZUFjY291bnQSIy5jaGF0LmFkbWluLnYxLkNyZWF0ZUFjY291bnRSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5DcmVhdGVBY2NvdW50UmVzcG9uc2USWgoNVXBkYXRlQWNjb3VudBIjLmNoYXQuYWRtaW4udjEuVXBkYXRlQWNjb3VudFJlcXVlc3QaJC5jaGF0LmFkbWluLnYxLlVwZGF0ZUFjY291bnRSZXNwb25zZRJUCgtDcmVhdGVUb2tlbhIhLmNoYXQuYWRtaW4udjEuQ3JlYXRlVG9rZW5SZXF1ZXN0GiIuY2hhdC5hZG1pbi52MS5DcmVhdGVUb2tlblJlc3BvbnNlEloKDURlbGV0ZUFjY291bnQSIy5jaGF0LmFkbWluLnYxLkRlbGV0ZUFjY291bnRSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5EZWxldGVBY2NvdW50UmVzcG9uc2USVAoLUmVsZWFzZU5hbWUSIS5jaGF0LmFkbWluLnYxLlJlbGVhc2VOYW1lUmVxdWVzdBoiLmNoYXQuYWRtaW4udjEuUmVsZWFzZU5hbWVSZXNwb25zZRJOCglMaXN0Um9vbXMSHy5jaGF0LmFkbWluLnYxLkxpc3RSb29tc1JlcXVlc3QaIC5jaGF0LmFkbWluLnYxLkxpc3RSb29tc1Jlc3BvbnNlElQKC0xpc3RNZW1iZXJzEiEuY2hhdC5hZG1pbi52MS5MaXN0TWVtYmVyc1JlcXVlc3QaIi5jaGF0LmFkbWluLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USSAoHU2V0Um9sZRIdLmNoYXQuYWRtaW4udjEuU2V0Um9sZVJlcXVlc3QaHi5jaGF0LmFkbWluLnYxLlNldFJvbGVSZXNwb25zZRJRCgpEZWxldGVSb29tEiAuY2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVxdWVzdBohLmNoYXQuYWRtaW4udjEuRGVsZXRlUm9vbVJlc3BvbnNlEl0KDkRlbGV0ZU1lc3NhZ2VzEiQuY2hhdC5hZG1pbi52MS5EZWxldGVNZXNzYWdlc1JlcXVlc3QaJS5jaGF0LmFkbWluLnYxLkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2USVAoLTGlzdFJlcG9ydHMSIS5jaGF0LmFkbWluLnYxLkxpc3RSZXBvcnRzUmVxdWVzdBoiLmNoYXQuYWRtaW4udjEuTGlzdFJlcG9ydHNSZXNwb25zZRJaCg1SZXNvbHZlUmVwb3J0EiMuY2hhdC5hZG1pbi52MS5SZXNvbHZlUmVwb3J0UmVxdWVzdBokLmNoYXQuYWRtaW4udjEuUmVzb2x2ZVJlcG9ydFJlc3BvbnNlElQKC0dldFNldHRpbmdzEiEuY2hhdC5hZG1pbi52MS5HZXRTZXR0aW5nc1JlcXVlc3QaIi5jaGF0LmFkbWluLnYxLkdldFNldHRpbmdzUmVzcG9uc2USXQoOVXBkYXRlU2V0dGluZ3MSJC5jaGF0LmFkbWluLnYxLlVwZGF0ZVNldHRpbmdzUmVxdWVzdBolLmNoYXQuYWRtaW4udjEuVXBkYXRlU2V0dGluZ3NSZXNwb25zZRJgCg9MaXN0QXR0YWNobWVudHMSJS5jaGF0LmFkbWluLnYxLkxpc3RBdHRhY2htZW50c1JlcXVlc3QaJi5jaGF0LmFkbWluLnYxLkxpc3RBdHRhY2htZW50c1Jlc3BvbnNlEk4KCUxpc3RTaW5rcxIfLmNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVxdWVzdBogLmNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_chat_v1_account, file_chat_v1_cluster, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChljaGF0L2FkbWluL3YxL2FkbWluLnByb3RvEg1jaGF0LmFkbWluLnYxIoUBCg5NYW5hZ2VkQWNjb3VudBIhCgdhY2NvdW50GAEgASgLMhAuY2hhdC52MS5BY2NvdW50EhAKCGRpc2FibGVkGAIgASgIEhQKDHN0b3JlZF9ieXRlcxgDIAEoAxIYCgtxdW90YV9ieXRlcxgEIAEoA0gAiAEBQg4KDF9xdW90YV9ieXRlcyLvAQoNTWFuYWdlZFJlcG9ydBIfCgZyZXBvcnQYASABKAsyDy5jaGF0LnYxLlJlcG9ydBIvCgtjcmVhdGVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASGwoEcm9vbRgDIAEoCzINLmNoYXQudjEuUm9vbRIXCg9tZXNzYWdlX2RlbGV0ZWQYBCABKAgSMAoMcmVzb2x2ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghyZXNvbHZlchgGIAEoCRISCgpyZXNvbHV0aW9uGAcgASgJImgKBFNpbmsSDAoEbmFtZRgBIAEoCRImCgNsYWcYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKgoHbWF4X2xhZxgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJNChNMaXN0QWNjb3VudHNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkiYAoUTGlzdEFjY291bnRzUmVzcG9uc2USLwoIYWNjb3VudHMYASADKAsyHS5jaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSIvChpMaXN0TGFyZ2VzdEFjY291bnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUiTgobTGlzdExhcmdlc3RBY2NvdW50c1Jlc3BvbnNlEi8KCGFjY291bnRzGAEgAygLMh0uY2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudCKCAQoUQ3JlYXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBG5hbWUYAiABKAkSIgoEa2luZBgDIAEoDjIULmNoYXQudjEuQWNjb3VudEtpbmQSEAoIcGFzc3dvcmQYBCABKAkSEAoIb3BlcmF0b3IYBSABKAgiRwoVQ3JlYXRlQWNjb3VudFJlc3BvbnNlEi4KB2FjY291bnQYASABKAsyHS5jaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50IvgBChRVcGRhdGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRIiCgRraW5kGAMgASgOMhQuY2hhdC52MS5BY2NvdW50S2luZBIQCghwYXNzd29yZBgEIAEoCRIVCghvcGVyYXRvchgFIAEoCEgAiAEBEhUKCGRpc2FibGVkGAYgASgISAGIAQESFAoMZW5kX3Nlc3Npb25zGAcgASgIEhgKC3F1b3RhX2J5dGVzGAggASgDSAKIAQFCCwoJX29wZXJhdG9yQgsKCV9kaXNhYmxlZEIOCgxfcXVvdGFfYnl0ZXMiRwoVVXBkYXRlQWNjb3VudFJlc3BvbnNlEi4KB2FjY291bnQYASABKAsyHS5jaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50IjEKEkNyZWF0ZVRva2VuUmVxdWVzdBIMCgR1c2VyGAEgASgJEg0KBWxhYmVsGAIgASgJIiQKE0NyZWF0ZVRva2VuUmVzcG9uc2USDQoFdG9rZW4YASABKAkiSQoURGVsZXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIjgKElJlbGVhc2VOYW1lUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCSIVChNSZWxlYXNlTmFtZVJlc3BvbnNlIlgKEExpc3RSb29tc1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIMCgR1c2VyGAQgASgJIkoKEUxpc3RSb29tc1Jlc3BvbnNlEhwKBXJvb21zGAEgAygLMg0uY2hhdC52MS5Sb29tEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJvChJMaXN0TWVtYmVyc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIhCgRyb2xlGAQgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlIlAKE0xpc3RNZW1iZXJzUmVzcG9uc2USIAoHbWVtYmVycxgBIAMoCzIPLmNoYXQudjEuTWVtYmVyEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJ5Cg5TZXRSb2xlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgR1c2VyGAMgASgJEiEKBHJvbGUYBCABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSDwoHZW5kX2JhbhgFIAEoCCIRCg9TZXRSb2xlUmVzcG9uc2UiOgoRRGVsZXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkiFAoSRGVsZXRlUm9vbVJlc3BvbnNlImsKFURlbGV0ZU1lc3NhZ2VzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgRzZXFzGAMgAygEEh0KFWVyYXNlX2RlbGV0ZWRfc2VuZGVycxgEIAEoCCIYChZEZWxldGVNZXNzYWdlc1Jlc3BvbnNlIk0KEkxpc3RSZXBvcnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCRIQCghyZXNvbHZlZBgDIAEoCCJdChNMaXN0UmVwb3J0c1Jlc3BvbnNlEi0KB3JlcG9ydHMYASADKAsyHC5jaGF0LmFkbWluLnYxLk1hbmFnZWRSZXBvcnQSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIlMKFFJlc29sdmVSZXBvcnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIRCglyZXBvcnRfaWQYAiABKAkSEgoKcmVzb2x1dGlvbhgDIAEoCSIXChVSZXNvbHZlUmVwb3J0UmVzcG9uc2UiFAoSR2V0U2V0dGluZ3NSZXF1ZXN0IjoKE0dldFNldHRpbmdzUmVzcG9uc2USIwoIc2V0dGluZ3MYASABKAsyES5jaGF0LnYxLlNldHRpbmdzIpUDChVVcGRhdGVTZXR0aW5nc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEi4KC2VkaXRfd2luZG93GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEjAKDWRlbGV0ZV93aW5kb3cYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLAoJcmV0ZW50aW9uGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhsKDmd1ZXN0c19hbGxvd2VkGAUgASgISACIAQESIAoTcmVnaXN0cmF0aW9uX2Nsb3NlZBgGIAEoCEgBiAEBEiUKGGxvbmdlcl9yZXRlbnRpb25fYWxsb3dlZBgHIAEoCEgCiAEBEhgKC3F1b3RhX2J5dGVzGAggASgDSAOIAQFCEQoPX2d1ZXN0c19hbGxvd2VkQhYKFF9yZWdpc3RyYXRpb25fY2xvc2VkQhsKGV9sb25nZXJfcmV0ZW50aW9uX2FsbG93ZWRCDgoMX3F1b3RhX2J5dGVzIj0KFlVwZGF0ZVNldHRpbmdzUmVzcG9uc2USIwoIc2V0dGluZ3MYASABKAsyES5jaGF0LnYxLlNldHRpbmdzIj8KFkxpc3RBdHRhY2htZW50c1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkiQAoXTGlzdEF0dGFjaG1lbnRzUmVzcG9uc2USDAoEdXJpcxgBIAMoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiEgoQTGlzdFNpbmtzUmVxdWVzdCI3ChFMaXN0U2lua3NSZXNwb25zZRIiCgVzaW5rcxgBIAMoCzITLmNoYXQuYWRtaW4udjEuU2luazLQDAoMQWRtaW5TZXJ2aWNlElcKDExpc3RBY2NvdW50cxIiLmNoYXQuYWRtaW4udjEuTGlzdEFjY291bnRzUmVxdWVzdBojLmNoYXQuYWRtaW4udjEuTGlzdEFjY291bnRzUmVzcG9uc2USbAoTTGlzdExhcmdlc3RBY2NvdW50cxIpLmNoYXQuYWRtaW4udjEuTGlzdExhcmdlc3RBY2NvdW50c1JlcXVlc3QaKi5jaGF0LmFkbWluLnYxLkxpc3RMYXJnZXN0QWNjb3VudHNSZXNwb25zZRJaCg1DcmVhdGVBY2NvdW50EiMuY2hhdC5hZG1pbi52MS5DcmVhdGVBY2NvdW50UmVxdWVzdBokLmNoYXQuYWRtaW4udjEuQ3JlYXRlQWNjb3VudFJlc3BvbnNlEloKDVVwZGF0ZUFjY291bnQSIy5jaGF0LmFkbWluLnYxLlVwZGF0ZUFjY291bnRSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5VcGRhdGVBY2NvdW50UmVzcG9uc2USVAoLQ3JlYXRlVG9rZW4SIS5jaGF0LmFkbWluLnYxLkNyZWF0ZVRva2VuUmVxdWVzdBoiLmNoYXQuYWRtaW4udjEuQ3JlYXRlVG9rZW5SZXNwb25zZRJaCg1EZWxldGVBY2NvdW50EiMuY2hhdC5hZG1pbi52MS5EZWxldGVBY2NvdW50UmVxdWVzdBokLmNoYXQuYWRtaW4udjEuRGVsZXRlQWNjb3VudFJlc3BvbnNlElQKC1JlbGVhc2VOYW1lEiEuY2hhdC5hZG1pbi52MS5SZWxlYXNlTmFtZVJlcXVlc3QaIi5jaGF0LmFkbWluLnYxLlJlbGVhc2VOYW1lUmVzcG9uc2USTgoJTGlzdFJvb21zEh8uY2hhdC5hZG1pbi52MS5MaXN0Um9vbXNSZXF1ZXN0GiAuY2hhdC5hZG1pbi52MS5MaXN0Um9vbXNSZXNwb25zZRJUCgtMaXN0TWVtYmVycxIhLmNoYXQuYWRtaW4udjEuTGlzdE1lbWJlcnNSZXF1ZXN0GiIuY2hhdC5hZG1pbi52MS5MaXN0TWVtYmVyc1Jlc3BvbnNlEkgKB1NldFJvbGUSHS5jaGF0LmFkbWluLnYxLlNldFJvbGVSZXF1ZXN0Gh4uY2hhdC5hZG1pbi52MS5TZXRSb2xlUmVzcG9uc2USUQoKRGVsZXRlUm9vbRIgLmNoYXQuYWRtaW4udjEuRGVsZXRlUm9vbVJlcXVlc3QaIS5jaGF0LmFkbWluLnYxLkRlbGV0ZVJvb21SZXNwb25zZRJdCg5EZWxldGVNZXNzYWdlcxIkLmNoYXQuYWRtaW4udjEuRGVsZXRlTWVzc2FnZXNSZXF1ZXN0GiUuY2hhdC5hZG1pbi52MS5EZWxldGVNZXNzYWdlc1Jlc3BvbnNlElQKC0xpc3RSZXBvcnRzEiEuY2hhdC5hZG1pbi52MS5MaXN0UmVwb3J0c1JlcXVlc3QaIi5jaGF0LmFkbWluLnYxLkxpc3RSZXBvcnRzUmVzcG9uc2USWgoNUmVzb2x2ZVJlcG9ydBIjLmNoYXQuYWRtaW4udjEuUmVzb2x2ZVJlcG9ydFJlcXVlc3QaJC5jaGF0LmFkbWluLnYxLlJlc29sdmVSZXBvcnRSZXNwb25zZRJUCgtHZXRTZXR0aW5ncxIhLmNoYXQuYWRtaW4udjEuR2V0U2V0dGluZ3NSZXF1ZXN0GiIuY2hhdC5hZG1pbi52MS5HZXRTZXR0aW5nc1Jlc3BvbnNlEl0KDlVwZGF0ZVNldHRpbmdzEiQuY2hhdC5hZG1pbi52MS5VcGRhdGVTZXR0aW5nc1JlcXVlc3QaJS5jaGF0LmFkbWluLnYxLlVwZGF0ZVNldHRpbmdzUmVzcG9uc2USYAoPTGlzdEF0dGFjaG1lbnRzEiUuY2hhdC5hZG1pbi52MS5MaXN0QXR0YWNobWVudHNSZXF1ZXN0GiYuY2hhdC5hZG1pbi52MS5MaXN0QXR0YWNobWVudHNSZXNwb25zZRJOCglMaXN0U2lua3MSHy5jaGF0LmFkbWluLnYxLkxpc3RTaW5rc1JlcXVlc3QaIC5jaGF0LmFkbWluLnYxLkxpc3RTaW5rc1Jlc3BvbnNlQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z", [file_chat_v1_account, file_chat_v1_cluster, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * ManagedAccount is an account as operators see it.
@@ -42,6 +42,20 @@ export type ManagedAccount = Message<"chat.admin.v1.ManagedAccount"> & {
    * @generated from field: bool disabled = 2;
    */
   disabled: boolean;
+
+  /**
+   * The bytes that count towards the quota; see chat.v1.Settings.quota_bytes.
+   *
+   * @generated from field: int64 stored_bytes = 3;
+   */
+  storedBytes: bigint;
+
+  /**
+   * Set if the account has a quota of its own. 0 means no limit.
+   *
+   * @generated from field: optional int64 quota_bytes = 4;
+   */
+  quotaBytes?: bigint | undefined;
 };
 
 /**
@@ -197,6 +211,42 @@ export const ListAccountsResponseSchema: GenMessage<ListAccountsResponse> = /*@_
   messageDesc(file_chat_admin_v1_admin, 4);
 
 /**
+ * @generated from message chat.admin.v1.ListLargestAccountsRequest
+ */
+export type ListLargestAccountsRequest = Message<"chat.admin.v1.ListLargestAccountsRequest"> & {
+  /**
+   * The number of accounts, with the default and the maximum of other lists.
+   *
+   * @generated from field: int32 page_size = 1;
+   */
+  pageSize: number;
+};
+
+/**
+ * Describes the message chat.admin.v1.ListLargestAccountsRequest.
+ * Use `create(ListLargestAccountsRequestSchema)` to create a new message.
+ */
+export const ListLargestAccountsRequestSchema: GenMessage<ListLargestAccountsRequest> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_admin, 5);
+
+/**
+ * @generated from message chat.admin.v1.ListLargestAccountsResponse
+ */
+export type ListLargestAccountsResponse = Message<"chat.admin.v1.ListLargestAccountsResponse"> & {
+  /**
+   * @generated from field: repeated chat.admin.v1.ManagedAccount accounts = 1;
+   */
+  accounts: ManagedAccount[];
+};
+
+/**
+ * Describes the message chat.admin.v1.ListLargestAccountsResponse.
+ * Use `create(ListLargestAccountsResponseSchema)` to create a new message.
+ */
+export const ListLargestAccountsResponseSchema: GenMessage<ListLargestAccountsResponse> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_admin, 6);
+
+/**
  * @generated from message chat.admin.v1.CreateAccountRequest
  */
 export type CreateAccountRequest = Message<"chat.admin.v1.CreateAccountRequest"> & {
@@ -236,7 +286,7 @@ export type CreateAccountRequest = Message<"chat.admin.v1.CreateAccountRequest">
  * Use `create(CreateAccountRequestSchema)` to create a new message.
  */
 export const CreateAccountRequestSchema: GenMessage<CreateAccountRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 5);
+  messageDesc(file_chat_admin_v1_admin, 7);
 
 /**
  * @generated from message chat.admin.v1.CreateAccountResponse
@@ -253,7 +303,7 @@ export type CreateAccountResponse = Message<"chat.admin.v1.CreateAccountResponse
  * Use `create(CreateAccountResponseSchema)` to create a new message.
  */
 export const CreateAccountResponseSchema: GenMessage<CreateAccountResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 6);
+  messageDesc(file_chat_admin_v1_admin, 8);
 
 /**
  * @generated from message chat.admin.v1.UpdateAccountRequest
@@ -299,6 +349,15 @@ export type UpdateAccountRequest = Message<"chat.admin.v1.UpdateAccountRequest">
    * @generated from field: bool end_sessions = 7;
    */
   endSessions: boolean;
+
+  /**
+   * A quota for this account in place of chat.v1.Settings.quota_bytes. It also
+   * applies to a bot, and to the calls that the host program makes as this
+   * user. 0 means no limit, and -1 removes the account's own quota.
+   *
+   * @generated from field: optional int64 quota_bytes = 8;
+   */
+  quotaBytes?: bigint | undefined;
 };
 
 /**
@@ -306,7 +365,7 @@ export type UpdateAccountRequest = Message<"chat.admin.v1.UpdateAccountRequest">
  * Use `create(UpdateAccountRequestSchema)` to create a new message.
  */
 export const UpdateAccountRequestSchema: GenMessage<UpdateAccountRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 7);
+  messageDesc(file_chat_admin_v1_admin, 9);
 
 /**
  * @generated from message chat.admin.v1.UpdateAccountResponse
@@ -323,7 +382,7 @@ export type UpdateAccountResponse = Message<"chat.admin.v1.UpdateAccountResponse
  * Use `create(UpdateAccountResponseSchema)` to create a new message.
  */
 export const UpdateAccountResponseSchema: GenMessage<UpdateAccountResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 8);
+  messageDesc(file_chat_admin_v1_admin, 10);
 
 /**
  * @generated from message chat.admin.v1.CreateTokenRequest
@@ -347,7 +406,7 @@ export type CreateTokenRequest = Message<"chat.admin.v1.CreateTokenRequest"> & {
  * Use `create(CreateTokenRequestSchema)` to create a new message.
  */
 export const CreateTokenRequestSchema: GenMessage<CreateTokenRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 9);
+  messageDesc(file_chat_admin_v1_admin, 11);
 
 /**
  * @generated from message chat.admin.v1.CreateTokenResponse
@@ -367,7 +426,7 @@ export type CreateTokenResponse = Message<"chat.admin.v1.CreateTokenResponse"> &
  * Use `create(CreateTokenResponseSchema)` to create a new message.
  */
 export const CreateTokenResponseSchema: GenMessage<CreateTokenResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 10);
+  messageDesc(file_chat_admin_v1_admin, 12);
 
 /**
  * @generated from message chat.admin.v1.DeleteAccountRequest
@@ -397,7 +456,7 @@ export type DeleteAccountRequest = Message<"chat.admin.v1.DeleteAccountRequest">
  * Use `create(DeleteAccountRequestSchema)` to create a new message.
  */
 export const DeleteAccountRequestSchema: GenMessage<DeleteAccountRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 11);
+  messageDesc(file_chat_admin_v1_admin, 13);
 
 /**
  * @generated from message chat.admin.v1.DeleteAccountResponse
@@ -410,7 +469,7 @@ export type DeleteAccountResponse = Message<"chat.admin.v1.DeleteAccountResponse
  * Use `create(DeleteAccountResponseSchema)` to create a new message.
  */
 export const DeleteAccountResponseSchema: GenMessage<DeleteAccountResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 12);
+  messageDesc(file_chat_admin_v1_admin, 14);
 
 /**
  * @generated from message chat.admin.v1.ReleaseNameRequest
@@ -432,7 +491,7 @@ export type ReleaseNameRequest = Message<"chat.admin.v1.ReleaseNameRequest"> & {
  * Use `create(ReleaseNameRequestSchema)` to create a new message.
  */
 export const ReleaseNameRequestSchema: GenMessage<ReleaseNameRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 13);
+  messageDesc(file_chat_admin_v1_admin, 15);
 
 /**
  * @generated from message chat.admin.v1.ReleaseNameResponse
@@ -445,7 +504,7 @@ export type ReleaseNameResponse = Message<"chat.admin.v1.ReleaseNameResponse"> &
  * Use `create(ReleaseNameResponseSchema)` to create a new message.
  */
 export const ReleaseNameResponseSchema: GenMessage<ReleaseNameResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 14);
+  messageDesc(file_chat_admin_v1_admin, 16);
 
 /**
  * @generated from message chat.admin.v1.ListRoomsRequest
@@ -481,7 +540,7 @@ export type ListRoomsRequest = Message<"chat.admin.v1.ListRoomsRequest"> & {
  * Use `create(ListRoomsRequestSchema)` to create a new message.
  */
 export const ListRoomsRequestSchema: GenMessage<ListRoomsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 15);
+  messageDesc(file_chat_admin_v1_admin, 17);
 
 /**
  * @generated from message chat.admin.v1.ListRoomsResponse
@@ -506,7 +565,7 @@ export type ListRoomsResponse = Message<"chat.admin.v1.ListRoomsResponse"> & {
  * Use `create(ListRoomsResponseSchema)` to create a new message.
  */
 export const ListRoomsResponseSchema: GenMessage<ListRoomsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 16);
+  messageDesc(file_chat_admin_v1_admin, 18);
 
 /**
  * @generated from message chat.admin.v1.ListMembersRequest
@@ -540,7 +599,7 @@ export type ListMembersRequest = Message<"chat.admin.v1.ListMembersRequest"> & {
  * Use `create(ListMembersRequestSchema)` to create a new message.
  */
 export const ListMembersRequestSchema: GenMessage<ListMembersRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 17);
+  messageDesc(file_chat_admin_v1_admin, 19);
 
 /**
  * @generated from message chat.admin.v1.ListMembersResponse
@@ -562,7 +621,7 @@ export type ListMembersResponse = Message<"chat.admin.v1.ListMembersResponse"> &
  * Use `create(ListMembersResponseSchema)` to create a new message.
  */
 export const ListMembersResponseSchema: GenMessage<ListMembersResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 18);
+  messageDesc(file_chat_admin_v1_admin, 20);
 
 /**
  * @generated from message chat.admin.v1.SetRoleRequest
@@ -605,7 +664,7 @@ export type SetRoleRequest = Message<"chat.admin.v1.SetRoleRequest"> & {
  * Use `create(SetRoleRequestSchema)` to create a new message.
  */
 export const SetRoleRequestSchema: GenMessage<SetRoleRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 19);
+  messageDesc(file_chat_admin_v1_admin, 21);
 
 /**
  * @generated from message chat.admin.v1.SetRoleResponse
@@ -618,7 +677,7 @@ export type SetRoleResponse = Message<"chat.admin.v1.SetRoleResponse"> & {
  * Use `create(SetRoleResponseSchema)` to create a new message.
  */
 export const SetRoleResponseSchema: GenMessage<SetRoleResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 20);
+  messageDesc(file_chat_admin_v1_admin, 22);
 
 /**
  * @generated from message chat.admin.v1.DeleteRoomRequest
@@ -640,7 +699,7 @@ export type DeleteRoomRequest = Message<"chat.admin.v1.DeleteRoomRequest"> & {
  * Use `create(DeleteRoomRequestSchema)` to create a new message.
  */
 export const DeleteRoomRequestSchema: GenMessage<DeleteRoomRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 21);
+  messageDesc(file_chat_admin_v1_admin, 23);
 
 /**
  * @generated from message chat.admin.v1.DeleteRoomResponse
@@ -653,7 +712,7 @@ export type DeleteRoomResponse = Message<"chat.admin.v1.DeleteRoomResponse"> & {
  * Use `create(DeleteRoomResponseSchema)` to create a new message.
  */
 export const DeleteRoomResponseSchema: GenMessage<DeleteRoomResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 22);
+  messageDesc(file_chat_admin_v1_admin, 24);
 
 /**
  * @generated from message chat.admin.v1.DeleteMessagesRequest
@@ -691,7 +750,7 @@ export type DeleteMessagesRequest = Message<"chat.admin.v1.DeleteMessagesRequest
  * Use `create(DeleteMessagesRequestSchema)` to create a new message.
  */
 export const DeleteMessagesRequestSchema: GenMessage<DeleteMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 23);
+  messageDesc(file_chat_admin_v1_admin, 25);
 
 /**
  * @generated from message chat.admin.v1.DeleteMessagesResponse
@@ -704,7 +763,7 @@ export type DeleteMessagesResponse = Message<"chat.admin.v1.DeleteMessagesRespon
  * Use `create(DeleteMessagesResponseSchema)` to create a new message.
  */
 export const DeleteMessagesResponseSchema: GenMessage<DeleteMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 24);
+  messageDesc(file_chat_admin_v1_admin, 26);
 
 /**
  * @generated from message chat.admin.v1.ListReportsRequest
@@ -733,7 +792,7 @@ export type ListReportsRequest = Message<"chat.admin.v1.ListReportsRequest"> & {
  * Use `create(ListReportsRequestSchema)` to create a new message.
  */
 export const ListReportsRequestSchema: GenMessage<ListReportsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 25);
+  messageDesc(file_chat_admin_v1_admin, 27);
 
 /**
  * @generated from message chat.admin.v1.ListReportsResponse
@@ -755,7 +814,7 @@ export type ListReportsResponse = Message<"chat.admin.v1.ListReportsResponse"> &
  * Use `create(ListReportsResponseSchema)` to create a new message.
  */
 export const ListReportsResponseSchema: GenMessage<ListReportsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 26);
+  messageDesc(file_chat_admin_v1_admin, 28);
 
 /**
  * @generated from message chat.admin.v1.ResolveReportRequest
@@ -784,7 +843,7 @@ export type ResolveReportRequest = Message<"chat.admin.v1.ResolveReportRequest">
  * Use `create(ResolveReportRequestSchema)` to create a new message.
  */
 export const ResolveReportRequestSchema: GenMessage<ResolveReportRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 27);
+  messageDesc(file_chat_admin_v1_admin, 29);
 
 /**
  * @generated from message chat.admin.v1.ResolveReportResponse
@@ -797,7 +856,7 @@ export type ResolveReportResponse = Message<"chat.admin.v1.ResolveReportResponse
  * Use `create(ResolveReportResponseSchema)` to create a new message.
  */
 export const ResolveReportResponseSchema: GenMessage<ResolveReportResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 28);
+  messageDesc(file_chat_admin_v1_admin, 30);
 
 /**
  * @generated from message chat.admin.v1.GetSettingsRequest
@@ -810,7 +869,7 @@ export type GetSettingsRequest = Message<"chat.admin.v1.GetSettingsRequest"> & {
  * Use `create(GetSettingsRequestSchema)` to create a new message.
  */
 export const GetSettingsRequestSchema: GenMessage<GetSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 29);
+  messageDesc(file_chat_admin_v1_admin, 31);
 
 /**
  * @generated from message chat.admin.v1.GetSettingsResponse
@@ -827,7 +886,7 @@ export type GetSettingsResponse = Message<"chat.admin.v1.GetSettingsResponse"> &
  * Use `create(GetSettingsResponseSchema)` to create a new message.
  */
 export const GetSettingsResponseSchema: GenMessage<GetSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 30);
+  messageDesc(file_chat_admin_v1_admin, 32);
 
 /**
  * UpdateSettingsRequest has new values for the fields of chat.v1.Settings. A
@@ -878,6 +937,13 @@ export type UpdateSettingsRequest = Message<"chat.admin.v1.UpdateSettingsRequest
    * @generated from field: optional bool longer_retention_allowed = 7;
    */
   longerRetentionAllowed?: boolean | undefined;
+
+  /**
+   * 0 means no limit. A lower quota removes no data.
+   *
+   * @generated from field: optional int64 quota_bytes = 8;
+   */
+  quotaBytes?: bigint | undefined;
 };
 
 /**
@@ -885,7 +951,7 @@ export type UpdateSettingsRequest = Message<"chat.admin.v1.UpdateSettingsRequest
  * Use `create(UpdateSettingsRequestSchema)` to create a new message.
  */
 export const UpdateSettingsRequestSchema: GenMessage<UpdateSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 31);
+  messageDesc(file_chat_admin_v1_admin, 33);
 
 /**
  * @generated from message chat.admin.v1.UpdateSettingsResponse
@@ -902,7 +968,7 @@ export type UpdateSettingsResponse = Message<"chat.admin.v1.UpdateSettingsRespon
  * Use `create(UpdateSettingsResponseSchema)` to create a new message.
  */
 export const UpdateSettingsResponseSchema: GenMessage<UpdateSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 32);
+  messageDesc(file_chat_admin_v1_admin, 34);
 
 /**
  * @generated from message chat.admin.v1.ListAttachmentsRequest
@@ -927,7 +993,7 @@ export type ListAttachmentsRequest = Message<"chat.admin.v1.ListAttachmentsReque
  * Use `create(ListAttachmentsRequestSchema)` to create a new message.
  */
 export const ListAttachmentsRequestSchema: GenMessage<ListAttachmentsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 33);
+  messageDesc(file_chat_admin_v1_admin, 35);
 
 /**
  * @generated from message chat.admin.v1.ListAttachmentsResponse
@@ -949,7 +1015,7 @@ export type ListAttachmentsResponse = Message<"chat.admin.v1.ListAttachmentsResp
  * Use `create(ListAttachmentsResponseSchema)` to create a new message.
  */
 export const ListAttachmentsResponseSchema: GenMessage<ListAttachmentsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 34);
+  messageDesc(file_chat_admin_v1_admin, 36);
 
 /**
  * @generated from message chat.admin.v1.ListSinksRequest
@@ -962,7 +1028,7 @@ export type ListSinksRequest = Message<"chat.admin.v1.ListSinksRequest"> & {
  * Use `create(ListSinksRequestSchema)` to create a new message.
  */
 export const ListSinksRequestSchema: GenMessage<ListSinksRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 35);
+  messageDesc(file_chat_admin_v1_admin, 37);
 
 /**
  * @generated from message chat.admin.v1.ListSinksResponse
@@ -979,7 +1045,7 @@ export type ListSinksResponse = Message<"chat.admin.v1.ListSinksResponse"> & {
  * Use `create(ListSinksResponseSchema)` to create a new message.
  */
 export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_admin, 36);
+  messageDesc(file_chat_admin_v1_admin, 38);
 
 /**
  * AdminService manages the accounts, rooms, reports and settings of a cluster.
@@ -1026,6 +1092,17 @@ export const AdminService: GenService<{
     methodKind: "unary";
     input: typeof ListAccountsRequestSchema;
     output: typeof ListAccountsResponseSchema;
+  },
+  /**
+   * ListLargestAccounts lists the accounts that store the most, largest first.
+   * It reads a small record of every account, and has no further pages.
+   *
+   * @generated from rpc chat.admin.v1.AdminService.ListLargestAccounts
+   */
+  listLargestAccounts: {
+    methodKind: "unary";
+    input: typeof ListLargestAccountsRequestSchema;
+    output: typeof ListLargestAccountsResponseSchema;
   },
   /**
    * CreateAccount creates the account of a person or a bot, even if the

@@ -1,0 +1,270 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/fsm/fsmpb"
+	"example.com/chat/fsm/state/statetest"
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/dev/heavy"
+)
+
+// checkUsage compares the Usage records with a recount of all other records.
+func (h *harness) checkUsage() {
+	h.t.Helper()
+	r := &reader{store: h.db}
+	got, want, pools := map[uint64]int64{}, map[uint64]int64{}, map[uint64]uint64{}
+	r.scan(nil, nil, func(k, v []byte) bool {
+		switch rule := chargeRules[k[0]]; {
+		case k[0] == keyUsage:
+			u := decodeAs[fsmpb.Usage](r, k, v)
+			got[lastNumber(k)], pools[lastNumber(k)] = u.RecordBytes, u.Pool
+		case k[0] == keyMessage:
+			m := decodeAs[fsmpb.Message](r, k, v)
+			want[m.Sender] += messageCharge(m)
+		case rule.of != nil:
+			c := rule.of(r, k, v)
+			want[c.account] += c.bytes
+		}
+		return true
+	})
+	for account, pool := range pools {
+		if pool != 0 {
+			want[pool] += want[account]
+		}
+	}
+	isEmpty := func(id uint64, bytes int64) bool { return id == 0 || bytes == 0 }
+	maps.DeleteFunc(got, isEmpty)
+	maps.DeleteFunc(want, isEmpty)
+	if r.err != nil || !maps.Equal(got, want) {
+		h.t.Fatalf("after entry %d, the usage is %v, but the records have %v; error: %v", h.index, got, want, r.err)
+	}
+}
+
+func (h *harness) usage(id uint64) Usage {
+	h.t.Helper()
+	u, err := h.newView().Usage(id)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return u
+}
+
+func (h *harness) setQuota(bytes int64) {
+	h.mustApply(Actor{}, &AdminUpdateSettings{Settings: &Settings{QuotaBytes: &bytes}})
+}
+
+// TestQuota_Recount applies random commands with pools and with quotas that
+// refuse many of them. The counters must match the records, and must not depend
+// on batches.
+func TestQuota_Recount(t *testing.T) {
+	refused := 0
+	for seed := range heavy.Choose[uint64](2, 10) {
+		want, got, g := newHarness(t), newHarness(t), statetest.NewGenerator(seed)
+		for i := range 500 {
+			if i%50 == 0 {
+				want.setQuota(1000 * g.Int64N(6))
+				want.checkUsage()
+			}
+			cs := want.randomCommands(g)
+			results := want.applyEntry(cs...)
+			g.Learn(cs, results)
+			for _, r := range results {
+				if errors.Is(Err(r), chaterr.ErrQuotaExceeded) {
+					refused++
+				}
+			}
+		}
+		for len(got.log) < len(want.log) {
+			got.applyBatch(got.missingEntries(want, 1+g.IntN(120)))
+		}
+		checkEqual(t, got, want)
+		got.checkUsage()
+	}
+	if refused == 0 {
+		t.Error("no command was refused")
+	}
+}
+
+// TestQuota_Commands: above the quota, each command that stores something is
+// refused, and all others work.
+func TestQuota_Commands(t *testing.T) {
+	h := newHarness(t)
+	eve, bob := h.addUser("eve"), h.addUser("bob")
+	h.addUser("carol")
+	room := h.mustApply(eve, &CreateRoom{Name: "room", Topic: "topic"}).Room
+	other := h.mustApply(bob, &CreateRoom{Name: "other"}).Room
+	h.mustApply(bob, &JoinRoom{Room: room})
+	for range 3 {
+		h.mustApply(eve, &SendMessage{Target: ToRoom(room), Text: "text"})
+	}
+	h.mustApply(eve, &React{Room: room, Seq: 1, Key: "a"})
+	h.mustApply(eve, &SaveMessage{Room: room, Seq: 1})
+	h.mustApply(eve, &UpdateAccount{Data: new("{}")})
+	h.setQuota(1)
+	for _, p := range []proto.Message{
+		&SendMessage{Target: ToRoom(room), Text: "x"},
+		&UpdateMessage{Room: room, Seq: 1, Text: "longer"},
+		&UpdateMessage{Room: room, Seq: 1, Text: "text", Data: "{}"},
+		&UpdateMessage{Room: room, Seq: 1, Text: "text", Attachments: []*Attachment{{Uri: "u"}}},
+		&UpdateMessage{Room: room, Seq: 1, Text: "text", Mentions: []string{"bob"}},
+		&React{Room: room, Seq: 2, Key: "a"},
+		&SaveMessage{Room: room, Seq: 2},
+		&HideMessages{Room: room, Seqs: []uint64{1}},
+		&ReportMessage{Room: room, Seq: 1},
+		&CreateRoom{Name: "new"},
+		&OpenDirectRoom{Name: "bob"},
+		&JoinRoom{Room: other},
+		&UpdateRoom{Room: room, Topic: new("a longer topic")},
+		&SetRole{Room: room, Name: "carol", Role: RoleInvited},
+		&UpdateAccount{DisplayName: new("Eve")},
+	} {
+		h.checkRefused(eve, h.newULID(), p, chaterr.ErrQuotaExceeded)
+	}
+	for _, tt := range []struct {
+		payload proto.Message
+		frees   bool
+	}{
+		{&MarkRead{Room: room, Seq: 3}, false},
+		{&BlockAccount{Name: "bob"}, false},
+		{&SetRole{Room: room, Name: "bob", Role: RoleBanned}, false},
+		{&UpdateRoom{Room: room, Rules: &Rules{RetentionMs: new(int64(60_000))}}, false},
+		{&UpdateRoom{Room: room, Topic: new("")}, true},
+		{&UpdateAccount{Data: new("")}, true},
+		{&React{Room: room, Seq: 1, Key: "a", Remove: true}, true},
+		{&SaveMessage{Room: room, Seq: 1, Remove: true}, true},
+		{&DeleteMessages{Room: room, Seqs: []uint64{1}}, true},
+		{&LeaveRoom{Room: room}, false},
+	} {
+		if r := h.apply(eve, h.newULID(), tt.payload); Err(r) != nil || r.FreedSpace != tt.frees || r.OverQuota == tt.frees {
+			t.Errorf("%T %[1]v: got %v", tt.payload, r)
+		}
+		if AddsData(h.newCommand(eve, nil, tt.payload)) {
+			t.Errorf("%T %[1]v is refused while the disks are low", tt.payload)
+		}
+	}
+	h.checkUsage()
+}
+
+// TestQuota_Refunds: deleted, expired and erased content no longer counts, and
+// neither do old operations.
+func TestQuota_Refunds(t *testing.T) {
+	const count = 2 * minRange
+	h := newHarness(t)
+	eve := h.addUser("eve")
+	room := h.mustApply(eve, &CreateRoom{Name: "room"}).Room
+	empty := h.usage(eve.Account).Bytes
+	check := func(when string, want int64) {
+		t.Helper()
+		if got := h.usage(eve.Account).Bytes - empty; got != want {
+			t.Errorf("%s: %d bytes count, want %d", when, got, want)
+		}
+	}
+	var sends []*Command
+	for range count {
+		sends = append(sends, h.newCommand(eve, h.newULID(), &SendMessage{Target: ToRoom(room), Text: "0123456789"}))
+	}
+	h.applyEntry(sends...)
+	h.applyEntry(sends...)
+	h.nowMS += OperationWindow.Milliseconds()
+	h.applyEntry()
+	check("after retries and a day", count*(messageBytes+10+operationBytes))
+	h.nowMS += OperationWindow.Milliseconds()
+	h.mustApply(eve, &DeleteMessages{Room: room, Seqs: []uint64{1}})
+	check("after two days and a deletion", count*(messageBytes+10)-10)
+	h.mustApply(Actor{}, &TrimRoom{Room: room, FirstSeq: count - 1})
+	check("after the expiry", 2*(messageBytes+10))
+	h.mustApply(eve, &DeleteAccount{PasswordVersion: 1, Erase: true})
+	h.mustApply(Actor{}, &EraseMessages{Account: eve.Account, Room: room, Seqs: []uint64{count - 1, count}})
+	check("after the erasure", 2*messageBytes)
+	h.checkUsage()
+}
+
+// TestQuota_NoChargeForOthers: no command raises the usage of another account,
+// or an attacker could use up the quota of a victim.
+func TestQuota_NoChargeForOthers(t *testing.T) {
+	h := newHarness(t)
+	eve, bob := h.addUser("eve"), h.addUser("bob")
+	room, own := h.mustApply(bob, &CreateRoom{Name: "room"}).Room, h.mustApply(eve, &CreateRoom{Name: "own"}).Room
+	h.mustApply(eve, &JoinRoom{Room: room})
+	h.mustApply(bob, &SetRole{Room: room, Name: "eve", Role: RoleModerator})
+	h.mustApply(bob, &SendMessage{Target: ToRoom(room), Text: "x"})
+	before := h.usage(bob.Account).Bytes
+	for _, p := range []proto.Message{
+		&SendMessage{Target: ToUser("bob"), Text: "x", Mentions: []string{"bob"}},
+		&SendMessage{Target: ToRoom(room), ThreadRoot: 1, Text: "x"},
+		&React{Room: room, Seq: 1, Key: "a"},
+		&PinMessage{Room: room, Seq: 1},
+		&ReportMessage{Room: room, Seq: 1},
+		&UpdateRoom{Room: room, Topic: new("topic")},
+		&SetRole{Room: own, Name: "bob", Role: RoleInvited},
+	} {
+		if h.mustApply(eve, p); h.usage(bob.Account).Bytes != before {
+			t.Fatalf("%T %[1]v has changed the usage of bob", p)
+		}
+	}
+}
+
+// TestQuota_Exceptions: bots and the host program have no quota, unless their
+// account has its own.
+func TestQuota_Exceptions(t *testing.T) {
+	h := newHarness(t)
+	alice, bot := h.addUser("alice"), h.addUser("bot")
+	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "bot", Kind: Bot})
+	bot.Session = h.mustApply(Actor{}, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot")}).Session
+	h.setQuota(1)
+	for _, tt := range []struct {
+		quota int64
+		want  [3]bool // whether alice, the host program as alice, and the bot can send
+	}{
+		{1, [3]bool{false, false, false}},
+		{1 << 20, [3]bool{true, true, true}},
+		{0, [3]bool{true, true, true}},
+		{-1, [3]bool{false, true, true}},
+	} {
+		for _, name := range []string{"alice", "bot"} {
+			h.mustApply(Actor{}, &AdminUpdateAccount{Name: name, QuotaBytes: &tt.quota})
+		}
+		for i, actor := range []Actor{alice, alice, bot} {
+			c := h.newCommand(actor, nil, &SendMessage{Target: ToUser("alice"), Text: "x"})
+			c.Exempt = i == 1
+			if err := Err(h.applyEntry(c)[0]); (err == nil) != tt.want[i] {
+				t.Errorf("quota %d, sender %d: got %v", tt.quota, i, err)
+			}
+		}
+	}
+	largest, err := h.newView().LargestAccounts(1)
+	if err != nil || len(largest) != 1 || largest[0].ID != alice.Account {
+		t.Errorf("the largest account is %+v, %v", largest, err)
+	}
+}
+
+// TestQuota_NewAccounts: the accounts of one network share twice the quota on
+// their first day, also if they are deleted meanwhile.
+func TestQuota_NewAccounts(t *testing.T) {
+	h := newHarness(t)
+	h.setQuota(16 << 10)
+	add := func(network uint32) (Actor, *SendMessage) {
+		name := fmt.Sprint("user", h.index)
+		r := h.mustApply(Actor{}, &RegisterAccount{Name: name, PasswordHash: "hash", Network: network})
+		return h.login(r.Account, 1), &SendMessage{Target: ToUser(name), Text: strings.Repeat("x", 15<<10)}
+	}
+	for range PoolFactor {
+		a, send := add(1)
+		h.mustApply(a, send)
+		h.checkRefused(a, nil, send, chaterr.ErrQuotaExceeded)
+		h.mustApply(a, &DeleteAccount{PasswordVersion: 1})
+	}
+	h.mustApply(add(2))
+	a, send := add(1)
+	h.checkRefused(a, nil, send, chaterr.ErrQuotaExceeded)
+	h.nowMS += NewAccountTime.Milliseconds()
+	h.mustApply(a, send)
+	h.checkUsage()
+}

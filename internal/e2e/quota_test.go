@@ -1,0 +1,249 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/oklog/ulid/v2"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+var longDraft = client.Draft{Text: strings.Repeat("x", 16<<10)}
+
+// sendUntilRefused sends long texts and returns their number and the first
+// error. The client waits if it exceeds a rate.
+func sendUntilRefused(ctx context.Context, from *client.Client, to client.Target) (sent int, err error) {
+	for ; err == nil; sent++ {
+		_, err = from.Send(ctx, to, longDraft)
+	}
+	return sent - 1, err
+}
+
+// withAddress gives each call the client address that is current at its time.
+func withAddress(address *atomic.Pointer[netip.Addr]) chattest.Option {
+	return chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.ClientAddress = func(context.Context) (netip.Addr, bool) { return *address.Load(), true }
+	})
+}
+
+// TestQuota_Flood lets eve send long texts with the default limits. She must be
+// refused before 128 MiB, while others still send. An operator finds her, and
+// she can continue after a deletion or with a higher quota.
+func TestQuota_Flood(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, c := t.Context(), chattest.New(t, 1)
+		eve, alice, operator := c.Client("eve"), c.Client("alice"), c.Leader().Admin()
+		quota := mustGet(eve.Settings(ctx)).QuotaBytes
+		if quota != 100<<20 {
+			t.Fatalf("the default quota is %d", quota)
+		}
+		if heavy.Choose(true, false) {
+			quota = 1 << 20
+			mustGet(operator.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: &quota}))
+		}
+		room := mustGet(eve.CreateRoom(ctx, "eve")).ID
+		sent, err := sendUntilRefused(ctx, eve, client.ToRoom(room))
+		if stored := int64(sent) << 14; stored > quota || stored < quota*9/10 {
+			t.Errorf("eve has stored %d bytes", stored)
+		}
+		if !errors.Is(err, client.ErrQuotaExceeded) || !strings.Contains(err.Error(), "delete messages") {
+			t.Fatalf("got %v", err)
+		}
+		mustGet(alice.Send(ctx, client.ToUser("eve"), longDraft))
+		largest := mustGet(operator.ListLargestAccounts(ctx, &adminpb.ListLargestAccountsRequest{})).Accounts
+		if len(largest) != 2 || largest[0].Account.Name != "eve" || largest[0].StoredBytes < quota*9/10 {
+			t.Errorf("the largest accounts are %v", largest)
+		}
+
+		must(eve.Delete(ctx, room, 1, 2))
+		if sent, _ := sendUntilRefused(ctx, eve, client.ToRoom(room)); sent < 1 || sent > 2 {
+			t.Errorf("eve has sent %d messages after she has deleted two", sent)
+		}
+		host := mustGet(c.Leader().Client(ctx, "system"))
+		defer host.Close()
+		mustGet(operator.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: new(int64(1))}))
+		mustGet(host.Send(ctx, client.ToUser("eve"), longDraft))
+		mustGet(operator.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "eve", QuotaBytes: new(2 * quota)}))
+		mustGet(eve.Send(ctx, client.ToRoom(room), longDraft))
+	})
+}
+
+// TestQuota_Pools lets the guests of one address send through a follower. They
+// must have the rate and the quota of two accounts, and must not hinder a guest
+// from another address.
+func TestQuota_Pools(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const quota, rate = 256 << 10, 16 << 10
+		var address atomic.Pointer[netip.Addr]
+		address.Store(new(netip.MustParseAddr("203.0.113.7")))
+		ctx, c := t.Context(), chattest.New(t, 2, withAddress(&address), chattest.WithOptions(
+			func(_ int, o *chat.Options) { o.Limits.MessageBytesPerSecond = rate }))
+		mustGet(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{
+			GuestsAllowed: new(true), QuotaBytes: new(int64(quota)),
+		}))
+		room := createGuestRoom(ctx, c.Client("alice"))
+		newGuest := func() *client.Client {
+			guest := c.Dial(c.Others(c.Leader())...)
+			mustGet(guest.LoginAsGuest(ctx, ""))
+			mustGet(guest.JoinRoom(ctx, "lobby"))
+			return guest
+		}
+		start, total := time.Now(), 0
+		for range 10 {
+			guest := newGuest()
+			for range 4 { // less than the burst of one account
+				if _, err := guest.Send(ctx, client.ToRoom(room), longDraft); err == nil {
+					total += len(longDraft.Text)
+				} else {
+					expectError(t, err, client.ErrQuotaExceeded)
+				}
+			}
+		}
+		if total <= quota || total > 2*quota {
+			t.Errorf("the guests have stored %d bytes", total)
+		}
+		if d := time.Since(start); d < time.Duration(total/(2*rate)-5)*time.Second {
+			t.Errorf("the guests have sent %d bytes in %v", total, d)
+		}
+		address.Store(new(netip.MustParseAddr("203.0.113.8")))
+		mustGet(newGuest().Send(ctx, client.ToRoom(room), longDraft))
+	})
+}
+
+func createGuestRoom(ctx context.Context, owner *client.Client) string {
+	room := mustGet(owner.CreateRoom(ctx, "lobby")).ID
+	return mustGet(owner.UpdateRoom(ctx, room, client.RoomUpdate{Rules: &client.Rules{GuestsAllowed: true}})).ID
+}
+
+// TestQuota_LowDisk restarts a node with a reserve of which only three quarters
+// are free. It expects that a large account is refused and can delete, and that
+// a small account still sends.
+func TestQuota_LowDisk(t *testing.T) {
+	heavy.Only(t)
+	disk := mustGet(vfs.Default.GetDiskUsage(t.TempDir()))
+	if disk.AvailBytes < 4<<30 {
+		t.Skip("other tests could change the free space too much")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		ctx, c := t.Context(), chattest.New(t, 1, chattest.OnDisk())
+		n, eve, alice := c.Nodes[0], c.Client("eve"), c.Client("alice")
+		room := mustGet(eve.CreateRoom(ctx, "eve")).ID
+		for range 300 {
+			mustGet(eve.Send(ctx, client.ToRoom(room), longDraft))
+		}
+		mustGet(eve.React(ctx, room, 1, "👍"))
+		n.Stop()
+		n.Options.MinFreeDisk = int64(disk.AvailBytes / 3 * 4)
+		n.Restart()
+		c.Until("the largest accounts are refused", func() bool {
+			return strings.Contains(findingText(n, "LOW_DISK"), "KiB or more")
+		})
+		_, err := sendUntilRefused(ctx, eve, client.ToRoom(room))
+		expectError(t, err, client.ErrNoSpace)
+		mustGet(alice.Send(ctx, client.ToUser("eve"), client.Draft{Text: "hello"}))
+		mustGet(eve.RemoveReaction(ctx, room, 1, "👍"))
+		must(eve.Delete(ctx, room, 1))
+	})
+}
+
+// BenchmarkFlood measures the sends of alice on three nodes with real disks,
+// first alone and then during a flood. The attackers ignore RetryInfo, and use
+// the processors of the nodes. One operation is a send in each of the phases:
+//
+//	go test ./internal/e2e -run '^$' -bench Flood -benchtime 1000x
+func BenchmarkFlood(b *testing.B) {
+	b.Run("300 guests, short texts", func(b *testing.B) { benchmarkFlood(b, 300, 1, "x") })
+	b.Run("300 guests, 16 KiB", func(b *testing.B) { benchmarkFlood(b, 300, 1, longDraft.Text) })
+	b.Run("one account, 16 KiB", func(b *testing.B) { benchmarkFlood(b, 1, 64, longDraft.Text) })
+}
+
+// benchmarkFlood lets each of the guests make a number of calls at a time.
+func benchmarkFlood(b *testing.B, guests, calls int, text string) {
+	var address atomic.Pointer[netip.Addr]
+	address.Store(new(netip.MustParseAddr("203.0.113.7")))
+	ctx, c := b.Context(), chattest.New(b, 3, chattest.OnDisk(), withAddress(&address), chattest.WithOptions(
+		func(_ int, o *chat.Options) { o.Limits.RegistrationsPerHour = -1 }))
+	mustGet(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{GuestsAllowed: new(true)}))
+	alice := c.Client("alice", c.Others(c.Leader())[0])
+	room := createGuestRoom(ctx, alice)
+	var senders []func(context.Context) error
+	for i := range guests {
+		senders = append(senders, newFlooder(b, c, c.Nodes[i%len(c.Nodes)], room, text))
+	}
+	measure := func() (p99 time.Duration, failed int) {
+		var times []time.Duration
+		ticker := time.NewTicker(time.Second / 40) // below the rate of an account
+		defer ticker.Stop()
+		for b.N > len(times) {
+			<-ticker.C
+			start := time.Now()
+			if _, err := alice.Send(ctx, client.ToUser("alice"), client.Draft{Text: "hello"}); err != nil {
+				failed++
+			}
+			times = append(times, time.Since(start))
+		}
+		slices.Sort(times)
+		return times[len(times)*99/100], failed
+	}
+	quiet, _ := measure()
+	flood, stop := context.WithCancel(ctx)
+	var attackers sync.WaitGroup
+	var accepted atomic.Int64
+	for _, send := range slices.Repeat(senders, calls) {
+		attackers.Go(func() {
+			for flood.Err() == nil {
+				if send(flood) == nil {
+					accepted.Add(1)
+				}
+			}
+		})
+	}
+	start := time.Now()
+	loud, failed := measure()
+	b.ReportMetric(float64(accepted.Load())/time.Since(start).Seconds(), "flood-msgs/s")
+	stop()
+	attackers.Wait()
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(quiet.Seconds()*1000, "quiet-p99-ms")
+	b.ReportMetric(loud.Seconds()*1000, "flood-p99-ms")
+	b.ReportMetric(float64(loud)/float64(quiet), "p99-ratio")
+	b.ReportMetric(float64(failed), "failed-sends")
+}
+
+// newFlooder creates a guest with a connection of its own, and returns a
+// function that sends one text without retries.
+func newFlooder(
+	b *testing.B, c *chattest.Cluster, n *chattest.Node, room, text string,
+) func(context.Context) error {
+	conn := mustGet(grpc.NewClient("passthrough:///"+n.Addr,
+		grpc.WithContextDialer(c.Dialer("attacker")), grpc.WithTransportCredentials(insecure.NewCredentials())))
+	b.Cleanup(func() { must(conn.Close()) })
+	guest := mustGet(chatpb.NewAccountServiceClient(conn).CreateGuest(b.Context(), &chatpb.CreateGuestRequest{}))
+	login := metadata.Pairs("authorization", "Bearer "+guest.Token)
+	mustGet(chatpb.NewRoomServiceClient(conn).JoinRoom(metadata.NewOutgoingContext(b.Context(), login),
+		&chatpb.JoinRoomRequest{OperationId: ulid.Make().String(), Room: &chatpb.JoinRoomRequest_Name{Name: "lobby"}}))
+	target := &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: room}}
+	return func(ctx context.Context) error {
+		_, err := chatpb.NewMessageServiceClient(conn).Send(metadata.NewOutgoingContext(ctx, login),
+			&chatpb.SendRequest{OperationId: ulid.Make().String(), Target: target, Text: text})
+		return err
+	}
+}

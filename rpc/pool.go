@@ -1,0 +1,64 @@
+package rpc
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"time"
+
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/limit"
+)
+
+// Guests and new accounts cost nothing, so those of one network form a pool and
+// share their limits. The state knows the pool of each account.
+
+// poolTag returns the number by which the state finds the pool for a new
+// account of a client. It has only 20 bits, like a networkTag.
+func poolTag(client clientAddress) uint32 {
+	sum := sha256.Sum256([]byte(client.network.String()))
+	return 1 + binary.BigEndian.Uint32(sum[:])>>12
+}
+
+// poolKey is the context key of the ID of the caller's pool.
+type poolKey struct{}
+
+// withPool adds the pool of an account to a context, if the account has one.
+func (s *Service) withPool(ctx context.Context, account uint64) (context.Context, error) {
+	err := s.withView(func(v *state.View) error {
+		u, err := v.Usage(account)
+		if u.Pool != 0 {
+			ctx = context.WithValue(ctx, poolKey{}, u.Pool)
+		}
+		return err
+	})
+	return ctx, err
+}
+
+func ratesPerSecond(name string, n int, burst time.Duration) *limit.PooledRates {
+	return limit.NewPooledRates(name, n, state.PoolFactor, time.Second, burst)
+}
+
+// rateKey returns the key of the caller for rates.
+func rateKey(ctx context.Context) limit.Caller {
+	pool, _ := ctx.Value(poolKey{}).(uint64)
+	return limit.Caller{Account: callerFromContext(ctx).Account, Pool: pool}
+}
+
+// turnKey returns the key of the caller for turns. All accounts of a pool have
+// the same key.
+func turnKey(ctx context.Context) uint64 {
+	c := rateKey(ctx)
+	return cmp.Or(c.Pool, c.Account)
+}
+
+// setLimits writes into commands which limits apply to their caller. The host
+// program is exempt from the limits of accounts.
+func setLimits(ctx context.Context, commands ...*state.Command) {
+	_, local := localUser(ctx)
+	pool := rateKey(ctx).Pool
+	for _, c := range commands {
+		c.Exempt, c.Pool = local, pool
+	}
+}
