@@ -129,12 +129,12 @@ func (s messageService) ListMessages(
 		if err != nil || id == 0 {
 			return err
 		}
-		room, err := v.Room(callerFromContext(ctx).Account, id)
+		lastSeq, err := v.LastSeq(callerFromContext(ctx).Account, id)
 		if err != nil {
 			return err
 		}
 		filter := state.Filter(r.Filter) // both have the same numbers
-		first, last := messageRange(r, room.LastSeq)
+		first, last := messageRange(r, lastSeq)
 		if firstOfPage != 0 && newestFirst {
 			last = min(last, firstOfPage)
 		} else if firstOfPage != 0 {
