@@ -4,7 +4,7 @@ import { $, isTouch, setText } from "./dom.js";
 import { explain } from "./errors.js";
 import { ViewHeaders } from "./header.js";
 import { openMenu } from "./menu.js";
-import { clearUnreadMark, countNotifying, nextUnmute, notifies } from "./notifications.js";
+import { clearUnreadMark, countNotifying, formatUnread, nextUnmute, notifies } from "./notifications.js";
 import { closePanel } from "./panel.js";
 import { drawAvatar, drawName, watchPeople } from "./person.js";
 import { startPush } from "./push.js";
@@ -163,7 +163,7 @@ function drawAccount({ mirror, me }) {
 function documentTitle({ mirror, roomId }) {
   const unread = [...mirror.rooms, ...mirror.threads].reduce((n, { room }) => n + countNotifying(mirror, room), 0n);
   const room = mirror.get(roomId)?.room;
-  return `${unread ? `(${unread}) ` : ""}${room ? `${title(room, mirror)} – ` : ""}chat`;
+  return `${unread ? `(${formatUnread(unread)}) ` : ""}${room ? `${title(room, mirror)} – ` : ""}chat`;
 }
 
 /** announce lets screen readers read a new message of another user. */

@@ -1,6 +1,7 @@
 import { timestampDate } from "/chat/client.js";
 import { dayAndTime, h, icon, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
+import { formatUnread } from "./notifications.js";
 import { drawAvatar, drawName, nameText } from "./person.js";
 import { attachmentName, fileLink, render } from "./text.js";
 
@@ -123,7 +124,7 @@ function drawReplies(b, { m, unreadReplies, isRoot }) {
   b.replaceChildren(
     icon("thread"),
     count,
-    unreadReplies ? h("span", { className: "count mentions" }, ` ${unreadReplies} new`) : "",
+    unreadReplies ? h("span", { className: "count mentions" }, ` ${formatUnread(unreadReplies)} new`) : "",
   );
 }
 

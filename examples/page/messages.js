@@ -3,6 +3,7 @@ import { Actions } from "./actions.js";
 import { showFrom } from "./collection.js";
 import { setText, sync } from "./dom.js";
 import { createMessage, updateMessage } from "./message.js";
+import { formatUnread } from "./notifications.js";
 import { listNames } from "./person.js";
 import { isDirect, title } from "./room.js";
 
@@ -179,7 +180,7 @@ export class Messages {
     this.view.$(".newest").hidden = !unread && scrollTop > -2 * clientHeight;
     setText(
       this.view.$(".newest"),
-      unread ? `${unread} new ${unread === 1n ? "message" : "messages"}` : "Newest messages",
+      unread ? `${formatUnread(unread)} new ${unread === 1n ? "message" : "messages"}` : "Newest messages",
     );
     if (!r.complete && scrollHeight + scrollTop - clientHeight < 800) this.#loadEarlier();
   }

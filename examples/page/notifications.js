@@ -40,6 +40,9 @@ function isQuiet(mirror, room) {
 export const notifies = (mirror, room, m, me) =>
   !isQuiet(mirror, room) && !m.silent && (levelOf(room) === ALL || m.mentionsEveryone || m.mentions.includes(me));
 
+/** formatUnread formats an unread count, which the cluster stops at 100. */
+export const formatUnread = (n) => (n > 99 ? "99+" : `${n}`);
+
 /**
  * countNotifying returns the number of unread messages about which the user
  * wants to be told.

@@ -3,7 +3,7 @@ import { ask } from "./dialog.js";
 import { $, h, icon, iconButton, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
 import { openMenu } from "./menu.js";
-import { isMuted } from "./notifications.js";
+import { formatUnread, isMuted } from "./notifications.js";
 import { displayName, isGuest, nameText, presenceState, typingText } from "./person.js";
 import { drawLabel, isDirect, names, title } from "./room.js";
 import { showSearch } from "./search.js";
@@ -112,7 +112,7 @@ export class Rooms {
     count.classList.toggle("dot", !room.unread);
     count.classList.toggle("mentions", mentions > 0 && !muted);
     const n = mentions || room.unread;
-    setText(count.firstChild, `${mentions && !isDirect(room) ? "@" : ""}${n > 99 ? "99+" : n || ""}`);
+    setText(count.firstChild, `${mentions && !isDirect(room) ? "@" : ""}${n ? formatUnread(n) : ""}`);
     setText(count.lastChild, mentions && !isDirect(room) ? " mentions" : " unread");
     b.onclick = () => this.app.open(r.key);
   }

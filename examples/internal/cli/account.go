@@ -110,11 +110,12 @@ func login(ctx context.Context, s *session, in arguments) error {
 			if r.Kind == client.DirectRoom {
 				preposition = "from"
 			}
-			sources = append(sources, fmt.Sprintf("%d %s %s", r.Unread, preposition, placeName(r)))
+			sources = append(sources, fmt.Sprintf("%s %s %s", formatUnread(r.Unread), preposition, placeName(r)))
 		}
 	}
 	s.out.print(map[string]any{"user": s.user, "unread": total, "unread_from": unreadFrom},
-		"logged in as %s; %d unread%s", s.user, total, strings.TrimSuffix(": "+strings.Join(sources, ", "), ": "))
+		"logged in as %s; %s unread%s",
+		s.user, formatUnread(total), strings.TrimSuffix(": "+strings.Join(sources, ", "), ": "))
 	for _, r := range invitations {
 		s.out.printInvitation(r)
 	}

@@ -328,3 +328,12 @@ func formatTime(t time.Time) string {
 		return t.Format(time.DateOnly)
 	}
 }
+
+// formatUnread formats a number of unread messages. The cluster stops counting
+// at 100, so there may be more.
+func formatUnread(n uint64) string {
+	if n > 99 {
+		return "99+"
+	}
+	return fmt.Sprint(n)
+}

@@ -198,7 +198,7 @@ func listRooms(ctx context.Context, s *session, in arguments) error {
 		}
 		details := []string{plural(r.Members, "member")}
 		if r.Unread > 0 {
-			details = append(details, fmt.Sprint(r.Unread, " unread"))
+			details = append(details, formatUnread(r.Unread)+" unread")
 		}
 		if r.Kind == client.PrivateRoom {
 			details = append(details, "private")
@@ -238,7 +238,7 @@ func listUnread(ctx context.Context, s *session, _ arguments) error {
 		shown++
 		mentions := ""
 		if r.UnreadMentions > 0 {
-			mentions = fmt.Sprintf(", %d for you", r.UnreadMentions)
+			mentions = fmt.Sprintf(", %s for you", formatUnread(r.UnreadMentions))
 		}
 		object := map[string]any{
 			"conversation":    placeName(r),
@@ -246,7 +246,7 @@ func listUnread(ctx context.Context, s *session, _ arguments) error {
 			"unread":          r.Unread,
 			"unread_mentions": r.UnreadMentions,
 		}
-		s.out.print(object, "%-12s %d unread%s", placeName(r), r.Unread, mentions)
+		s.out.print(object, "%-12s %s unread%s", placeName(r), formatUnread(r.Unread), mentions)
 	}
 	if shown == 0 {
 		s.out.hint("no unread messages")

@@ -90,7 +90,7 @@ func listThreads(ctx context.Context, s *session, in arguments) error {
 			last = strings.TrimPrefix(m.Sender+": ", ": ") + shorten(messageText(*m), 40)
 		}
 		s.out.print(map[string]any{"conversation": name, "id": r.ID, "unread": r.Unread},
-			"%-12s %d unread  %s", name, r.Unread, last)
+			"%-12s %s unread  %s", name, formatUnread(r.Unread), last)
 		shown++
 	}
 	if shown == 0 {
