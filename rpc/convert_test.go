@@ -151,7 +151,7 @@ func TestConversions_Complete(t *testing.T) {
 		state.BlocksChanged:   {"Position", "Restricted", "IsReadReceipt", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
 	} {
 		e := newFilledEvent(t, kind)
-		unset := []string{"chat.v1.Event.room"}
+		unset := []string{"chat.v1.Event.room", "chat.v1.Event.user"}
 		if kind == state.MemberChanged {
 			unset = append([]string{"chat.v1.Member.read_seq"}, unset...)
 		}
