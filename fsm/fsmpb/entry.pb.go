@@ -85,6 +85,8 @@ const (
 	Kind_KIND_CLEAN_REVOCATION             Kind = 53
 	Kind_KIND_ADMIN_RELEASE_NAME           Kind = 54
 	Kind_KIND_EXPIRE_NAMES                 Kind = 55
+	Kind_KIND_CLEAN_REACTIONS              Kind = 56
+	Kind_KIND_EXPIRE_OPERATIONS            Kind = 57
 	Kind_KIND_REMOVE_PUSH_TOKEN            Kind = 60
 )
 
@@ -147,6 +149,8 @@ var (
 		53: "KIND_CLEAN_REVOCATION",
 		54: "KIND_ADMIN_RELEASE_NAME",
 		55: "KIND_EXPIRE_NAMES",
+		56: "KIND_CLEAN_REACTIONS",
+		57: "KIND_EXPIRE_OPERATIONS",
 		60: "KIND_REMOVE_PUSH_TOKEN",
 	}
 	Kind_value = map[string]int32{
@@ -206,6 +210,8 @@ var (
 		"KIND_CLEAN_REVOCATION":             53,
 		"KIND_ADMIN_RELEASE_NAME":           54,
 		"KIND_EXPIRE_NAMES":                 55,
+		"KIND_CLEAN_REACTIONS":              56,
+		"KIND_EXPIRE_OPERATIONS":            57,
 		"KIND_REMOVE_PUSH_TOKEN":            60,
 	}
 )
@@ -2262,6 +2268,124 @@ func (x *CleanRevocation) GetAccount() uint64 {
 	return 0
 }
 
+// CleanReactions removes the reactions that a message no longer has from the
+// records of some accounts. The leader repeats it for all accounts.
+type CleanReactions struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq   uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// Number of the removal that the command belongs to.
+	Generation uint64   `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	Accounts   []uint64 `protobuf:"varint,4,rep,packed,name=accounts,proto3" json:"accounts,omitempty"`
+	// Whether no further accounts follow.
+	Last          bool `protobuf:"varint,5,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CleanReactions) Reset() {
+	*x = CleanReactions{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CleanReactions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CleanReactions) ProtoMessage() {}
+
+func (x *CleanReactions) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CleanReactions.ProtoReflect.Descriptor instead.
+func (*CleanReactions) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *CleanReactions) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *CleanReactions) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *CleanReactions) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *CleanReactions) GetAccounts() []uint64 {
+	if x != nil {
+		return x.Accounts
+	}
+	return nil
+}
+
+func (x *CleanReactions) GetLast() bool {
+	if x != nil {
+		return x.Last
+	}
+	return false
+}
+
+// ExpireOperations does nothing itself. Each entry deletes the operations that
+// are too old, and the leader proposes this command if there is no other entry.
+type ExpireOperations struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpireOperations) Reset() {
+	*x = ExpireOperations{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpireOperations) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpireOperations) ProtoMessage() {}
+
+func (x *ExpireOperations) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpireOperations.ProtoReflect.Descriptor instead.
+func (*ExpireOperations) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
+}
+
 // Rules contains the lowest role that each action in a room needs. An
 // unspecified role stands for the default.
 type Rules struct {
@@ -2296,7 +2420,7 @@ type Rules struct {
 
 func (x *Rules) Reset() {
 	*x = Rules{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2308,7 +2432,7 @@ func (x *Rules) String() string {
 func (*Rules) ProtoMessage() {}
 
 func (x *Rules) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2321,7 +2445,7 @@ func (x *Rules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rules.ProtoReflect.Descriptor instead.
 func (*Rules) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Rules) GetSend() Role {
@@ -2428,7 +2552,7 @@ type SendMessage struct {
 
 func (x *SendMessage) Reset() {
 	*x = SendMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2440,7 +2564,7 @@ func (x *SendMessage) String() string {
 func (*SendMessage) ProtoMessage() {}
 
 func (x *SendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2453,7 +2577,7 @@ func (x *SendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessage.ProtoReflect.Descriptor instead.
 func (*SendMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SendMessage) GetTarget() isSendMessage_Target {
@@ -2570,7 +2694,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2582,7 +2706,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2595,7 +2719,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Attachment) GetUri() string {
@@ -2659,7 +2783,7 @@ type UpdateMessage struct {
 
 func (x *UpdateMessage) Reset() {
 	*x = UpdateMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2671,7 +2795,7 @@ func (x *UpdateMessage) String() string {
 func (*UpdateMessage) ProtoMessage() {}
 
 func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2684,7 +2808,7 @@ func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessage.ProtoReflect.Descriptor instead.
 func (*UpdateMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UpdateMessage) GetRoom() uint64 {
@@ -2757,7 +2881,7 @@ type DeleteMessages struct {
 
 func (x *DeleteMessages) Reset() {
 	*x = DeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2769,7 +2893,7 @@ func (x *DeleteMessages) String() string {
 func (*DeleteMessages) ProtoMessage() {}
 
 func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2782,7 +2906,7 @@ func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessages.ProtoReflect.Descriptor instead.
 func (*DeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DeleteMessages) GetRoom() uint64 {
@@ -2822,7 +2946,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2834,7 +2958,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2847,7 +2971,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *React) GetRoom() uint64 {
@@ -2897,7 +3021,7 @@ type PinMessage struct {
 
 func (x *PinMessage) Reset() {
 	*x = PinMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2909,7 +3033,7 @@ func (x *PinMessage) String() string {
 func (*PinMessage) ProtoMessage() {}
 
 func (x *PinMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2922,7 +3046,7 @@ func (x *PinMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessage.ProtoReflect.Descriptor instead.
 func (*PinMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PinMessage) GetRoom() uint64 {
@@ -2959,7 +3083,7 @@ type SaveMessage struct {
 
 func (x *SaveMessage) Reset() {
 	*x = SaveMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2971,7 +3095,7 @@ func (x *SaveMessage) String() string {
 func (*SaveMessage) ProtoMessage() {}
 
 func (x *SaveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2984,7 +3108,7 @@ func (x *SaveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessage.ProtoReflect.Descriptor instead.
 func (*SaveMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SaveMessage) GetRoom() uint64 {
@@ -3020,7 +3144,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3032,7 +3156,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3045,7 +3169,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ReportMessage) GetRoom() uint64 {
@@ -3079,7 +3203,7 @@ type DeleteReports struct {
 
 func (x *DeleteReports) Reset() {
 	*x = DeleteReports{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3091,7 +3215,7 @@ func (x *DeleteReports) String() string {
 func (*DeleteReports) ProtoMessage() {}
 
 func (x *DeleteReports) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3104,7 +3228,7 @@ func (x *DeleteReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReports.ProtoReflect.Descriptor instead.
 func (*DeleteReports) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DeleteReports) GetReports() []uint64 {
@@ -3127,7 +3251,7 @@ type RegisterSink struct {
 
 func (x *RegisterSink) Reset() {
 	*x = RegisterSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3139,7 +3263,7 @@ func (x *RegisterSink) String() string {
 func (*RegisterSink) ProtoMessage() {}
 
 func (x *RegisterSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3152,7 +3276,7 @@ func (x *RegisterSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSink.ProtoReflect.Descriptor instead.
 func (*RegisterSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RegisterSink) GetName() string {
@@ -3182,7 +3306,7 @@ type AdvanceSink struct {
 
 func (x *AdvanceSink) Reset() {
 	*x = AdvanceSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3194,7 +3318,7 @@ func (x *AdvanceSink) String() string {
 func (*AdvanceSink) ProtoMessage() {}
 
 func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3207,7 +3331,7 @@ func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceSink.ProtoReflect.Descriptor instead.
 func (*AdvanceSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AdvanceSink) GetName() string {
@@ -3247,7 +3371,7 @@ type SkipSinkEvents struct {
 
 func (x *SkipSinkEvents) Reset() {
 	*x = SkipSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3259,7 +3383,7 @@ func (x *SkipSinkEvents) String() string {
 func (*SkipSinkEvents) ProtoMessage() {}
 
 func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3272,7 +3396,7 @@ func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipSinkEvents.ProtoReflect.Descriptor instead.
 func (*SkipSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SkipSinkEvents) GetName() string {
@@ -3312,7 +3436,7 @@ type TrimSinkEvents struct {
 
 func (x *TrimSinkEvents) Reset() {
 	*x = TrimSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3324,7 +3448,7 @@ func (x *TrimSinkEvents) String() string {
 func (*TrimSinkEvents) ProtoMessage() {}
 
 func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3337,7 +3461,7 @@ func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimSinkEvents.ProtoReflect.Descriptor instead.
 func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
 }
 
 // RecordRefusal ends an operation that the host program has refused. An earlier
@@ -3352,7 +3476,7 @@ type RecordRefusal struct {
 
 func (x *RecordRefusal) Reset() {
 	*x = RecordRefusal{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3364,7 +3488,7 @@ func (x *RecordRefusal) String() string {
 func (*RecordRefusal) ProtoMessage() {}
 
 func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3377,7 +3501,7 @@ func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRefusal.ProtoReflect.Descriptor instead.
 func (*RecordRefusal) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
 }
 
 // HideMessages hides messages from the caller. Other members still see them.
@@ -3392,7 +3516,7 @@ type HideMessages struct {
 
 func (x *HideMessages) Reset() {
 	*x = HideMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3404,7 +3528,7 @@ func (x *HideMessages) String() string {
 func (*HideMessages) ProtoMessage() {}
 
 func (x *HideMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3417,7 +3541,7 @@ func (x *HideMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessages.ProtoReflect.Descriptor instead.
 func (*HideMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *HideMessages) GetRoom() uint64 {
@@ -3446,7 +3570,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3458,7 +3582,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3471,7 +3595,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *MarkRead) GetRoom() uint64 {
@@ -3499,7 +3623,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3511,7 +3635,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3524,7 +3648,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -3543,7 +3667,7 @@ type MarkState struct {
 
 func (x *MarkState) Reset() {
 	*x = MarkState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3555,7 +3679,7 @@ func (x *MarkState) String() string {
 func (*MarkState) ProtoMessage() {}
 
 func (x *MarkState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3568,7 +3692,7 @@ func (x *MarkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkState.ProtoReflect.Descriptor instead.
 func (*MarkState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
 }
 
 // VerifyState contains the hash that most voters recorded at the last mark. A
@@ -3584,7 +3708,7 @@ type VerifyState struct {
 
 func (x *VerifyState) Reset() {
 	*x = VerifyState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3596,7 +3720,7 @@ func (x *VerifyState) String() string {
 func (*VerifyState) ProtoMessage() {}
 
 func (x *VerifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3609,7 +3733,7 @@ func (x *VerifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyState.ProtoReflect.Descriptor instead.
 func (*VerifyState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *VerifyState) GetIndex() uint64 {
@@ -3641,7 +3765,7 @@ type RemoveServers struct {
 
 func (x *RemoveServers) Reset() {
 	*x = RemoveServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3653,7 +3777,7 @@ func (x *RemoveServers) String() string {
 func (*RemoveServers) ProtoMessage() {}
 
 func (x *RemoveServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3666,7 +3790,7 @@ func (x *RemoveServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServers.ProtoReflect.Descriptor instead.
 func (*RemoveServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RemoveServers) GetServerIds() []string {
@@ -3694,7 +3818,7 @@ type KeepServers struct {
 
 func (x *KeepServers) Reset() {
 	*x = KeepServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3706,7 +3830,7 @@ func (x *KeepServers) String() string {
 func (*KeepServers) ProtoMessage() {}
 
 func (x *KeepServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3719,7 +3843,7 @@ func (x *KeepServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServers.ProtoReflect.Descriptor instead.
 func (*KeepServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *KeepServers) GetServerIds() []string {
@@ -3746,7 +3870,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3758,7 +3882,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3771,7 +3895,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -3819,7 +3943,7 @@ type RenewSession struct {
 
 func (x *RenewSession) Reset() {
 	*x = RenewSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3831,7 +3955,7 @@ func (x *RenewSession) String() string {
 func (*RenewSession) ProtoMessage() {}
 
 func (x *RenewSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3844,7 +3968,7 @@ func (x *RenewSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
 func (*RenewSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -3858,7 +3982,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3870,7 +3994,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3883,7 +4007,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -3905,7 +4029,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3917,7 +4041,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3930,7 +4054,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -3965,7 +4089,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3977,7 +4101,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3990,7 +4114,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -4075,7 +4199,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4087,7 +4211,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4100,7 +4224,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -4135,7 +4259,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4147,7 +4271,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4160,7 +4284,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -4189,7 +4313,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4201,7 +4325,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4214,7 +4338,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -4237,7 +4361,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4249,7 +4373,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4262,7 +4386,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -4303,7 +4427,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4315,7 +4439,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4328,7 +4452,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -4351,7 +4475,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4363,7 +4487,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4376,7 +4500,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -4411,7 +4535,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4423,7 +4547,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4436,7 +4560,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -4463,7 +4587,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4475,7 +4599,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4488,7 +4612,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -4518,7 +4642,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4530,7 +4654,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4543,7 +4667,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -4632,7 +4756,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4644,7 +4768,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4657,7 +4781,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Result) GetReason() Reason {
@@ -4885,7 +5009,16 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\"?\n" +
 	"\x0fCleanRevocation\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\x04R\aaccount\"\xeb\x03\n" +
+	"\aaccount\x18\x02 \x01(\x04R\aaccount\"\x86\x01\n" +
+	"\x0eCleanReactions\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\x04R\n" +
+	"generation\x12\x1a\n" +
+	"\baccounts\x18\x04 \x03(\x04R\baccounts\x12\x12\n" +
+	"\x04last\x18\x05 \x01(\bR\x04last\"\x12\n" +
+	"\x10ExpireOperations\"\xeb\x03\n" +
 	"\x05Rules\x12%\n" +
 	"\x04send\x18\x01 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x04send\x12)\n" +
 	"\x06invite\x18\x02 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x06invite\x12)\n" +
@@ -5084,7 +5217,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\vfreed_space\x18\f \x01(\bR\n" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
-	"over_quota\x18\r \x01(\bR\toverQuota*\x8c\v\n" +
+	"over_quota\x18\r \x01(\bR\toverQuota*\xc2\v\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -5143,7 +5276,9 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x1aKIND_ADMIN_UPDATE_SETTINGS\x104\x12\x19\n" +
 	"\x15KIND_CLEAN_REVOCATION\x105\x12\x1b\n" +
 	"\x17KIND_ADMIN_RELEASE_NAME\x106\x12\x15\n" +
-	"\x11KIND_EXPIRE_NAMES\x107\x12\x1a\n" +
+	"\x11KIND_EXPIRE_NAMES\x107\x12\x18\n" +
+	"\x14KIND_CLEAN_REACTIONS\x108\x12\x1a\n" +
+	"\x16KIND_EXPIRE_OPERATIONS\x109\x12\x1a\n" +
 	"\x16KIND_REMOVE_PUSH_TOKEN\x10<*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
@@ -5213,7 +5348,7 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
 	(NotificationLevel)(0),             // 1: chat.fsm.v1.NotificationLevel
@@ -5247,50 +5382,52 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*EraseMessages)(nil),              // 29: chat.fsm.v1.EraseMessages
 	(*CleanAccount)(nil),               // 30: chat.fsm.v1.CleanAccount
 	(*CleanRevocation)(nil),            // 31: chat.fsm.v1.CleanRevocation
-	(*Rules)(nil),                      // 32: chat.fsm.v1.Rules
-	(*SendMessage)(nil),                // 33: chat.fsm.v1.SendMessage
-	(*Attachment)(nil),                 // 34: chat.fsm.v1.Attachment
-	(*UpdateMessage)(nil),              // 35: chat.fsm.v1.UpdateMessage
-	(*DeleteMessages)(nil),             // 36: chat.fsm.v1.DeleteMessages
-	(*React)(nil),                      // 37: chat.fsm.v1.React
-	(*PinMessage)(nil),                 // 38: chat.fsm.v1.PinMessage
-	(*SaveMessage)(nil),                // 39: chat.fsm.v1.SaveMessage
-	(*ReportMessage)(nil),              // 40: chat.fsm.v1.ReportMessage
-	(*DeleteReports)(nil),              // 41: chat.fsm.v1.DeleteReports
-	(*RegisterSink)(nil),               // 42: chat.fsm.v1.RegisterSink
-	(*AdvanceSink)(nil),                // 43: chat.fsm.v1.AdvanceSink
-	(*SkipSinkEvents)(nil),             // 44: chat.fsm.v1.SkipSinkEvents
-	(*TrimSinkEvents)(nil),             // 45: chat.fsm.v1.TrimSinkEvents
-	(*RecordRefusal)(nil),              // 46: chat.fsm.v1.RecordRefusal
-	(*HideMessages)(nil),               // 47: chat.fsm.v1.HideMessages
-	(*MarkRead)(nil),                   // 48: chat.fsm.v1.MarkRead
-	(*RaiseLevel)(nil),                 // 49: chat.fsm.v1.RaiseLevel
-	(*MarkState)(nil),                  // 50: chat.fsm.v1.MarkState
-	(*VerifyState)(nil),                // 51: chat.fsm.v1.VerifyState
-	(*RemoveServers)(nil),              // 52: chat.fsm.v1.RemoveServers
-	(*KeepServers)(nil),                // 53: chat.fsm.v1.KeepServers
-	(*CreateGuest)(nil),                // 54: chat.fsm.v1.CreateGuest
-	(*RenewSession)(nil),               // 55: chat.fsm.v1.RenewSession
-	(*ExpireGuest)(nil),                // 56: chat.fsm.v1.ExpireGuest
-	(*ExpireNames)(nil),                // 57: chat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 58: chat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 59: chat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 60: chat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 61: chat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 62: chat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 63: chat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 64: chat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 65: chat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 66: chat.fsm.v1.AdminUpdateSettings
-	(*Settings)(nil),                   // 67: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 68: chat.fsm.v1.Result
+	(*CleanReactions)(nil),             // 32: chat.fsm.v1.CleanReactions
+	(*ExpireOperations)(nil),           // 33: chat.fsm.v1.ExpireOperations
+	(*Rules)(nil),                      // 34: chat.fsm.v1.Rules
+	(*SendMessage)(nil),                // 35: chat.fsm.v1.SendMessage
+	(*Attachment)(nil),                 // 36: chat.fsm.v1.Attachment
+	(*UpdateMessage)(nil),              // 37: chat.fsm.v1.UpdateMessage
+	(*DeleteMessages)(nil),             // 38: chat.fsm.v1.DeleteMessages
+	(*React)(nil),                      // 39: chat.fsm.v1.React
+	(*PinMessage)(nil),                 // 40: chat.fsm.v1.PinMessage
+	(*SaveMessage)(nil),                // 41: chat.fsm.v1.SaveMessage
+	(*ReportMessage)(nil),              // 42: chat.fsm.v1.ReportMessage
+	(*DeleteReports)(nil),              // 43: chat.fsm.v1.DeleteReports
+	(*RegisterSink)(nil),               // 44: chat.fsm.v1.RegisterSink
+	(*AdvanceSink)(nil),                // 45: chat.fsm.v1.AdvanceSink
+	(*SkipSinkEvents)(nil),             // 46: chat.fsm.v1.SkipSinkEvents
+	(*TrimSinkEvents)(nil),             // 47: chat.fsm.v1.TrimSinkEvents
+	(*RecordRefusal)(nil),              // 48: chat.fsm.v1.RecordRefusal
+	(*HideMessages)(nil),               // 49: chat.fsm.v1.HideMessages
+	(*MarkRead)(nil),                   // 50: chat.fsm.v1.MarkRead
+	(*RaiseLevel)(nil),                 // 51: chat.fsm.v1.RaiseLevel
+	(*MarkState)(nil),                  // 52: chat.fsm.v1.MarkState
+	(*VerifyState)(nil),                // 53: chat.fsm.v1.VerifyState
+	(*RemoveServers)(nil),              // 54: chat.fsm.v1.RemoveServers
+	(*KeepServers)(nil),                // 55: chat.fsm.v1.KeepServers
+	(*CreateGuest)(nil),                // 56: chat.fsm.v1.CreateGuest
+	(*RenewSession)(nil),               // 57: chat.fsm.v1.RenewSession
+	(*ExpireGuest)(nil),                // 58: chat.fsm.v1.ExpireGuest
+	(*ExpireNames)(nil),                // 59: chat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 60: chat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 61: chat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 62: chat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 63: chat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 64: chat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 65: chat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 66: chat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 67: chat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 68: chat.fsm.v1.AdminUpdateSettings
+	(*Settings)(nil),                   // 69: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 70: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	7,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
 	0,  // 1: chat.fsm.v1.Command.kind:type_name -> chat.fsm.v1.Kind
 	2,  // 2: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
-	32, // 3: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
-	32, // 4: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
+	34, // 3: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
+	34, // 4: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
 	3,  // 5: chat.fsm.v1.SetRole.role:type_name -> chat.fsm.v1.Role
 	25, // 6: chat.fsm.v1.UpdateNotificationSettings.settings:type_name -> chat.fsm.v1.NotificationSettings
 	1,  // 7: chat.fsm.v1.NotificationSettings.level:type_name -> chat.fsm.v1.NotificationLevel
@@ -5301,11 +5438,11 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	3,  // 12: chat.fsm.v1.Rules.mention_everyone:type_name -> chat.fsm.v1.Role
 	3,  // 13: chat.fsm.v1.Rules.pin:type_name -> chat.fsm.v1.Role
 	3,  // 14: chat.fsm.v1.Rules.thread_reply:type_name -> chat.fsm.v1.Role
-	34, // 15: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
-	34, // 16: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	36, // 15: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	36, // 16: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
 	4,  // 17: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
 	3,  // 18: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	67, // 19: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	69, // 19: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
 	5,  // 20: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
 	21, // [21:21] is the sub-list for method output_type
 	21, // [21:21] is the sub-list for method input_type
@@ -5322,21 +5459,21 @@ func file_chat_fsm_v1_entry_proto_init() {
 	file_chat_fsm_v1_entry_proto_msgTypes[6].OneofWrappers = []any{}
 	file_chat_fsm_v1_entry_proto_msgTypes[10].OneofWrappers = []any{}
 	file_chat_fsm_v1_entry_proto_msgTypes[16].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[26].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[27].OneofWrappers = []any{
+	file_chat_fsm_v1_entry_proto_msgTypes[28].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[29].OneofWrappers = []any{
 		(*SendMessage_Room)(nil),
 		(*SendMessage_Name)(nil),
 	}
-	file_chat_fsm_v1_entry_proto_msgTypes[29].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[52].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[61].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[31].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[54].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[63].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   63,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -339,10 +339,8 @@ type Quarantine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// Number of the command in the entry, from 0.
-	Command uint32 `protobuf:"varint,2,opt,name=command,proto3" json:"command,omitempty"`
-	Kind    Kind   `protobuf:"varint,3,opt,name=kind,proto3,enum=chat.fsm.v1.Kind" json:"kind,omitempty"`
-	// SHA-256 of the payload.
-	Hash          []byte `protobuf:"bytes,4,opt,name=hash,proto3" json:"hash,omitempty"`
+	Command       uint32 `protobuf:"varint,2,opt,name=command,proto3" json:"command,omitempty"`
+	Kind          Kind   `protobuf:"varint,3,opt,name=kind,proto3,enum=chat.fsm.v1.Kind" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -396,13 +394,6 @@ func (x *Quarantine) GetKind() Kind {
 		return x.Kind
 	}
 	return Kind_KIND_UNSPECIFIED
-}
-
-func (x *Quarantine) GetHash() []byte {
-	if x != nil {
-		return x.Hash
-	}
-	return nil
 }
 
 // Account is a user.
@@ -2750,8 +2741,9 @@ func (x *Effect) GetInvites() bool {
 // gets the same result.
 type Operation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Hash of the request. A command with the same operation ID and another hash
-	// is refused.
+	// Kind of the request in one byte, and a hash of the request. A command with
+	// the same operation ID and another intent is refused. A backup has only the
+	// kind.
 	Intent        []byte  `protobuf:"bytes,1,opt,name=intent,proto3" json:"intent,omitempty"`
 	Result        *Result `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3162,13 +3154,12 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x04Mark\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\x06R\x04hash\x12\x18\n" +
-	"\achanges\x18\x03 \x01(\x04R\achanges\"w\n" +
+	"\achanges\x18\x03 \x01(\x04R\achanges\"c\n" +
 	"\n" +
 	"Quarantine\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\rR\acommand\x12%\n" +
-	"\x04kind\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\x12\x12\n" +
-	"\x04hash\x18\x04 \x01(\fR\x04hash\"\xd1\x04\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\"\xd1\x04\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12)\n" +

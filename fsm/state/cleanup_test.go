@@ -102,32 +102,6 @@ func TestDeleteRoom_Retention(t *testing.T) {
 	}
 }
 
-// TestDeleteMessages_Reactions: the deletion of a message removes who has
-// reacted, whether these are few or many.
-func TestDeleteMessages_Reactions(t *testing.T) {
-	h := newHarness(t)
-	alice := h.addUser("alice")
-	room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
-	users := []Actor{alice}
-	for i := range maxReactors {
-		users = append(users, h.addUser(fmt.Sprint("user", i)))
-		h.mustApply(users[i+1], &JoinRoom{Room: room})
-	}
-	for _, n := range []int{0, 1, maxReactors - 1, maxReactors, maxReactors + 1} {
-		seq := h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "x"}).Seq
-		for _, u := range users[:n] {
-			h.mustApply(u, &React{Room: room, Seq: seq, Key: "x"})
-		}
-		if got := h.countRecords(keyReactions); got != n {
-			t.Errorf("%d reactions, want %d", got, n)
-		}
-		h.mustApply(alice, &DeleteMessages{Room: room, Seqs: []uint64{seq}})
-		if got := h.countRecords(keyReactions); got != 0 {
-			t.Errorf("%d of %d reactions remain", got, n)
-		}
-	}
-}
-
 // TestOldMessagesOf: the search for the data of an erased account reads none of
 // the messages that are older than the account, except those that have changed
 // since.

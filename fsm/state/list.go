@@ -43,6 +43,11 @@ const (
 	// that of the message.
 	listAddedEveryone
 	listAddedMentions
+
+	// listStaleReactions belongs to the cluster, and has the room, the number
+	// and the next generation of each message whose removed reactions are still
+	// in the records of accounts.
+	listStaleReactions
 )
 
 // listKeys returns the entries of a message in all lists except listSaved and

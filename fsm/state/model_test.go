@@ -272,7 +272,7 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 	case *RevokeSession, *ChangePassword, *DeleteAccount, *UpdateAccount, *BlockAccount, *UpdateSession:
 		r.Account = actor.Account
 		return m.changeAccount(actor, payload, r)
-	case *RecordRefusal, *RenewSession, *ExpireGuest, *CleanRevocation:
+	case *RecordRefusal, *RenewSession, *ExpireGuest, *CleanRevocation, *ExpireOperations:
 		return 0
 	case *ExpireNames:
 		maps.DeleteFunc(m.heldNames, func(_ string, deleteMS int64) bool { return deleteMS < p.BeforeMs })
@@ -295,6 +295,11 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		room.first = max(room.first, p.FirstSeq)
 		room.deleted = room.parent != nil && room.first > uint64(len(room.messages))
 		r.Room, r.Seq = p.Room, room.first
+		return 0
+	case *CleanReactions:
+		if m.rooms[p.Room] == nil {
+			return fsmpb.Reason_REASON_INVALID
+		}
 		return 0
 	case *CleanAccount:
 		if r.Account = p.Account; m.accounts[p.Account] == nil || !m.accounts[p.Account].deleted {

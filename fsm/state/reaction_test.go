@@ -106,3 +106,95 @@ func TestReact_Everybody(t *testing.T) {
 		t.Errorf("%d accounts have records, want 2", got)
 	}
 }
+
+// cleanReactions applies all commands that the leader would propose, and
+// returns their number.
+func (h *harness) cleanReactions() (commands int) {
+	h.t.Helper()
+	for c := (*CleanReactions)(nil); ; commands++ {
+		var err error
+		if c, err = h.newView().NextCleanReactions(c); err != nil {
+			h.t.Fatal(err)
+		} else if c == nil {
+			return commands
+		}
+		h.mustApply(Actor{}, c)
+	}
+}
+
+// TestCleanReactions: however a reaction ends, no record keeps its key and no
+// list its message, whether few or many accounts have reacted.
+func TestCleanReactions(t *testing.T) {
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
+	var users []Actor
+	for i := range maxReactors + maxCleanup + 1 {
+		users = append(users, h.addUser(fmt.Sprint("user", i)))
+		h.mustApply(users[i], &JoinRoom{Room: room})
+	}
+	send := &SendMessage{Target: ToRoom(room), Text: "x"}
+	removals := map[string]func(seq uint64){
+		"clear": func(seq uint64) {
+			h.mustApply(alice, &React{Room: room, Seq: seq, Key: "x", Remove: true, Everybody: true})
+		},
+		"delete": func(seq uint64) { h.mustApply(alice, &DeleteMessages{Room: room, Seqs: []uint64{seq}}) },
+		"expire": func(seq uint64) { h.mustApply(Actor{}, &TrimRoom{Room: room, FirstSeq: seq + 1}) },
+		"expire as a range": func(seq uint64) {
+			for range minRange {
+				seq = h.mustApply(alice, send).Seq
+			}
+			h.mustApply(Actor{}, &TrimRoom{Room: room, FirstSeq: seq + 1})
+		},
+	}
+	for name, remove := range removals {
+		for reactors, want := range map[int]int{maxReactors - 1: 0, maxReactors + 1: 1, len(users): 2} {
+			seq := h.mustApply(alice, send).Seq
+			for _, u := range users[:reactors] {
+				h.mustApply(u, &React{Room: room, Seq: seq, Key: "x"})
+			}
+			remove(seq)
+			commands, left := h.cleanReactions(), h.countRecords(keyReactions)
+			v := h.newView()
+			for _, u := range users {
+				left += len(v.listItems(u.Account, listReacted))
+			}
+			if commands != want || left > 0 {
+				t.Errorf("%s, %d accounts: %d records are left after %d commands, want none after %d",
+					name, reactors, left, commands, want)
+			}
+			removals["expire"](seq)
+			h.cleanReactions()
+		}
+	}
+}
+
+// TestCleanReactions_Meanwhile: a command that the leader has prepared keeps
+// newer reactions, and does not finish a later removal.
+func TestCleanReactions_Meanwhile(t *testing.T) {
+	r := newTeam(t)
+	r.mustApply(r.alice, &SendMessage{Target: ToRoom(r.room), Text: "news"})
+	react := func(a Actor, key string) { r.mustApply(a, &React{Room: r.room, Seq: 1, Key: key}) }
+	remove := func(key string) {
+		r.mustApply(r.alice, &React{Room: r.room, Seq: 1, Key: key, Remove: true, Everybody: true})
+	}
+	var last Actor
+	for i := range maxReactors + 1 {
+		last = r.add(fmt.Sprint("user", i), RoleReader)
+		react(last, "x")
+	}
+	react(r.eve, "y")
+	remove("x")
+	prepared, err := r.newView().NextCleanReactions(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	react(last, "x")
+	remove("y")
+	r.mustApply(Actor{}, prepared)
+	r.cleanReactions()
+	r.checkReactions(r.room, 1, "x1 user32[x]")
+	if got := r.countRecords(keyReactions); got != 1 {
+		t.Errorf("%d accounts have records, want 1", got)
+	}
+}

@@ -21,6 +21,10 @@ const (
 	// millions of threads would delay the expiry of all messages.
 	cleanupTurn = cleanupInterval / 2
 
+	// maxTrimInterval is how long an expired message stays in the state at
+	// most. It is a part of the seven days within which its text disappears.
+	maxTrimInterval = 12 * time.Hour
+
 	// pageSize is the number of rooms, threads or messages that one read of the
 	// state examines.
 	pageSize = 1000
@@ -93,10 +97,11 @@ func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error 
 		return err
 	}
 	// The retention of the cluster concerns all rooms, so they are examined
-	// only 60 times within this retention. The tick nearest to the due time
-	// counts, because the work above takes a varying time.
+	// only 60 times within this retention, or after maxTrimInterval. The tick
+	// nearest to the due time counts, because the work above takes a varying
+	// time.
 	now, retention := time.Now(), time.Duration(settings.GetRetentionMs())*time.Millisecond
-	if retention == 0 || now.Sub(progress.lastFullTrim) < retention/60-cleanupInterval/2 {
+	if retention == 0 || now.Sub(progress.lastFullTrim) < min(retention/60, maxTrimInterval)-cleanupInterval/2 {
 		return nil
 	}
 	if err := c.trimAllRooms(ctx); err != nil {
@@ -138,8 +143,8 @@ func (c *Cleanup) PrepareBackup(ctx context.Context) {
 	c.log.Warn("the backup may contain deleted rooms or erased accounts; write another one later", zap.Error(err))
 }
 
-// removeDeletedData removes the data of deleted rooms for one cleanupTurn, and
-// the data of erased accounts for another.
+// removeDeletedData removes the data of deleted rooms, the data of erased
+// accounts and removed reactions, for one cleanupTurn each.
 func (c *Cleanup) removeDeletedData(ctx context.Context, erased erasedRooms) error {
 	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
 		rooms, err := readState(c, (*state.View).DeletedRooms)
@@ -165,7 +170,22 @@ func (c *Cleanup) removeDeletedData(ctx context.Context, erased erasedRooms) err
 			return err
 		}
 	}
-	return nil
+	return c.cleanReactions(ctx)
+}
+
+// cleanReactions removes reactions from the records of accounts, if a message
+// had too many of them for the command that has removed them.
+func (c *Cleanup) cleanReactions(ctx context.Context) (err error) {
+	var command *state.CleanReactions
+	for end := time.Now().Add(cleanupTurn); err == nil && time.Now().Before(end); err = c.propose(ctx, command) {
+		command, err = readState(c, func(v *state.View) (*state.CleanReactions, error) {
+			return v.NextCleanReactions(command)
+		})
+		if err != nil || command == nil {
+			return err
+		}
+	}
+	return err
 }
 
 // eraseAccount deletes the messages and reactions of a deleted account in all

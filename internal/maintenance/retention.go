@@ -21,9 +21,10 @@ const (
 	maxTrimsInFlight = 12
 )
 
-// removeExpiredData removes expired reports, guests and held names, and the
-// expired messages of rooms that have a retention of their own. The state has
-// lists of all these, so the work does not depend on the size of the state.
+// removeExpiredData removes expired reports, guests, held names and operations,
+// and the expired messages of rooms that have a retention of their own. The
+// state has lists of all these, so the work does not depend on the size of the
+// state.
 func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 	now, err := c.replica.ExpiryTime(ctx)
 	if err != nil {
@@ -36,6 +37,9 @@ func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 		return err
 	}
 	if err := c.releaseExpiredNames(ctx, now); err != nil {
+		return err
+	}
+	if err := c.deleteExpiredOperations(ctx, now); err != nil {
 		return err
 	}
 	rooms, err := readState(c, (*state.View).RoomsWithRetention)
@@ -80,6 +84,14 @@ func (c *Cleanup) releaseExpiredNames(ctx context.Context, now time.Time) error 
 			return err
 		}
 	}
+}
+
+func (c *Cleanup) deleteExpiredOperations(ctx context.Context, now time.Time) error {
+	expired, err := readState(c, func(v *state.View) (bool, error) { return v.HasExpiredOperations(now.UnixMilli()) })
+	if err != nil || !expired {
+		return err
+	}
+	return c.propose(ctx, &state.ExpireOperations{})
 }
 
 // trimAllRooms removes the expired messages of all rooms.

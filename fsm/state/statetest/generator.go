@@ -196,7 +196,7 @@ func (g *Generator) cleanupPayload() proto.Message {
 	if g.IntN(3) == 0 {
 		room = pick(g, g.threads)
 	}
-	switch g.IntN(7) {
+	switch g.IntN(9) {
 	case 0, 1:
 		return &fsmpb.CleanRoom{Room: room}
 	case 2:
@@ -207,6 +207,10 @@ func (g *Generator) cleanupPayload() proto.Message {
 		return &fsmpb.ExpireGuest{Account: pick(g, g.Accounts)}
 	case 5:
 		return &fsmpb.CleanRevocation{Room: room, Account: account}
+	case 6:
+		return &fsmpb.CleanReactions{Room: room, Seq: g.Uint64N(4), Accounts: []uint64{pick(g, g.Accounts)}, Last: true}
+	case 7:
+		return &fsmpb.ExpireOperations{}
 	default:
 		return &fsmpb.CleanAccount{Account: account}
 	}
