@@ -151,6 +151,9 @@ func (f *FSM) openState(dir string) error {
 		return err
 	}
 	st, err := state.Open(s.db, f.options.MaxLevel)
+	if err == nil {
+		err = planFirstPurge(s, st.Applied() == 0)
+	}
 	if err != nil {
 		s.release()
 		return fmt.Errorf("state in %s: %w", dir, err)

@@ -38,6 +38,9 @@ func (f *FSM) Repair() error {
 	if err := removeDivergedDirs(f.fs, f.options.Dir); err != nil {
 		return err
 	}
+	if err := (purgePlan{Due: time.Now().Add(divergedRetention)}).write(f.fs, old.dir); err != nil {
+		return err
+	}
 	number := strings.TrimPrefix(filepath.Base(old.dir), stateDirPrefix)
 	divergedDir := filepath.Join(f.options.Dir, divergedDirPrefix+number)
 	if err := f.replaceState(newest, func(s *store) { s.retire(divergedDir) }); err != nil {

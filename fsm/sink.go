@@ -27,7 +27,7 @@ func (s *Snapshots) Create(
 func (s *Snapshots) create(index, term uint64, c raft.Configuration, configIndex uint64) (*sink, error) {
 	s.mu.Lock()
 	s.sinkCount++
-	name := fmt.Sprintf("%016x-%016x-%d-%d", term, index, time.Now().UnixMilli(), s.sinkCount)
+	name := fmt.Sprintf("%016x-%016x-%d-%08d", term, index, time.Now().UnixMilli(), s.sinkCount)
 	s.mu.Unlock()
 	k := &sink{snapshots: s, dir: filepath.Join(s.dir, name), manifest: &fsmpb.Snapshot{
 		Format: streamFormat, Index: index, Term: term,

@@ -36,10 +36,11 @@ type store struct {
 	dir string
 	db  *pebble.DB
 
-	mu        sync.Mutex // guards the fields below
-	refs      int        // one for the FSM, and one for each view or snapshot
-	removeDir bool       // the directory is removed or renamed after the last release
-	renameTo  string     // new name of the directory; empty to delete it
+	mu        sync.Mutex    // guards the fields below
+	refs      int           // one for the FSM, and one for each view or snapshot
+	removeDir bool          // the directory is removed or renamed after the last release
+	renameTo  string        // new name of the directory; empty to delete it
+	retired   chan struct{} // closed when another store has replaced this one
 	closed    chan struct{}
 	closeErr  error // may be read only after closed is closed
 }
@@ -53,7 +54,7 @@ func openStore(fs files.FS, dir string, readOnly bool, log *zap.Logger, onFault 
 	if err != nil {
 		return nil, fmt.Errorf("open the state in %s: %w", dir, err)
 	}
-	return &store{fs: fs, dir: dir, db: db, refs: 1, closed: make(chan struct{})}, nil
+	return &store{fs: fs, dir: dir, db: db, refs: 1, retired: make(chan struct{}), closed: make(chan struct{})}, nil
 }
 
 // blockCacheBytes is the memory for the blocks of tables that were read.
@@ -83,6 +84,9 @@ func storeOptions() *pebble.Options {
 		// cluster for seconds. The high value only slows reads down.
 		L0StopWritesThreshold: 100,
 		LBaseMaxBytes:         256 << 20, // saves one level
+		// Pebble then begins a new MANIFEST as soon as the current one has more
+		// changes than the state has tables. See replaceManifests.
+		MaxManifestFileSize: 1,
 	}
 	// Pebble subtracts its memtables from the cache: the current one, and one
 	// that is being flushed or kept for reuse.
@@ -144,6 +148,7 @@ func (s *store) retire(renameTo string) {
 	s.mu.Lock()
 	s.removeDir, s.renameTo = true, renameTo
 	s.mu.Unlock()
+	close(s.retired)
 	s.release()
 }
 

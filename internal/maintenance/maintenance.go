@@ -1,8 +1,9 @@
-// Package maintenance does the periodic work of a node, in three services:
+// Package maintenance does the periodic work of a node, in four services:
 //
 //   - [Cleanup] removes expired messages, deleted rooms and erased accounts.
 //   - [Comparison] checks that all nodes have the same state.
 //   - [Disk] watches the free disk space and the files of the data directory.
+//   - [Purge] removes deleted text from these files.
 //
 // The services are clients of the replica: they read the state and propose
 // commands, like the handlers of requests. DESIGN.md describes each of them.
@@ -25,6 +26,7 @@ type Replica interface {
 	cleanupReplica
 	comparisonReplica
 	diskReplica
+	purgeReplica
 }
 
 // Options configure the [Services]. All fields are required, except those with
@@ -49,12 +51,13 @@ type Options struct {
 	ComparisonInterval time.Duration
 }
 
-// Services are the three services of one node. They are safe for concurrent
+// Services are the four services of one node. They are safe for concurrent
 // use. Their goroutines are the Run methods of the services.
 type Services struct {
 	Cleanup    *Cleanup
 	Comparison *Comparison
 	Disk       *Disk
+	Purge      *Purge
 
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
@@ -72,7 +75,8 @@ func New(o Options) *Services {
 			replica: o.Replica, peers: o.Peers, log: log,
 			serverID: o.ServerID, interval: cmp.Or(o.ComparisonInterval, time.Minute),
 		},
-		Disk: &Disk{replica: o.Replica, dir: o.Dir, fsm: o.FSM, log: log, minFree: o.MinFreeDisk},
+		Disk:  &Disk{replica: o.Replica, dir: o.Dir, fsm: o.FSM, log: log, minFree: o.MinFreeDisk},
+		Purge: &Purge{replica: o.Replica, dir: o.Dir, fsm: o.FSM, log: log},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -89,6 +93,7 @@ func (s *Services) Start() {
 	s.goroutines.Go(func() { s.Cleanup.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Comparison.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Disk.Run(s.ctx) })
+	s.goroutines.Go(func() { s.Purge.Run(s.ctx) })
 }
 
 // Close stops the services and waits for them. Call it before the replica is

@@ -128,7 +128,7 @@ func (r *Reporter) diagnoseNode(ctx context.Context) cluster.Status {
 			fmt.Sprintf("the state of %s differed from that of the majority; "+
 				"%s may have messages that the cluster has lost", s.NodeID, dir),
 			"check whether a node was started with an old copy of its directory, or else report this bug; "+
-				"then move that directory away"))
+				"then move that directory away; the node deletes it two days after the repair"))
 	}
 	return s
 }

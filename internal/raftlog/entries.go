@@ -22,7 +22,9 @@ import (
 // recycles. raft-boltdb would need two fsyncs, and would write whole pages. An
 // entryStore is safe for concurrent use.
 type entryStore struct {
-	db *pebble.DB
+	db  *pebble.DB
+	fs  files.FS
+	dir string
 
 	// fault is the error of the first failed write, or nil. Nothing is written
 	// after this failure.
@@ -50,7 +52,7 @@ func randomSegmentSize() uint64 { return 6<<20 + rand.Uint64N(4<<20) }
 // openEntryStore opens the Pebble database of the entries in dir. If create is
 // true, it creates a missing database.
 func openEntryStore(fs files.FS, dir string, create, readOnly bool) (*entryStore, error) {
-	s := &entryStore{}
+	s := &entryStore{fs: fs, dir: dir}
 	db, err := files.OpenPebble(fs, dir, &pebble.Options{
 		ReadOnly:         readOnly,
 		ErrorIfNotExists: !create,

@@ -110,6 +110,7 @@ var allowedImports = map[string][]string{
 	"internal/dev/archtest":   {},
 	"internal/e2e":            {},
 	"internal/dev/faulttest":  {},
+	"internal/dev/diskscan":   {},
 	"internal/dev/heavy":      {},
 	"internal/dev/proxytest":  {},
 	"internal/dev/readmetest": {},

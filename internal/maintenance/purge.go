@@ -1,0 +1,138 @@
+package maintenance
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm"
+	"example.com/chat/internal/datadir"
+)
+
+const (
+	// purgeCheckInterval is how often a node looks whether a purge is due.
+	purgeCheckInterval = time.Minute
+
+	// keptLogAge is the age up to which a purge keeps log entries, so that a
+	// follower needs no snapshot after a short absence.
+	keptLogAge = 24 * time.Hour
+
+	// After each step, a purge pauses for pauseFactor times the duration of the
+	// step, so that it leaves most of the disk's time to other work.
+	pauseFactor = 3
+
+	// Snapshots link the tables that a purge has replaced. So the purge
+	// replaces the snapshots each time that it has used maxPurgeSpace bytes.
+	maxPurgeSpace = 256 << 20
+)
+
+// purgeReplica has the methods of replica.Replica that [Purge] uses.
+type purgeReplica interface {
+	Done() <-chan struct{}
+	Snapshot() error
+	TrimLog(keep time.Duration) error
+}
+
+// Purge removes deleted text from the files of a node every three to four days.
+// Otherwise the log, the tables and the snapshots would keep the text until new
+// data displaces it, which can take years.
+type Purge struct {
+	replica purgeReplica
+	dir     *datadir.Dir
+	fsm     *fsm.FSM
+	log     *zap.Logger
+
+	stepStart time.Time
+	free      uint64 // disk space after the snapshots were last replaced
+}
+
+// Run starts each purge that is due, until ctx ends or the node fails. It
+// repeats a purge that has failed after a minute.
+func (p *Purge) Run(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		p.loop(ctx)
+	}()
+	select {
+	case <-done:
+	case <-p.replica.Done(): // the loop may hang in a disk operation
+	}
+}
+
+func (p *Purge) loop(ctx context.Context) {
+	ticker := time.NewTicker(purgeCheckInterval)
+	defer ticker.Stop()
+	var lastWarning time.Time
+	for nextTick(ctx, ticker) {
+		err := p.purgeIfDue(ctx)
+		if err != nil && ctx.Err() == nil && time.Since(lastWarning) >= time.Hour {
+			lastWarning = time.Now()
+			p.log.Warn("cannot remove deleted text from the files yet; trying again every minute", zap.Error(err))
+		}
+	}
+}
+
+func (p *Purge) purgeIfDue(ctx context.Context) error {
+	if err := p.fsm.ExpireDiverged(); err != nil || !p.fsm.PurgeDue() {
+		return err
+	}
+	start := time.Now()
+	if err := awaitRaft(ctx, func() error { return p.replica.TrimLog(keptLogAge) }); err != nil {
+		return err
+	}
+	p.stepStart = time.Now()
+	p.free, _ = p.dir.Space()
+	if err := p.dir.Log().Purge(ctx, p.pace); err != nil {
+		return err
+	}
+	if err := p.fsm.Purge(ctx, p.pace, p.replaceSnapshots); err != nil {
+		return err
+	}
+	p.log.Info("removed deleted text from the files", zap.Duration("took", time.Since(start)))
+	return nil
+}
+
+// pace pauses between two steps, and makes sure that the disk has the space for
+// the next step.
+func (p *Purge) pace(ctx context.Context, space uint64) error {
+	select {
+	case <-time.After(pauseFactor*time.Since(p.stepStart) + time.Millisecond):
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	defer func() { p.stepStart = time.Now() }()
+	need := space + reclaimSpace
+	free, total := p.dir.Space()
+	if total == 0 || free >= need && free+maxPurgeSpace > p.free { // total is 0 if the space is unknown
+		return nil
+	}
+	if err := p.replaceSnapshots(ctx); err != nil {
+		return err
+	}
+	if p.free, _ = p.dir.Space(); p.free < need {
+		return fmt.Errorf("the next step needs up to %d MiB, and %d MiB are free; add disk space", need>>20, p.free>>20)
+	}
+	return nil
+}
+
+func (p *Purge) replaceSnapshots(ctx context.Context) error {
+	if err := awaitRaft(ctx, p.replica.Snapshot); err != nil {
+		return err
+	}
+	return p.fsm.Snapshots().RemoveOld()
+}
+
+// awaitRaft runs a function that takes a snapshot, but returns when ctx ends.
+// Raft takes no snapshot while it receives one, which can last for hours.
+func awaitRaft(ctx context.Context, f func() error) error {
+	err := context.Canceled // stays if the disk fails, which ends the goroutine
+	if !awaitDisk(ctx, func() { err = f() }) {
+		return context.Cause(ctx)
+	}
+	return err
+}
