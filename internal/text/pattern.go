@@ -21,14 +21,21 @@ func ParsePattern(s string) (p Pattern) {
 }
 
 // Matches reports whether each word of the pattern occurs anywhere in the name
-// or in the display name. It compares the results of [Fold].
+// or in the display name. It compares the results of [Fold], and also tries
+// other spellings, such as "oneill" for "O'Neill".
 func (p Pattern) Matches(name, displayName string) bool {
 	if len(p.words) == 0 {
 		return true
 	}
-	name, displayName = Fold(name), Fold(displayName)
+	spellings := make([]string, 0, 4)
+	for _, s := range []string{name, displayName} {
+		spellings = append(spellings, Fold(s))
+		if other := otherSpelling(s); other != s {
+			spellings = append(spellings, Fold(other))
+		}
+	}
 	return !slices.ContainsFunc(p.words, func(parts []string) bool {
-		return !containsInOrder(name, parts) && !containsInOrder(displayName, parts)
+		return !slices.ContainsFunc(spellings, func(s string) bool { return containsInOrder(s, parts) })
 	})
 }
 

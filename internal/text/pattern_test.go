@@ -24,6 +24,8 @@ func TestPattern(t *testing.T) {
 		{"marta berg", "u48213", "Marta Lindqvist", false},
 		{"213*marta", "u48213", "Marta Lindqvist", false},
 		{"o'neill", "u1", "Pat O’Neill", true},
+		{"oneill", "u1", "Pat O’Neill", true},
+		{"jeanluc", "jean-luc", "", true},
 		{"太郎", "u1", "山田太郎", true},
 		{"かき", "かぎ", "", false},
 	} {

@@ -68,7 +68,7 @@ func parseTerm(s string, isPhrase bool) (t Term, ok bool) {
 	if len(after) < len(s)-end {
 		t.WithSigns, last = true, classPunctuation
 	}
-	t.Words = AppendWords(nil, s[len(before):len(s)-len(after)], t.WithSigns)
+	t.Words = appendWords(nil, s[len(before):len(s)-len(after)], t.WithSigns)
 	if first >= classHangul || first == classAttaching && !isPhrase {
 		t.Words = t.Words[1:]
 	}

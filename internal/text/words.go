@@ -85,7 +85,20 @@ func isEmojiPart(r rune) bool {
 // If withSigns is true, each symbol and each punctuation mark is a word too,
 // and white space becomes a second space. Then "C#" differs from "C" and from
 // "C #".
+//
+// Otherwise, if users also spell a word of the text in another way, a line feed
+// and the words in that spelling follow.
 func AppendWords(b []byte, s string, withSigns bool) []byte {
+	b = appendWords(b, s, withSigns)
+	if !withSigns {
+		if other := otherSpelling(s); other != s {
+			b = appendWords(append(b, '\n'), other, false)
+		}
+	}
+	return b
+}
+
+func appendWords(b []byte, s string, withSigns bool) []byte {
 	b = append(b, ' ')
 	if !withSigns && isPlainASCII(s) {
 		return appendASCIIWords(b, s)
