@@ -29,7 +29,7 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(checkScripts(name), checkPassword("password", r.Password, name)); err != nil {
+	if err := checkPassword("password", r.Password, name); err != nil {
 		return nil, err
 	}
 	if err := s.requireOpenRegistration(ctx, r.OperationId); err != nil {
@@ -226,6 +226,7 @@ func (s accountService) changePassword(ctx context.Context, r *chatpb.ChangePass
 	hash, _ := auth.HashToken(next)
 	result, err := s.proposeCommand(ctx, r.OperationId, &state.ChangePassword{
 		PasswordHash: phc, PasswordVersion: a.PasswordVersion, TokenHash: hash,
+		Network: networkTag(a, s.clientAddressOf(ctx)),
 	})
 	if err != nil {
 		return "", err
@@ -301,8 +302,9 @@ func (s accountService) ListAccounts(
 	page, next := matchPage[*chatpb.Account]{size: p.size, visibility: s.newVisibility(ctx)}, ""
 	if s.hasDirectory(ctx) {
 		err = s.withViewInTurn(ctx, func(v *state.View) (err error) {
+			viewer := viewerOf(ctx, v)
 			next, err = v.Accounts(p.after, maxExaminedRecords, pattern.Matches, func(a state.Account) bool {
-				return page.add(toAccount(viewerOf(ctx, v), a), encodePageToken(a.Name))
+				return page.add(toAccount(viewer, a), encodePageToken(a.Name))
 			})
 			return err
 		})
@@ -363,6 +365,7 @@ func (s accountService) BatchGetAccounts(
 // caller may see. It skips names that have no account.
 func (s accountService) readAccounts(ctx context.Context, names []string) (accounts []*chatpb.Account, err error) {
 	err = s.withViewInTurn(ctx, func(v *state.View) error {
+		viewer := viewerOf(ctx, v)
 		for _, name := range names {
 			name, _ = canonicalName("names", name) // no account has an empty name
 			a, found, err := v.AccountByName(name)
@@ -370,7 +373,7 @@ func (s accountService) readAccounts(ctx context.Context, names []string) (accou
 				return err
 			}
 			if found {
-				accounts = append(accounts, toAccount(viewerOf(ctx, v), a))
+				accounts = append(accounts, toAccount(viewer, a))
 			}
 		}
 		return nil

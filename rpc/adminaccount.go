@@ -222,7 +222,7 @@ func (s adminService) ReleaseName(
 	}
 	err = s.proposeChange(ctx, r, &state.AdminReleaseName{Skeleton: text.Skeleton(name)})
 	if errors.Is(err, chaterr.ErrNoSuchUser) {
-		err = fmt.Errorf("%w: no deleted account holds this name; check its spelling", err)
+		err = fmt.Errorf("%w: no deleted account or room holds this name; check its spelling", err)
 	}
 	return &adminpb.ReleaseNameResponse{}, err
 }

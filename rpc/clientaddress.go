@@ -22,8 +22,8 @@ type clientAddress struct {
 	network netip.Prefix
 
 	// isShared is true if the address may be that of a proxy, so that many
-	// clients may have it. The rates of failed logins and of registrations do
-	// not apply to a shared address.
+	// clients may have it. A shared address has no rates of its own for failed
+	// logins and registrations. Those of each account still apply.
 	isShared bool
 
 	// isPrivate is true if the call is encrypted, or has not left this machine.
@@ -92,9 +92,8 @@ func (l *lastLogins) add(client clientAddress, account uint64) {
 
 // SharedAddress reports whether the last ten users have all logged in from the
 // same internal address, and returns that address. The address then probably
-// belongs to a proxy, and [Options.ClientAddress] is missing. The rates of
-// failed logins and of registrations do not apply to clients behind such a
-// proxy.
+// belongs to a proxy, and [Options.ClientAddress] is missing. Clients behind
+// such a proxy have no rates of their own for failed logins and registrations.
 func (s *Service) SharedAddress() (addr netip.Addr, ok bool) {
 	l := &s.lastLogins
 	l.mu.Lock()

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcerr"
@@ -20,11 +19,16 @@ var reservedNames = []string{"admin", "administrator", "root", "system", "chat",
 const guestPrefix = "guest-"
 
 // canonicalNewName is canonicalName for the name of a new account or room. It
-// refuses the names that look like one of reservedNames. The state needs the
-// skeleton to refuse the names that look like an existing name.
+// refuses the names that look like one of reservedNames, or that mix scripts.
+// The state needs the skeleton to refuse the names that look like an existing
+// name.
 func canonicalNewName(name string) (folded, skeleton string, err error) {
 	if folded, err = canonicalName("name", name); err != nil {
 		return "", "", err
+	}
+	if text.MixesScripts(folded) {
+		return "", "", grpcerr.Invalid("name",
+			"mixes Latin, Cyrillic or Greek letters in one word; use one script, or put a hyphen between the words")
 	}
 	skeleton = text.Skeleton(folded)
 	for _, reserved := range reservedNames {
@@ -63,22 +67,6 @@ func (s *Service) isReservedName(name string) bool {
 	})
 }
 
-// checkScripts refuses a name that mixes Latin, Cyrillic and Greek letters.
-// Some of these letters are too different for the same skeleton, such as the
-// Latin and the Cyrillic k, but still pass for each other inside a word.
-func checkScripts(name string) error {
-	scripts := 0
-	for _, script := range []*unicode.RangeTable{unicode.Latin, unicode.Cyrillic, unicode.Greek} {
-		if strings.ContainsFunc(name, func(r rune) bool { return unicode.Is(script, r) }) {
-			scripts++
-		}
-	}
-	if scripts > 1 {
-		return grpcerr.Invalid("name", "mixes Latin, Cyrillic or Greek letters; use only one of these scripts")
-	}
-	return nil
-}
-
 // explainTakenAccountName adds an explanation to ErrNameTaken, because the
 // caller may find no account with the name. It returns other errors unchanged.
 func explainTakenAccountName(err error) error {
@@ -87,7 +75,8 @@ func explainTakenAccountName(err error) error {
 
 // explainTakenRoomName is explainTakenAccountName for a public room.
 func explainTakenRoomName(err error) error {
-	return explainTaken(err, "it is or looks like the name of a public room")
+	return explainTaken(err, "it is or looks like the name of a public room, "+
+		"or one that the room of another owner had in the last 30 days")
 }
 
 func explainTaken(err error, why string) error {

@@ -96,11 +96,11 @@ type guessers struct {
 }
 
 // networkTag returns the number under which an account remembers that it has
-// logged in from the network of a client, or 0 for a shared address. The tag
+// logged in from the network of a client, or 0 without an IP address. The tag
 // has only 20 bits, so that thousands of addresses have the same tag, and the
 // state does not reveal where a user is.
 func networkTag(a state.Account, client clientAddress) uint32 {
-	if client.isShared {
+	if !client.network.IsValid() {
 		return 0
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", a.ID, a.CreateTimeMS, client.network))
@@ -139,7 +139,8 @@ func (s *Service) verifyPassword(ctx context.Context, a state.Account, password 
 	err := s.withView(func(v *state.View) error {
 		tag := networkTag(a, client)
 		isKnown, err := v.HasLoggedInFrom(a.ID, tag)
-		if isKnown {
+		// An attacker may be behind the same proxy, but has no session.
+		if isKnown && (!client.isShared || who.session == 0) {
 			who = guessers{name: a.Name, network: tag}
 		}
 		return err
@@ -151,7 +152,7 @@ func (s *Service) verifyPassword(ctx context.Context, a state.Account, password 
 	default:
 		err = s.passwords.turns.Do(ctx, client.network, func() error {
 			if client.isShared {
-				return s.passwords.check(a, password)
+				return s.passwords.check(a, password, who)
 			}
 			return s.passwords.checkLimited(a, password, client.network, who)
 		})
@@ -167,18 +168,23 @@ func (s *Service) verifyPassword(ctx context.Context, a state.Account, password 
 	return err
 }
 
-func (p *passwords) check(a state.Account, password string) error {
+// check verifies a password, and limits the failures of who. It counts each
+// check as a failure until the check has succeeded. This does not hinder
+// correct logins, because only a few checks run at a time.
+func (p *passwords) check(a state.Account, password string, who guessers) error {
+	if wait := p.accountFailures.Take(who); wait > 0 {
+		return &chaterr.RateError{Limit: "failed_logins", Scope: "account", Delay: wait}
+	}
 	ok, err := p.verify(password, a.PasswordHash)
 	if err == nil && !ok {
-		err = chaterr.ErrBadCredentials
+		return chaterr.ErrBadCredentials
 	}
+	p.accountFailures.Return(who)
 	return err
 }
 
-// checkLimited is like check, but limits the failures of a client address, for
-// each account and in total, and the failures of who. It counts each check as a
-// failure until the check has succeeded. This does not hinder correct logins,
-// because only a few checks run at a time.
+// checkLimited is like check, but also limits the failures of a client address,
+// for each account and in total.
 func (p *passwords) checkLimited(a state.Account, password string, client netip.Prefix, who guessers) error {
 	target := loginTarget{a.Name, client}
 	if wait := p.nameFailures.Wait(target); wait > 0 {
@@ -187,17 +193,12 @@ func (p *passwords) checkLimited(a state.Account, password string, client netip.
 	if wait := p.failures.Take(client); wait > 0 {
 		return &chaterr.RateError{Limit: "failed_logins", Scope: "address", Delay: wait}
 	}
-	if wait := p.accountFailures.Take(who); wait > 0 {
-		p.failures.Return(client)
-		return &chaterr.RateError{Limit: "failed_logins", Scope: "account", Delay: wait}
-	}
-	err := p.check(a, password)
+	err := p.check(a, password, who)
 	if errors.Is(err, chaterr.ErrBadCredentials) {
 		p.nameFailures.Fail(target)
 		return err
 	}
 	p.failures.Return(client)
-	p.accountFailures.Return(who)
 	if err == nil {
 		p.nameFailures.Reset(target)
 	}

@@ -73,10 +73,10 @@ func TestHashing_Fair(t *testing.T) {
 		attacker, user := h.connectFrom("10.0.0.1:1"), h.connectFrom("10.0.0.2:1")
 		ctx, cancel := context.WithCancel(t.Context())
 		var attempts sync.WaitGroup
-		for range 300 {
+		for i := range 300 {
 			attempts.Go(func() {
 				for ctx.Err() == nil {
-					if err := login(ctx, attacker, "user-0", "wrong"); grpcerr.Reason(err) == "OVERLOADED" {
+					if err := login(ctx, attacker, fmt.Sprint("nobody-", i), "wrong"); grpcerr.Reason(err) == "OVERLOADED" {
 						time.Sleep(300 * time.Millisecond)
 					}
 				}
@@ -191,6 +191,31 @@ func TestLogin_ManyAddresses(t *testing.T) {
 	})
 }
 
+// TestLogin_SharedAddress: an address that may be that of a proxy has no rate of
+// its own, but it cannot try any number of passwords for one account.
+func TestLogin_SharedAddress(t *testing.T) {
+	testenv.UseCheapHashes()
+	synctest.Test(t, func(t *testing.T) {
+		h, checks := newPasswordHost(t)
+		proxy, desk := h.connectFrom("10.0.0.1:1"), h.connectFrom("10.0.0.2:1")
+		first, err := chatpb.NewAccountServiceClient(proxy).Login(t.Context(), &chatpb.LoginRequest{Name: "user-0", Password: testPassword})
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantStatus(t, "the first login at the desk", login(t.Context(), desk, "user-0", testPassword), codes.OK, "")
+		checks.Store(0)
+		for range 100 {
+			_ = login(t.Context(), proxy, "user-0", "wrong")
+		}
+		if n := checks.Load(); n != 30 {
+			t.Errorf("%d passwords were checked, want 30", n)
+		}
+		wantStatus(t, "another account", login(t.Context(), proxy, "user-1", testPassword), codes.OK, "")
+		wantStatus(t, "another known address", login(t.Context(), desk, "user-0", testPassword), codes.OK, "")
+		wantStatus(t, "with a session", login(testUser{token: first.Token}.withToken(t.Context()), proxy, "user-0", testPassword), codes.OK, "")
+	})
+}
+
 // addressFromMetadata is a ClientAddress for the calls of fromAddress.
 func addressFromMetadata(ctx context.Context) (netip.Addr, bool) {
 	addr, err := netip.ParseAddr(strings.Join(metadata.ValueFromIncomingContext(ctx, "test-address"), ""))
@@ -259,19 +284,4 @@ func TestPasswords_NeedTLS(t *testing.T) {
 		h.Service.options.ClientAddress = func(context.Context) (netip.Addr, bool) { return netip.MustParseAddr("203.0.113.1"), true }
 		wantStatus(t, "Login through a proxy", login(t.Context(), remote, "alice", testPassword), codes.OK, "")
 	})
-}
-
-// TestRegister_Imitation: nobody can register "admin" with a Cyrillic a, or the
-// name of a guest.
-func TestRegister_Imitation(t *testing.T) {
-	accounts := chatpb.NewAccountServiceClient(newTestHost(t, zap.NewNop()).conn)
-	for _, name := range []string{"\u0430dmin", "b\u03bfb", "Guest-abc", "\u0261uest-abc"} {
-		_, err := accounts.Register(t.Context(), &chatpb.RegisterRequest{Name: name, Password: testPassword})
-		wantStatus(t, name, err, codes.InvalidArgument, "INVALID")
-	}
-	for _, name := range []string{"алиса-2", "yuki雪", "guest"} {
-		if err := checkScripts(name); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
 }

@@ -128,7 +128,7 @@ function deleteAccount({ chat, mirror }) {
     { name: "erase", type: "checkbox", label: "Also erase all my messages and reactions" },
   ];
   if (isGuest(mirror)) fields.shift(); // a guest has no password
-  const text = "Your name becomes available to others. Your messages remain without your name. This cannot be undone.";
+  const text = "Others can take your name after 30 days. Your messages remain without your name. This cannot be undone.";
   ask({ title: "Delete account", text, fields, action: "Delete account", danger: true }, async (values) => {
     await chat.accounts.deleteAccount(values);
     mirror.close();

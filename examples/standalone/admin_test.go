@@ -80,7 +80,7 @@ func TestAdmin(t *testing.T) {
 	a.want("delete-account echo --yes", "error: .*no such user; admin list-accounts")
 	a.want("create-account echo --kind bot", "error: .*the name is taken.*admin release-name")
 	a.want("release-name Echo", "^done")
-	a.want("release-name echo", "error: .*no deleted account holds this name")
+	a.want("release-name echo", "error: .*no deleted account or room holds this name")
 	a.want("create-account echo --kind bot", "echo +bot")
 	a.want("update-account alice --quota 2GiB", "alice .*quota 2048 MiB")
 	a.want("update-account alice --quota 2", "wrong usage: .*such as 500MiB")

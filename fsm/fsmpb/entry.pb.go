@@ -912,7 +912,9 @@ type ChangePassword struct {
 	// The command is refused if the password has changed since.
 	PasswordVersion uint64 `protobuf:"varint,2,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"`
 	// SHA-256 of the new session's token.
-	TokenHash     []byte `protobuf:"bytes,3,opt,name=token_hash,json=tokenHash,proto3" json:"token_hash,omitempty"`
+	TokenHash []byte `protobuf:"bytes,3,opt,name=token_hash,json=tokenHash,proto3" json:"token_hash,omitempty"`
+	// As in CreateSession. The account forgets its other networks.
+	Network       uint32 `protobuf:"varint,4,opt,name=network,proto3" json:"network,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -966,6 +968,13 @@ func (x *ChangePassword) GetTokenHash() []byte {
 		return x.TokenHash
 	}
 	return nil
+}
+
+func (x *ChangePassword) GetNetwork() uint32 {
+	if x != nil {
+		return x.Network
+	}
+	return 0
 }
 
 // DeleteAccount deletes the caller's account: it holds back the name, ends all
@@ -4017,9 +4026,9 @@ func (x *ExpireGuest) GetAccount() uint64 {
 	return 0
 }
 
-// ExpireNames releases the names of accounts that were deleted before a time.
-// One command releases only some hundred names, so the leader repeats it if
-// there are more.
+// ExpireNames releases the former names of accounts and public rooms that were
+// given up before a time. One command releases only some hundred names, so the
+// leader repeats it if there are more.
 type ExpireNames struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	BeforeMs      int64                  `protobuf:"varint,1,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"`
@@ -4301,8 +4310,8 @@ func (x *AdminDeleteAccount) GetErase() bool {
 	return false
 }
 
-// AdminReleaseName ends the time in which the name of a deleted account is
-// taken.
+// AdminReleaseName ends the time in which the former name of an account or a
+// public room is taken.
 type AdminReleaseName struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in RegisterAccount.
@@ -4900,12 +4909,13 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x1a\n" +
 	"\bskeleton\x18\x03 \x01(\tR\bskeleton\x12\x18\n" +
-	"\anetwork\x18\x04 \x01(\rR\anetwork\"\x7f\n" +
+	"\anetwork\x18\x04 \x01(\rR\anetwork\"\x99\x01\n" +
 	"\x0eChangePassword\x12#\n" +
 	"\rpassword_hash\x18\x01 \x01(\tR\fpasswordHash\x12)\n" +
 	"\x10password_version\x18\x02 \x01(\x04R\x0fpasswordVersion\x12\x1d\n" +
 	"\n" +
-	"token_hash\x18\x03 \x01(\fR\ttokenHash\"P\n" +
+	"token_hash\x18\x03 \x01(\fR\ttokenHash\x12\x18\n" +
+	"\anetwork\x18\x04 \x01(\rR\anetwork\"P\n" +
 	"\rDeleteAccount\x12)\n" +
 	"\x10password_version\x18\x01 \x01(\x04R\x0fpasswordVersion\x12\x14\n" +
 	"\x05erase\x18\x02 \x01(\bR\x05erase\"\xed\x02\n" +

@@ -424,7 +424,7 @@ type Account struct {
 	Disabled          bool        `protobuf:"varint,15,opt,name=disabled,proto3" json:"disabled,omitempty"`
 	// How often another account has made this account follow a thread.
 	FollowsByOthers uint64 `protobuf:"varint,16,opt,name=follows_by_others,json=followsByOthers,proto3" json:"follows_by_others,omitempty"`
-	// Key of the AccountSkeleton record of the name.
+	// Key of the Skeleton record of the name.
 	SkeletonHash  uint64 `protobuf:"fixed64,17,opt,name=skeleton_hash,json=skeletonHash,proto3" json:"skeleton_hash,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -579,34 +579,35 @@ func (x *Account) GetSkeletonHash() uint64 {
 	return 0
 }
 
-// AccountSkeleton says why the names that look like one name are taken. Its key
-// is a hash of their skeleton.
-type AccountSkeleton struct {
+// Skeleton says why the names that look like one name are taken. Its key is a
+// hash of their skeleton, which differs between accounts and public rooms.
+type Skeleton struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Number of accounts with such a name. Only users of the host program can
-	// share a skeleton.
-	Accounts uint64 `protobuf:"varint,1,opt,name=accounts,proto3" json:"accounts,omitempty"`
-	// Time at which the last such account was deleted, until the name is
-	// released.
-	DeleteTimeMs  *int64 `protobuf:"varint,2,opt,name=delete_time_ms,json=deleteTimeMs,proto3,oneof" json:"delete_time_ms,omitempty"`
+	// Number of accounts or rooms with such a name. Only users of the host
+	// program can share a skeleton.
+	Names uint64 `protobuf:"varint,1,opt,name=names,proto3" json:"names,omitempty"`
+	// Time at which the last such name was given up, until it is released.
+	DeleteTimeMs *int64 `protobuf:"varint,2,opt,name=delete_time_ms,json=deleteTimeMs,proto3,oneof" json:"delete_time_ms,omitempty"`
+	// Owner of the room at that time, who may use the name again.
+	Owner         uint64 `protobuf:"varint,3,opt,name=owner,proto3" json:"owner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *AccountSkeleton) Reset() {
-	*x = AccountSkeleton{}
+func (x *Skeleton) Reset() {
+	*x = Skeleton{}
 	mi := &file_chat_fsm_v1_record_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *AccountSkeleton) String() string {
+func (x *Skeleton) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*AccountSkeleton) ProtoMessage() {}
+func (*Skeleton) ProtoMessage() {}
 
-func (x *AccountSkeleton) ProtoReflect() protoreflect.Message {
+func (x *Skeleton) ProtoReflect() protoreflect.Message {
 	mi := &file_chat_fsm_v1_record_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -618,21 +619,28 @@ func (x *AccountSkeleton) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use AccountSkeleton.ProtoReflect.Descriptor instead.
-func (*AccountSkeleton) Descriptor() ([]byte, []int) {
+// Deprecated: Use Skeleton.ProtoReflect.Descriptor instead.
+func (*Skeleton) Descriptor() ([]byte, []int) {
 	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{4}
 }
 
-func (x *AccountSkeleton) GetAccounts() uint64 {
+func (x *Skeleton) GetNames() uint64 {
 	if x != nil {
-		return x.Accounts
+		return x.Names
 	}
 	return 0
 }
 
-func (x *AccountSkeleton) GetDeleteTimeMs() int64 {
+func (x *Skeleton) GetDeleteTimeMs() int64 {
 	if x != nil && x.DeleteTimeMs != nil {
 		return *x.DeleteTimeMs
+	}
+	return 0
+}
+
+func (x *Skeleton) GetOwner() uint64 {
+	if x != nil {
+		return x.Owner
 	}
 	return 0
 }
@@ -1141,7 +1149,7 @@ type RoomDetails struct {
 	InviteLosses []int64 `protobuf:"varint,7,rep,packed,name=invite_losses,json=inviteLosses,proto3" json:"invite_losses,omitempty"`
 	// Invited account at which CleanRevocation continues.
 	NextInvited uint64 `protobuf:"varint,8,opt,name=next_invited,json=nextInvited,proto3" json:"next_invited,omitempty"`
-	// Key of the RoomSkeleton record of a public room.
+	// Key of the Skeleton record of a public room.
 	SkeletonHash uint64 `protobuf:"fixed64,9,opt,name=skeleton_hash,json=skeletonHash,proto3" json:"skeleton_hash,omitempty"`
 	// Account that has last set one of the texts, and is charged for them.
 	Payer         uint64 `protobuf:"varint,12,opt,name=payer,proto3" json:"payer,omitempty"`
@@ -3178,10 +3186,11 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\boperator\x18\x0e \x01(\bR\boperator\x12\x1a\n" +
 	"\bdisabled\x18\x0f \x01(\bR\bdisabled\x12*\n" +
 	"\x11follows_by_others\x18\x10 \x01(\x04R\x0ffollowsByOthers\x12#\n" +
-	"\rskeleton_hash\x18\x11 \x01(\x06R\fskeletonHash\"k\n" +
-	"\x0fAccountSkeleton\x12\x1a\n" +
-	"\baccounts\x18\x01 \x01(\x04R\baccounts\x12)\n" +
-	"\x0edelete_time_ms\x18\x02 \x01(\x03H\x00R\fdeleteTimeMs\x88\x01\x01B\x11\n" +
+	"\rskeleton_hash\x18\x11 \x01(\x06R\fskeletonHash\"t\n" +
+	"\bSkeleton\x12\x14\n" +
+	"\x05names\x18\x01 \x01(\x04R\x05names\x12)\n" +
+	"\x0edelete_time_ms\x18\x02 \x01(\x03H\x00R\fdeleteTimeMs\x88\x01\x01\x12\x14\n" +
+	"\x05owner\x18\x03 \x01(\x04R\x05ownerB\x11\n" +
 	"\x0f_delete_time_ms\"\xcf\x02\n" +
 	"\aProfile\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x1d\n" +
@@ -3444,7 +3453,7 @@ var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(*Mark)(nil),                 // 2: chat.fsm.v1.Mark
 	(*Quarantine)(nil),           // 3: chat.fsm.v1.Quarantine
 	(*Account)(nil),              // 4: chat.fsm.v1.Account
-	(*AccountSkeleton)(nil),      // 5: chat.fsm.v1.AccountSkeleton
+	(*Skeleton)(nil),             // 5: chat.fsm.v1.Skeleton
 	(*Profile)(nil),              // 6: chat.fsm.v1.Profile
 	(*Usage)(nil),                // 7: chat.fsm.v1.Usage
 	(*Session)(nil),              // 8: chat.fsm.v1.Session

@@ -67,6 +67,7 @@ func (t *tx) changePassword(c *ChangePassword) *Result {
 	}
 	a.PasswordHash = c.PasswordHash
 	a.PasswordVersion++
+	t.resetLoginNetworks(t.account, c.Network)
 	successor := t.successorOf(t.account, t.session)
 	t.endSessions(t.account)
 	return t.addSession(t.account, a, c.TokenHash, successor)

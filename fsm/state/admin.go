@@ -40,7 +40,9 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	if c.QuotaBytes != nil {
 		t.setQuota(account, *c.QuotaBytes)
 	}
+	profile := t.profile(account)
 	if c.PasswordHash != "" || kind == Bot && a.PasswordHash != noPassword {
+		profile.LoginNetworks = nil // they may be those of a thief
 		a.PasswordHash = cmp.Or(c.PasswordHash, noPassword)
 		a.PasswordVersion++
 	}
@@ -49,7 +51,7 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	}
 	setIfPresent(&a.Operator, c.Operator)
 	setIfPresent(&a.Disabled, c.Disabled)
-	return t.recordAccount(account, a, t.profile(account))
+	return t.recordAccount(account, a, profile)
 }
 
 // findAccount returns the account with a canonical name, or a refusal.

@@ -19,6 +19,7 @@ func TestTrimRoom_Mentions(t *testing.T) {
 		h.mustApply(h.addUser(send.Mentions[i]), &JoinRoom{Room: room})
 	}
 	const messages = 30
+	before := h.countRecords(keyList)
 	for range messages {
 		h.mustApply(alice, send)
 	}
@@ -29,8 +30,8 @@ func TestTrimRoom_Mentions(t *testing.T) {
 	if want := messages * MaxMentions / maxCleanup; steps != want {
 		t.Errorf("%d steps, want %d", steps, want)
 	}
-	if n := h.countRecords(keyList); n != 0 {
-		t.Errorf("the lists have %d entries", n)
+	if n := h.countRecords(keyList) - before; n != 0 {
+		t.Errorf("the lists have %d entries of messages", n)
 	}
 }
 
@@ -60,13 +61,14 @@ func TestTrimRoom_SameBatch(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
 	room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
+	before := h.countRecords(keyList)
 	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "x"})
 	results := h.applyEntry(
 		h.newCommand(alice, nil, &DeleteMessages{Room: room, Seqs: []uint64{1}}),
 		h.newCommand(alice, nil, &SendMessage{Target: ToRoom(room), Text: "x", Silent: true}),
 		h.newCommand(Actor{}, nil, &TrimRoom{Room: room, FirstSeq: 3}),
 	)
-	if entries, messages := h.countRecords(keyList), h.countRecords(keyMessage); results[2].Seq != 3 || entries+messages != 0 {
+	if entries, messages := h.countRecords(keyList)-before, h.countRecords(keyMessage); results[2].Seq != 3 || entries+messages != 0 {
 		t.Errorf("%d list entries and %d messages remain after %v", entries, messages, results)
 	}
 }

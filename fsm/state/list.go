@@ -23,6 +23,7 @@ const (
 	listFollowers // of a thread: accounts that follow it
 	listBlocked   // of an account: accounts that it blocks
 	listReports   // of an account: reports that contain its text
+	listRooms     // of an account: public and private rooms of which it is a member
 
 	// The lists below belong to the cluster, whose ID is 0, and contain rooms
 	// or accounts.
@@ -31,7 +32,7 @@ const (
 	listErasedAccounts // deleted accounts that still have data
 	listRetention      // rooms whose rules have a retention time
 	listGuests         // the time of the last use and the account of each guest
-	listHeldNames      // the time of the deletion and the skeleton hash of each deleted account
+	listHeldNames      // the start of the hold and the skeleton hash of each former name
 	listRevocations    // the room and the account of each unfinished revocation
 
 	// listReacted belongs to an account, and has the messages to which it has

@@ -24,6 +24,7 @@ type model struct {
 	accountIDs  map[string]uint64 // by name, without deleted accounts
 	rooms       map[uint64]*modelRoom
 	heldNames   map[string]int64     // the time at which the account was deleted
+	heldRooms   map[string]modelHold // by skeleton
 	publicRooms map[string]uint64    // by skeleton
 	directRooms map[[2]uint64]uint64 // by both accounts, in ascending order
 	done        map[string]*Result   // by operation ID
@@ -221,7 +222,7 @@ func newModel() *model {
 	return &model{
 		accounts: map[uint64]*modelAccount{}, accountIDs: map[string]uint64{}, rooms: map[uint64]*modelRoom{},
 		publicRooms: map[string]uint64{}, directRooms: map[[2]uint64]uint64{}, done: map[string]*Result{}, saved: map[string]bool{},
-		sinks: map[string]*modelSink{}, heldNames: map[string]int64{},
+		sinks: map[string]*modelSink{}, heldNames: map[string]int64{}, heldRooms: map[string]modelHold{},
 	}
 }
 
@@ -276,6 +277,7 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return 0
 	case *ExpireNames:
 		maps.DeleteFunc(m.heldNames, func(_ string, deleteMS int64) bool { return deleteMS < p.BeforeMs })
+		maps.DeleteFunc(m.heldRooms, func(_ string, h modelHold) bool { return h.timeMS < p.BeforeMs })
 		return 0
 	case *RemoveServers:
 		return m.markServers(p.ServerIds, func(id string) { m.removed = append(m.removed, id+" "+p.Operator) })
@@ -324,13 +326,14 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 			return fsmpb.Reason_REASON_INVALID
 		case m.accounts[actor.Account].kind == Guest:
 			return fsmpb.Reason_REASON_NOT_ALLOWED
-		case kind == PublicRoom && m.publicRooms[p.Skeleton] != 0:
+		case kind == PublicRoom && m.isRoomNameTaken(p.Skeleton, actor.Account):
 			return fsmpb.Reason_REASON_NAME_TAKEN
 		}
 		r.Room = m.newRoom(kind, actor.Account)
 		room := m.rooms[r.Room]
 		if room.name, room.topic = p.Name, p.Topic; kind == PublicRoom {
 			m.publicRooms[p.Skeleton], room.skeleton = r.Room, p.Skeleton
+			delete(m.heldRooms, p.Skeleton)
 		}
 		room.members[actor.Account].role = RoleOwner
 		return 0
@@ -391,6 +394,31 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 
 func (m *model) isNameTaken(name string) bool {
 	return m.accountIDs[name] != 0 || m.heldNames[name] != 0
+}
+
+// modelHold is the former name of a public room.
+type modelHold struct {
+	timeMS int64
+	owner  uint64
+}
+
+func (m *model) isRoomNameTaken(skeleton string, owner uint64) bool {
+	hold, isHeld := m.heldRooms[skeleton]
+	return m.publicRooms[skeleton] != 0 || isHeld && hold.owner != owner
+}
+
+func (m *model) holdRoomName(room *modelRoom) {
+	delete(m.publicRooms, room.skeleton)
+	m.heldRooms[room.skeleton] = modelHold{m.nowMS, room.ownerID()}
+}
+
+func (r *modelRoom) ownerID() uint64 {
+	for account := range r.members {
+		if r.role(account) == RoleOwner {
+			return account
+		}
+	}
+	return 0
 }
 
 func (m *model) registerAccount(p *RegisterAccount, r *Result) fsmpb.Reason {
@@ -568,9 +596,10 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		case role != RoleOwner:
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
-		if room.deleted = true; room.kind == PublicRoom {
-			delete(m.publicRooms, room.skeleton)
+		if room.kind == PublicRoom {
+			m.holdRoomName(room)
 		}
+		room.deleted = true
 	case *UpdateRoom:
 		switch {
 		case room.isDirect():
@@ -582,11 +611,12 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		}
 		if p.Name != nil && *p.Name != room.name {
 			if room.kind == PublicRoom {
-				if m.publicRooms[p.Skeleton] != 0 && p.Skeleton != room.skeleton {
+				if m.isRoomNameTaken(p.Skeleton, room.ownerID()) && p.Skeleton != room.skeleton {
 					return fsmpb.Reason_REASON_NAME_TAKEN
 				}
-				delete(m.publicRooms, room.skeleton)
+				m.holdRoomName(room)
 				m.publicRooms[p.Skeleton], room.skeleton = r.Room, p.Skeleton
+				delete(m.heldRooms, p.Skeleton)
 			}
 			room.name = *p.Name
 		}

@@ -103,9 +103,10 @@ func (m *model) manageRoom(room *modelRoom, payload proto.Message) fsmpb.Reason 
 	case room.isDirect():
 		return fsmpb.Reason_REASON_DIRECT_ROOM
 	case !setsRole:
-		if room.deleted = true; room.kind == PublicRoom {
-			delete(m.publicRooms, room.skeleton)
+		if room.kind == PublicRoom {
+			m.holdRoomName(room)
 		}
+		room.deleted = true
 		return 0
 	case account == 0:
 		return fsmpb.Reason_REASON_NO_SUCH_USER

@@ -36,9 +36,9 @@ func (t *tx) takeAccountName(account uint64, a *fsmpb.Account, n newName) bool {
 	hash := skeletonHash(n.name, n.skeleton)
 	a.Name, a.SkeletonHash = n.name, hash
 	t.setID(nameKey(keyName, n.name), account)
-	rec := t.accountSkeleton(hash)
-	rec.Accounts++
-	t.putAccountSkeleton(hash, rec)
+	rec := t.skeleton(hash)
+	rec.Names++
+	t.putSkeleton(hash, rec)
 	return true
 }
 
@@ -57,26 +57,24 @@ func (r *reader) isNameTaken(n newName) bool {
 // held.
 func (t *tx) holdAccountName(a *fsmpb.Account) {
 	t.remove(nameKey(keyName, a.Name))
-	rec := t.accountSkeleton(a.SkeletonHash)
-	rec.Accounts--
+	rec := t.skeleton(a.SkeletonHash)
+	rec.Names--
 	if a.Kind != Guest {
-		t.endHold(a.SkeletonHash, rec)
-		rec.DeleteTimeMs = new(t.batch.meta.TimeMs)
-		t.set(heldNameKey(a.SkeletonHash, rec), nil)
+		t.beginHold(a.SkeletonHash, rec)
 	}
-	t.putAccountSkeleton(a.SkeletonHash, rec)
+	t.putSkeleton(a.SkeletonHash, rec)
 }
 
-// adminReleaseName releases the name of a deleted account.
+// adminReleaseName releases a name that an account or a public room has had.
 func (t *tx) adminReleaseName(c *AdminReleaseName) *Result {
-	if !t.releaseName(skeletonHash("", c.Skeleton)) {
+	ofAccount, ofRoom := t.releaseName(skeletonHash("", c.Skeleton)), t.releaseName(roomSkeletonHash("", c.Skeleton))
+	if !ofAccount && !ofRoom {
 		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
 	}
 	return &Result{}
 }
 
-// expireNames releases up to maxCleanup names whose accounts were deleted
-// before a time.
+// expireNames releases up to maxCleanup names whose hold began before a time.
 func (t *tx) expireNames(c *ExpireNames) *Result {
 	for _, hash := range t.heldNames(c.BeforeMs, maxCleanup) {
 		t.releaseName(hash)
@@ -86,17 +84,25 @@ func (t *tx) expireNames(c *ExpireNames) *Result {
 
 // releaseName ends the hold of a skeleton. It returns false if there is none.
 func (t *tx) releaseName(hash uint64) bool {
-	rec := t.accountSkeleton(hash)
+	rec := t.skeleton(hash)
 	if rec.DeleteTimeMs == nil {
 		return false
 	}
 	t.endHold(hash, rec)
-	t.putAccountSkeleton(hash, rec)
+	t.putSkeleton(hash, rec)
 	return true
 }
 
+// beginHold adds a skeleton to listHeldNames, or moves it to the end. The
+// caller writes its record.
+func (t *tx) beginHold(hash uint64, rec *fsmpb.Skeleton) {
+	t.endHold(hash, rec)
+	rec.DeleteTimeMs = new(t.batch.meta.TimeMs)
+	t.set(heldNameKey(hash, rec), nil)
+}
+
 // endHold removes a skeleton from listHeldNames. The caller writes its record.
-func (t *tx) endHold(hash uint64, rec *fsmpb.AccountSkeleton) {
+func (t *tx) endHold(hash uint64, rec *fsmpb.Skeleton) {
 	if rec.DeleteTimeMs != nil {
 		t.remove(heldNameKey(hash, rec))
 		rec.DeleteTimeMs = nil
@@ -104,28 +110,28 @@ func (t *tx) endHold(hash uint64, rec *fsmpb.AccountSkeleton) {
 }
 
 // heldNameKey returns the entry of a skeleton in listHeldNames.
-func heldNameKey(hash uint64, rec *fsmpb.AccountSkeleton) []byte {
+func heldNameKey(hash uint64, rec *fsmpb.Skeleton) []byte {
 	return key(keyList, 0, listHeldNames, uint64(rec.GetDeleteTimeMs()), hash)
 }
 
-// accountSkeleton returns an empty record if the skeleton is free.
-func (r *reader) accountSkeleton(hash uint64) *fsmpb.AccountSkeleton {
-	rec := &fsmpb.AccountSkeleton{}
+// skeleton returns an empty record if the skeleton is free.
+func (r *reader) skeleton(hash uint64) *fsmpb.Skeleton {
+	rec := &fsmpb.Skeleton{}
 	r.get(key(keySkeleton, hash), rec)
 	return rec
 }
 
-// putAccountSkeleton writes a record, or deletes it if the skeleton is free.
-func (t *tx) putAccountSkeleton(hash uint64, rec *fsmpb.AccountSkeleton) {
-	if rec.Accounts == 0 && rec.DeleteTimeMs == nil {
+// putSkeleton writes a record, or deletes it if the skeleton is free.
+func (t *tx) putSkeleton(hash uint64, rec *fsmpb.Skeleton) {
+	if rec.Names == 0 && rec.DeleteTimeMs == nil {
 		t.remove(key(keySkeleton, hash))
 	} else {
 		t.put(key(keySkeleton, hash), rec)
 	}
 }
 
-// heldNames returns the hashes of up to limit skeletons whose last account was
-// deleted before a time.
+// heldNames returns the hashes of up to limit skeletons whose hold began before
+// a time.
 func (r *reader) heldNames(beforeMS int64, limit int) (hashes []uint64) {
 	r.scanPrefix(key(keyList, 0, listHeldNames), func(k, _ []byte) bool {
 		if int64(keyNumber(k, 2)) >= beforeMS {
@@ -142,21 +148,33 @@ func (v *View) HoldsNames(beforeMS int64) (bool, error) {
 	return len(v.heldNames(beforeMS, 1)) > 0, v.err
 }
 
-// takeRoomName gives a name to a public room. It returns false if another
-// public room has the name, or one that looks like it. The caller writes the
-// details.
-func (t *tx) takeRoomName(room uint64, details *fsmpb.RoomDetails, name, skeleton string) bool {
-	details.SkeletonHash = skeletonHash(name, skeleton)
-	if t.has(nameKey(keyPublic, name)) || t.has(key(keyRoomSkeleton, details.SkeletonHash)) {
+// roomSkeletonHash is skeletonHash for a public room. No name has a space, so a
+// room never collides with an account.
+func roomSkeletonHash(name, skeleton string) uint64 {
+	return skeletonHash("room "+cmp.Or(skeleton, name), "")
+}
+
+// takeRoomName gives a name to the public room of an owner. It returns false if
+// another public room has the name or one that looks like it, or if the name is
+// held for another owner. The caller writes the details.
+func (t *tx) takeRoomName(room, owner uint64, details *fsmpb.RoomDetails, name, skeleton string) bool {
+	details.SkeletonHash = roomSkeletonHash(name, skeleton)
+	rec := t.skeleton(details.SkeletonHash)
+	if t.has(nameKey(keyPublic, name)) || rec.Names > 0 || rec.DeleteTimeMs != nil && rec.Owner != owner {
 		return false
 	}
 	t.setID(nameKey(keyPublic, name), room)
-	t.set(key(keyRoomSkeleton, details.SkeletonHash), nil)
+	t.endHold(details.SkeletonHash, rec)
+	t.putSkeleton(details.SkeletonHash, &fsmpb.Skeleton{Names: 1})
 	return true
 }
 
-// freeRoomName frees the name of a public room.
-func (t *tx) freeRoomName(rec *fsmpb.Room, details *fsmpb.RoomDetails) {
+// holdRoomName removes the name of a public room, and holds it for the owner.
+// Otherwise a stranger could create a room with the name, and own the room that
+// users still join by this name.
+func (t *tx) holdRoomName(rec *fsmpb.Room, details *fsmpb.RoomDetails) {
 	t.remove(nameKey(keyPublic, rec.Name))
-	t.remove(key(keyRoomSkeleton, details.SkeletonHash))
+	held := &fsmpb.Skeleton{Owner: rec.Owner}
+	t.beginHold(details.SkeletonHash, held)
+	t.putSkeleton(details.SkeletonHash, held)
 }

@@ -51,3 +51,25 @@ func TestNames_HostUsers(t *testing.T) {
 	}
 	h.mustApply(Actor{}, stranger)
 }
+
+// TestNames_FormerRoom: the name of a deleted or renamed public room is held for
+// its owner, until it expires or an operator releases it.
+func TestNames_FormerRoom(t *testing.T) {
+	h := newHarness(t)
+	alice, eve := h.addUser("alice"), h.addUser("eve")
+	payroll, news := &CreateRoom{Name: "payroll"}, &CreateRoom{Name: "news"}
+	h.mustApply(alice, &DeleteRoom{Room: h.mustApply(alice, payroll).Room})
+	h.checkRefused(eve, nil, payroll, chaterr.ErrNameTaken)
+	h.mustApply(Actor{}, &RegisterAccount{Name: "payroll", PasswordHash: "h"})
+
+	room := h.mustApply(alice, payroll).Room
+	h.checkRefused(Actor{}, nil, &AdminReleaseName{Skeleton: "payroll"}, chaterr.ErrNoSuchUser)
+	h.mustApply(alice, &UpdateRoom{Room: room, Name: new("news")})
+	h.checkRefused(eve, nil, payroll, chaterr.ErrNameTaken)
+	h.mustApply(Actor{}, &AdminReleaseName{Skeleton: "payroll"})
+	h.mustApply(eve, payroll)
+
+	h.mustApply(alice, &DeleteRoom{Room: room})
+	h.mustApply(Actor{}, &ExpireNames{BeforeMs: h.nowMS + 1})
+	h.mustApply(eve, news)
+}

@@ -55,6 +55,17 @@ func (t *tx) addLoginNetwork(account uint64, network uint32) {
 	t.put(key(keyProfile, account), p)
 }
 
+// resetLoginNetworks makes an account forget the networks from which it has
+// logged in, because they may be those of a thief. Only the network of the
+// actor remains, unless it is 0.
+func (t *tx) resetLoginNetworks(account uint64, network uint32) {
+	p := t.profile(account)
+	if p.LoginNetworks = nil; network != 0 {
+		p.LoginNetworks = []uint32{network}
+	}
+	t.put(key(keyProfile, account), p)
+}
+
 // addSession completes and writes the record s of a new session, and writes the
 // record of its account.
 func (t *tx) addSession(account uint64, a *fsmpb.Account, tokenHash []byte, s *fsmpb.Session) *Result {

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"example.com/chat/internal/chaterr"
@@ -122,4 +123,24 @@ func TestSession_LoginNetworks(t *testing.T) {
 			t.Errorf("network %d: got %v, %v, want %v", network, got, err, want)
 		}
 	}
+}
+
+// TestSession_NewPasswordForgetsNetworks: the network of a thief who has
+// logged in with the old password loses its own rate of guesses.
+func TestSession_NewPasswordForgetsNetworks(t *testing.T) {
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	check := func(want ...uint32) {
+		t.Helper()
+		if got := h.newView().profile(alice.Account).LoginNetworks; !slices.Equal(got, want) {
+			t.Errorf("got the networks %v, want %v", got, want)
+		}
+	}
+	h.mustApply(Actor{}, &CreateSession{Account: alice.Account, TokenHash: tokenHash("thief"), PasswordVersion: 1, Network: 1})
+	h.mustApply(alice, &ChangePassword{PasswordHash: "2", PasswordVersion: 1, TokenHash: tokenHash("next"), Network: 2})
+	check(2)
+	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "alice", EndSessions: true})
+	check(2)
+	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "alice", PasswordHash: "3"})
+	check()
 }

@@ -1,5 +1,7 @@
 package state
 
+import "slices"
+
 // Viewer decides what one account may know about other accounts. Anybody can
 // create an account and guess names, so strangers learn only what they need to
 // recognize a user. A Viewer is valid as long as its View.
@@ -7,6 +9,9 @@ type Viewer struct {
 	view    *View
 	account uint64
 	isHost  bool
+
+	rooms    []uint64 // of the viewer, sorted; valid if hasRooms is true
+	hasRooms bool
 }
 
 // Viewer returns the Viewer for an account. isHost is true if the host program
@@ -44,33 +49,20 @@ func (w *Viewer) sharesDirectRoom(account uint64) bool {
 }
 
 // sharesNamedRoom reports whether the viewer and an account are members of the
-// same public or private room. An account may have very many records of direct
-// and former rooms, so each list skips ahead to the next room of the other one.
-func (w *Viewer) sharesNamedRoom(account uint64) bool {
+// same public or private room. It reads at most MaxRooms adjacent keys of the
+// account, however many direct and former rooms the two have.
+func (w *Viewer) sharesNamedRoom(account uint64) (found bool) {
 	v := w.view
-	for room := v.nextRoom(account, 1); room != 0; {
-		own := v.nextRoom(w.account, room)
-		if own == 0 {
-			return false
-		}
-		if own == room {
-			if rec := v.room(room); rec.GetKind() != DirectRoom &&
-				checkMember(rec, v.member(account, room)) == nil && checkMember(rec, v.member(w.account, room)) == nil {
-				return true
-			}
-			own++
-		}
-		room = v.nextRoom(account, own)
+	if !w.hasRooms {
+		w.rooms, w.hasRooms = v.roomIDs(w.account, false), true
 	}
-	return false
-}
-
-// nextRoom returns the first room, beginning with the ID from, in which an
-// account has a Member record. It returns 0 if there is none.
-func (r *reader) nextRoom(account, from uint64) (room uint64) {
-	r.scan(key(keyMember, account, from), prefixEnd(key(keyMember, account)), func(k, _ []byte) bool {
-		room = keyNumber(k, 1)
+	if len(w.rooms) == 0 {
 		return false
+	}
+	v.scanPrefix(key(keyList, account, listRooms), func(k, _ []byte) bool {
+		_, isCommon := slices.BinarySearch(w.rooms, lastNumber(k))
+		found = isCommon && v.room(lastNumber(k)).GetDeleteTimeMs() == 0
+		return !found
 	})
-	return room
+	return found
 }

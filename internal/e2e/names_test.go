@@ -41,13 +41,15 @@ func TestNames_LookAlike(t *testing.T) {
 		rename := func(c *client.Client, room, name string) error {
 			return errorOf(c.UpdateRoom(ctx, room, client.RoomUpdate{Name: &name}))
 		}
-		expectError(t, errorOf(eve.CreateRoom(ctx, "p\u0430yroll")), client.ErrNameTaken)
+		expectError(t, errorOf(eve.CreateRoom(ctx, "p\u0430yroll")), client.ErrInvalid)
 		expectError(t, errorOf(eve.CreateRoom(ctx, "\u0435veryone")), client.ErrInvalid)
 		expectError(t, rename(eve, own, "payro11"), client.ErrNameTaken)
 		expectError(t, errorOf(alice.CreateRoom(ctx, "rnine")), client.ErrNameTaken)
 		mustGet(eve.CreatePrivateRoom(ctx, "payro11"))
 		must(rename(alice, payroll, "payro11"))
 		must(alice.DeleteRoom(ctx, payroll))
+		expectError(t, rename(eve, own, "payroll"), client.ErrNameTaken)
+		mustGet(n.Admin().ReleaseName(ctx, &adminpb.ReleaseNameRequest{Name: "payroll"}))
 		must(rename(eve, own, "payroll"))
 	})
 }

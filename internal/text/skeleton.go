@@ -20,9 +20,12 @@ import (
 func Skeleton(name string) string {
 	var previous rune
 	return strings.Map(func(r rune) rune {
-		const dotAbove, dotlessJ = '\u0307', '\u0237'
-		if r == dotlessJ { // UTS 39 maps only the dotless i to its letter
+		const dotAbove, dotlessJ, kra = '\u0307', '\u0237', '\u0138'
+		switch r {
+		case dotlessJ: // UTS 39 maps only the dotless i to its letter
 			r = 'j'
+		case kra: // UTS 39 maps the Cyrillic and the Greek k to this rare Latin letter
+			r = 'k'
 		}
 		if r == previous && unicode.Is(unicode.Mn, r) || r == dotAbove && unicode.Is(unicode.Soft_Dotted, previous) {
 			return -1
@@ -30,4 +33,23 @@ func Skeleton(name string) string {
 		previous = r
 		return r
 	}, confusable.Skeleton(name))
+}
+
+// MixesScripts reports whether a word of a name mixes Latin, Cyrillic and Greek
+// letters. Some of these letters are too different for the same [Skeleton],
+// such as the Latin t and the Cyrillic т, but still pass for each other inside
+// a word. Punctuation separates the words, so "проект-alpha" mixes nothing.
+func MixesScripts(name string) bool {
+	for word := range strings.FieldsFuncSeq(name, unicode.IsPunct) {
+		scripts := 0
+		for _, script := range []*unicode.RangeTable{unicode.Latin, unicode.Cyrillic, unicode.Greek} {
+			if strings.ContainsFunc(word, func(r rune) bool { return unicode.Is(script, r) }) {
+				scripts++
+			}
+		}
+		if scripts > 1 {
+			return true
+		}
+	}
+	return false
 }

@@ -141,9 +141,10 @@ type AdminServiceClient interface {
 	// ReleaseName lets anybody take the name of a deleted account, which would
 	// otherwise stay taken for 30 days. The new account receives what users send
 	// to that name, so create it at once if the name is for a certain user.
+	// ReleaseName also frees the name of a deleted or renamed public room.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND) if no deleted account holds the name or
-	// one that looks like it.
+	// Reasons: NO_SUCH_USER (NOT_FOUND) if neither the name nor one that looks
+	// like it is held.
 	//
 	// Retry: safe.
 	ReleaseName(ctx context.Context, in *ReleaseNameRequest, opts ...grpc.CallOption) (*ReleaseNameResponse, error)
@@ -513,9 +514,10 @@ type AdminServiceServer interface {
 	// ReleaseName lets anybody take the name of a deleted account, which would
 	// otherwise stay taken for 30 days. The new account receives what users send
 	// to that name, so create it at once if the name is for a certain user.
+	// ReleaseName also frees the name of a deleted or renamed public room.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND) if no deleted account holds the name or
-	// one that looks like it.
+	// Reasons: NO_SUCH_USER (NOT_FOUND) if neither the name nor one that looks
+	// like it is held.
 	//
 	// Retry: safe.
 	ReleaseName(context.Context, *ReleaseNameRequest) (*ReleaseNameResponse, error)

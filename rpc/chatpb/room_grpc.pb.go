@@ -68,7 +68,9 @@ type RoomServiceClient interface {
 	// Reasons:
 	//
 	//   - NAME_TAKEN (ALREADY_EXISTS) for a public room, if another public room
-	//     has the name or one that looks like it.
+	//     has the name or one that looks like it. After a public room is deleted
+	//     or renamed, only its owner can use the name in the next 30 days, unless
+	//     an operator releases it.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
 	//     public and private rooms.
 	//   - RATE_LIMITED by default after 100 rooms per day.
@@ -94,7 +96,7 @@ type RoomServiceClient interface {
 	// Retry: safe.
 	UpdateRoom(ctx context.Context, in *UpdateRoomRequest, opts ...grpc.CallOption) (*UpdateRoomResponse, error)
 	// DeleteRoom deletes a room for all members. No user can read it afterwards,
-	// and its name becomes available again.
+	// and other users can take its name after 30 days.
 	//
 	// Callers: the owner.
 	//
@@ -417,7 +419,9 @@ type RoomServiceServer interface {
 	// Reasons:
 	//
 	//   - NAME_TAKEN (ALREADY_EXISTS) for a public room, if another public room
-	//     has the name or one that looks like it.
+	//     has the name or one that looks like it. After a public room is deleted
+	//     or renamed, only its owner can use the name in the next 30 days, unless
+	//     an operator releases it.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
 	//     public and private rooms.
 	//   - RATE_LIMITED by default after 100 rooms per day.
@@ -443,7 +447,7 @@ type RoomServiceServer interface {
 	// Retry: safe.
 	UpdateRoom(context.Context, *UpdateRoomRequest) (*UpdateRoomResponse, error)
 	// DeleteRoom deletes a room for all members. No user can read it afterwards,
-	// and its name becomes available again.
+	// and other users can take its name after 30 days.
 	//
 	// Callers: the owner.
 	//

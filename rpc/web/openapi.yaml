@@ -225,7 +225,7 @@ paths:
         alice in Latin and in Cyrillic letters. The IDs of the host program's users
         are never refused for this reason. Some names, such as admin, are INVALID.
         So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
-        Greek letters.
+        Greek letters within a word.
 
         The password has at least 8 characters of any kind, and at most 1,024
         bytes. It is INVALID if it is the name, or one of the 21,000 most common
@@ -1279,7 +1279,9 @@ paths:
         Reasons:
 
           - NAME_TAKEN (ALREADY_EXISTS) for a public room, if another public room
-            has the name or one that looks like it.
+            has the name or one that looks like it. After a public room is deleted
+            or renamed, only its owner can use the name in the next 30 days, unless
+            an operator releases it.
           - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
             public and private rooms.
           - RATE_LIMITED by default after 100 rooms per day.
@@ -1368,7 +1370,7 @@ paths:
     post:
       summary: |-
         DeleteRoom deletes a room for all members. No user can read it afterwards,
-        and its name becomes available again.
+        and other users can take its name after 30 days.
       description: |-
         Callers: the owner.
 

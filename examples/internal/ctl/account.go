@@ -131,7 +131,7 @@ func releaseName(ctx context.Context, c *call) error {
 	if errors.Is(err, client.ErrNoSuchUser) {
 		// The usual advice would be to list the accounts, which shows no
 		// deleted one.
-		return errors.New("no deleted account holds this name; check its spelling")
+		return errors.New("no deleted account or room holds this name; check its spelling")
 	}
 	return err
 }

@@ -60,7 +60,7 @@ var adminCommands = []adminCommand{
 		"change or disable an account, or end its sessions", updateAccount},
 	{"create-token", "NAME [--label TEXT]", "print a new token for a bot", createToken},
 	{"delete-account", "NAME [--erase] [--yes]", "delete an account", deleteAccount},
-	{"release-name", "NAME", "free the name of a deleted account early", releaseName},
+	{"release-name", "NAME", "free the former name of an account or room early", releaseName},
 	{"list-rooms", "[PATTERN] [--user NAME]", "list public and private rooms, or the rooms of a user", listRooms},
 	{"list-members", "ROOM [--role ROLE]", "list the members of a room", listRoomMembers},
 	{"set-role", "ROOM NAME ROLE [--yes]", "add, remove or ban a member, or change the role", setRole},

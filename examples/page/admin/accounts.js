@@ -125,7 +125,7 @@ function createToken({ admin }, user) {
 }
 
 function deleteAccount({ admin }, user, warning, reload) {
-  const text = `The name becomes available to others. The messages remain without the name. This cannot be undone.${warning}`;
+  const text = `Others can take the name after 30 days. The messages remain without the name. This cannot be undone.${warning}`;
   const fields = [
     {
       name: "erase",

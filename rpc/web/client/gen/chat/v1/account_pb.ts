@@ -1361,7 +1361,7 @@ export const AccountService: GenService<{
    * alice in Latin and in Cyrillic letters. The IDs of the host program's users
    * are never refused for this reason. Some names, such as admin, are INVALID.
    * So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
-   * Greek letters.
+   * Greek letters within a word.
    *
    * The password has at least 8 characters of any kind, and at most 1,024
    * bytes. It is INVALID if it is the name, or one of the 21,000 most common

@@ -1300,7 +1300,9 @@ export const RoomService: GenService<{
    * Reasons:
    *
    *   - NAME_TAKEN (ALREADY_EXISTS) for a public room, if another public room
-   *     has the name or one that looks like it.
+   *     has the name or one that looks like it. After a public room is deleted
+   *     or renamed, only its owner can use the name in the next 30 days, unless
+   *     an operator releases it.
    *   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
    *     public and private rooms.
    *   - RATE_LIMITED by default after 100 rooms per day.
@@ -1350,7 +1352,7 @@ export const RoomService: GenService<{
   },
   /**
    * DeleteRoom deletes a room for all members. No user can read it afterwards,
-   * and its name becomes available again.
+   * and other users can take its name after 30 days.
    *
    * Callers: the owner.
    *
