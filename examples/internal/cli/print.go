@@ -71,8 +71,7 @@ func (p printer) print(object map[string]any, format string, args ...any) {
 	}
 	line := wrapText(strings.TrimRight(fmt.Sprintf(p.commandText(format), args...), " "), p.width())
 	if p.json {
-		text, _ := json.Marshal(object) // cannot fail for strings, numbers and times
-		line = string(text)
+		line = JSON(object)
 	}
 	p.names.addFrom(object)
 	p.mu.Lock()
@@ -313,6 +312,22 @@ func sanitize(s string) string {
 			return r
 		}
 	}, s)
+}
+
+// JSON returns an object as one line of JSON that is safe in a terminal. It
+// escapes all control characters and those that change the direction of text,
+// whereas package json escapes only those below the space.
+func JSON(object any) string {
+	text, _ := json.Marshal(object) // cannot fail for strings, numbers and times
+	var b strings.Builder
+	for _, r := range string(text) {
+		if unicode.In(r, unicode.Cc, unicode.Bidi_Control) {
+			fmt.Fprintf(&b, `\u%04x`, r)
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
 }
 
 // formatTime returns a short form of a time: the time of day for today, the day

@@ -9,7 +9,6 @@ package ctl
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 	"slices"
 	"strings"
 
+	"example.com/chat/examples/internal/cli"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
@@ -159,9 +159,9 @@ func (c *call) checkOneCluster(ctx context.Context) error {
 
 // print prints a result: the formatted text or, with --json, the object.
 func (c *call) print(object any, format string, args ...any) error {
-	text := fmt.Appendf(nil, format, args...)
+	text := fmt.Sprintf(format, args...)
 	if c.connection.JSON {
-		text, _ = json.Marshal(object) // cannot fail for strings, numbers and times
+		text = cli.JSON(object)
 	}
 	_, err := fmt.Fprintf(c.out, "%s\n", text)
 	return err

@@ -1,0 +1,27 @@
+package cli
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"example.com/chat/rpc/chattest"
+)
+
+// TestClearReaction: the owner of a room removes the reaction of a member, who
+// cannot do the same.
+func TestClearReaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		alice, bob := newTestUser(t, c), newTestUser(t, c)
+		alice.enter("register alice", "registered alice")
+		bob.enter("register bob", "registered bob")
+		alice.enter("create plans", "plans")
+		bob.enter("join plans", "plans")
+		alice.enter("/send #plans lunch?", "lunch?")
+		bob.enter("/react #plans:1 spam", "spam")
+		bob.enter("/clear_reaction #plans:1 spam", "does not allow this")
+		alice.enter("/search lunch --all", "lunch? spam")
+		alice.enter("/clear_reaction #plans:1 spam", "")
+		alice.enter("/search lunch --all", "lunch?\n")
+	})
+}
