@@ -27,7 +27,6 @@ export class Composer {
    * The names of the room's members. They are loaded when a mention needs them.
    */
   #members = null;
-  #sent = Promise.resolve(); // keeps messages in order while mentions load
   #timer = 0; // of the next #drawPause
 
   constructor(app, view) {
@@ -132,24 +131,19 @@ export class Composer {
     const text = this.#input.value.trim();
     if (!text || $("button.primary", this.#form).disabled) return;
     const { key } = this.view;
-    const content = findRoomMentions(app.chat, room.threadRoot?.roomId ?? room.id, text).then((found) => ({
-      text,
+    const mentions = findRoomMentions(app.chat, room.threadRoot?.roomId ?? room.id, text).then((found) => ({
       mentions: found.mentions,
       mentionsEveryone: found.mentionsEveryone && may(room, "mentionEveryone"),
     }));
     const subject = this.#subject;
     const { message, isEdit } = subject ?? {};
     if (!isEdit) {
-      this.#sent = this.#sent
-        .then(async () => {
-          app.mirror.send(key, { ...(await content), replyTo: message?.seq });
-          if (this.view.key === key) this.view.messages.toEnd();
-        })
-        .catch((err) => setText(this.view.$(".hint"), explain(err)));
+      app.mirror.send(key, { text, replyTo: message?.seq }, mentions);
+      this.view.messages.toEnd();
     } else if (text !== message.text) {
       const { roomId, seq, attachments, data, revision } = message;
       try {
-        await app.chat.messages.updateMessage({ roomId, seq, attachments, data, revision, ...(await content) });
+        await app.chat.messages.updateMessage({ roomId, seq, attachments, data, revision, text, ...(await mentions) });
         app.mirror.refresh(roomId);
       } catch (err) {
         if (this.#subject === subject) setText(this.view.$(".hint"), explain(err));

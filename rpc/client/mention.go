@@ -16,18 +16,20 @@ import (
 // both.
 
 const (
-	maxMentions      = 50  // the limit of the cluster
-	maxMentionSigns  = 200 // bounds the work for one text
-	maxMentionRunes  = 256 // the longest display name
-	maxPatternRunes  = 32
-	maxAccountsBatch = 100
-	mentionTimeout   = 3 * time.Second
-	everyoneName     = "everyone"
+	maxMentions         = 50  // the limit of the cluster
+	maxMentionSigns     = 200 // bounds the work for one text
+	maxMentionRunes     = 256 // the longest display name
+	maxPatternRunes     = 32
+	maxAccountsBatch    = 100
+	maxNameRunes        = 64
+	memberSearchTimeout = 2 * time.Second
+	mentionTimeout      = 3 * time.Second
+	everyoneName        = "everyone"
 )
 
-// mentionToken matches a run of backticks, a link or the sign of a mention.
-var mentionToken = regexp.MustCompile("`+|[@＠]|" +
-	`(?:://|\b[wW]{3}\.|\w\.[a-zA-Z]{2,}/)[^\s\pZ<>"\x60，。、！？）」]*`)
+// mentionToken matches the start of code, a link or the sign of a mention.
+var mentionToken = regexp.MustCompile("`+|[@＠]|" + `~{3,}\w*\r?\n|` +
+	`(?:://|\b[wW]{3}\.|\w\.[a-zA-Z]{2,}/|\w:\d+/)[^\s\pZ<>"\x60，。、！？）」]*`)
 
 // FindMentions returns the values of [Draft.Mentions] and
 // [Draft.MentionsEveryone] for a text. Of members, it reads Name and
@@ -37,12 +39,13 @@ var mentionToken = regexp.MustCompile("`+|[@＠]|" +
 // case, or "everyone". A name wins over an equal display name, and a display
 // name that several members share mentions nobody. In scripts with spaces, a
 // mention is not part of a word: @marathon and team@mara do not mention mara,
-// but 请问@maraさん does. Links and code in backticks mention nobody. Only the
-// first 200 signs count, and the result has at most 50 names.
+// but 请问@maraさん does. Links mention nobody, nor does code in backticks or
+// between lines of ~~~. Only the first 200 signs count, and the result has at
+// most 50 names.
 func FindMentions(text string, members []Account) (names []string, everyone bool) {
 	owners := map[string]string{} // the value is empty for an ambiguous key
 	for _, m := range members {
-		key := caseless.Name(strings.TrimSpace(m.DisplayName))
+		key := mentionKey(strings.TrimSpace(m.DisplayName))
 		if owner, ok := owners[key]; ok && owner != m.Name {
 			owners[key] = ""
 		} else {
@@ -50,7 +53,7 @@ func FindMentions(text string, members []Account) (names []string, everyone bool
 		}
 	}
 	for _, m := range members {
-		owners[caseless.Name(m.Name)] = m.Name
+		owners[mentionKey(m.Name)] = m.Name
 	}
 	owners[everyoneName] = everyoneName
 	scanMentions(text, func(rest []rune) int {
@@ -58,7 +61,7 @@ func FindMentions(text string, members []Account) (names []string, everyone bool
 			if continuesWord(rest, n) {
 				continue
 			}
-			name, ok := owners[caseless.Name(string(rest[:n]))]
+			name, ok := owners[mentionKey(string(rest[:n]))]
 			if !ok {
 				continue
 			}
@@ -78,11 +81,13 @@ func FindMentions(text string, members []Account) (names []string, everyone bool
 // conversation. It loads only members who match a word after an @, so a text
 // without @ needs no call.
 //
-// A mention must not hold up its message. So if the search fails or takes more
-// than 3 s, the word after each @ counts as a name, and the cluster drops the
-// names of those who cannot read the room.
+// A mention must not hold up its message. So the search among the members ends
+// after 2 s, which can be too short for a room with tens of thousands. Names
+// are then still found, but display names only among the members who were
+// searched. If no node answers within 3 s, the word after each @ counts as a
+// name. The cluster drops the names of those who cannot read the room.
 func (c *Client) FindMentions(ctx context.Context, to Target, text string) (names []string, everyone bool) {
-	var patterns []string
+	var patterns, possible []string
 	var guesses []Account
 	scanMentions(text, func(rest []rune) int {
 		n := 1
@@ -93,7 +98,8 @@ func (c *Client) FindMentions(ctx context.Context, to Target, text string) (name
 		for continuesWord(rest, n) || !isWordRune(rest[0]) && n < len(rest) && unicode.IsLetter(rest[n]) {
 			n++
 		}
-		guesses = append(guesses, Account{Name: caseless.Name(string(rest[:n]))})
+		guesses = append(guesses, Account{Name: mentionKey(string(rest[:n]))})
+		possible = append(possible, possibleNames(rest)...)
 		return 0
 	})
 	if len(patterns) == 0 {
@@ -102,39 +108,51 @@ func (c *Client) FindMentions(ctx context.Context, to Target, text string) (name
 	ctx, cancel := context.WithTimeout(ctx, mentionTimeout)
 	defer cancel()
 	slices.Sort(patterns)
-	members, err := c.matchingMembers(ctx, to, slices.Compact(patterns))
-	if err != nil {
-		members = guesses
+	found, isComplete := c.matchingMembers(ctx, to, slices.Compact(patterns))
+	if !isComplete {
+		found = append(found, possible...)
+	}
+	slices.Sort(found)
+	var members []Account
+	for batch := range slices.Chunk(slices.Compact(found), maxAccountsBatch) {
+		accounts, err := c.Accounts(ctx, batch...)
+		if err != nil {
+			return FindMentions(text, guesses)
+		}
+		members = append(members, accounts...)
 	}
 	return FindMentions(text, members)
 }
 
-// matchingMembers returns at least the members who match one of the patterns.
-func (c *Client) matchingMembers(ctx context.Context, to Target, patterns []string) ([]Account, error) {
+// matchingMembers returns at least the names of the members who match one of
+// the patterns. If the search fails, it returns the names that it has found.
+func (c *Client) matchingMembers(ctx context.Context, to Target, patterns []string) (names []string, isComplete bool) {
 	if to.user != "" {
-		return c.Accounts(ctx, to.user)
+		return []string{to.user}, true
 	}
-	var names []string
+	ctx, cancel := context.WithTimeout(ctx, memberSearchTimeout)
+	defer cancel()
 	for _, pattern := range patterns {
 		for m, err := range c.SearchMembers(ctx, to.room, pattern) {
 			if err != nil {
-				return nil, err
+				return names, false
 			}
 			if m.Name != "" {
 				names = append(names, m.Name)
 			}
 		}
 	}
-	slices.Sort(names)
-	var members []Account
-	for batch := range slices.Chunk(slices.Compact(names), maxAccountsBatch) {
-		accounts, err := c.Accounts(ctx, batch...)
-		if err != nil {
-			return nil, err
+	return names, true
+}
+
+// possibleNames returns the names with which the text after a sign can begin.
+func possibleNames(rest []rune) (names []string) {
+	for n := 1; n <= min(len(rest), maxNameRunes) && !unicode.IsSpace(rest[n-1]); n++ {
+		if !continuesWord(rest, n) && !unicode.IsPunct(rest[n-1]) {
+			names = append(names, mentionKey(string(rest[:n])))
 		}
-		members = append(members, accounts...)
 	}
-	return members, nil
+	return names
 }
 
 // scanMentions calls match with the text after each sign that can begin a
@@ -149,9 +167,9 @@ func scanMentions(text string, match func(rest []rune) int) {
 		before, _ := utf8.DecodeLastRuneInString(text[:at+found[0]])
 		token := text[at+found[0] : at+found[1]]
 		at += found[1]
-		if token[0] == '`' {
-			at += codeLength(text[at:], len(token))
-		} else if (token == "@" || token == "＠") && !isWordRune(before) {
+		if token[0] == '`' || token[0] == '~' {
+			at = max(at, codeEnd(text, at-len(token)))
+		} else if (token == "@" || token == "＠") && mayPrecedeMention(before) {
 			signs++
 			rest := []rune(text[at:min(len(text), at+utf8.UTFMax*maxMentionRunes)])
 			if len(rest) > 0 && !unicode.IsSpace(rest[0]) {
@@ -161,21 +179,37 @@ func scanMentions(text string, match func(rest []rune) int) {
 	}
 }
 
-// codeLength returns the number of bytes up to the end of the code that a run
-// of backticks has opened. As in CommonMark, an equally long run closes the
-// code, and only a fence needs no end.
-func codeLength(text string, backticks int) int {
-	for at := 0; at < len(text); at++ {
-		run := len(text[at:]) - len(strings.TrimLeft(text[at:], "`"))
-		if at += run; run == backticks {
+// codeEnd returns the end of the code that a run of backticks or tildes opens
+// at text[start], or the end of the run if it opens none. As in CommonMark, an
+// equally long run of backticks closes code. A run of three or more at the
+// start of a line is a fence: a longer run closes it too, and it needs no end.
+func codeEnd(text string, start int) int {
+	sign := text[start : start+1]
+	runAt := func(at int) int { return len(text[at:]) - len(strings.TrimLeft(text[at:], sign)) }
+	opening, before := runAt(start), strings.TrimRight(text[:start], " ")
+	isFence := opening >= 3 && (before == "" || strings.HasSuffix(before, "\n"))
+	for at := start + opening; at < len(text) && (isFence || sign == "`"); at++ {
+		run := runAt(at)
+		if at += run; run == opening || isFence && run > opening {
 			return at
 		}
 	}
-	if backticks >= 3 {
+	if isFence {
 		return len(text)
 	}
-	return 0
+	return start + opening
 }
+
+// mayPrecedeMention reports whether a sign after r can begin a mention, and is
+// not part of an e-mail address. Arabic and Hebrew attach "and" and
+// prepositions to the front of a name.
+func mayPrecedeMention(r rune) bool {
+	return !isWordRune(r) || unicode.In(r, unicode.Arabic, unicode.Hebrew)
+}
+
+// mentionKey returns the form in which names are compared. The keyboards of
+// phones replace the apostrophe by a typographic one.
+func mentionKey(name string) string { return strings.ReplaceAll(caseless.Name(name), "’", "'") }
 
 // continuesWord reports whether a name cannot end before text[i]. A dot or an @
 // between letters continues the word, as in an e-mail address.

@@ -41,3 +41,37 @@ func TestPage_MentionByDisplayName(t *testing.T) {
 		t.Errorf("the message mentions %q, want %q", got, ben.name)
 	}
 }
+
+// TestClient_MentionFallback: without the search among the members, names are
+// still found exactly. Without any answer, each word counts as a name.
+func TestClient_MentionFallback(t *testing.T) {
+	tab := newProfile(t).openTab(t, "/me/session.json")
+	got := eval[string](t, tab, `import("/chat/client.js").then(async ({ findRoomMentions }) => {
+	  const fail = () => Promise.reject(new Error());
+	  const read = async ({ names }) => ({ accounts: names.filter((n) => /^jean(-luc)?$/.test(n)).map((name) => ({ name })) });
+	  const find = async (batchGetAccounts) => {
+	    const chat = { rooms: { listMembers: fail }, accounts: { batchGetAccounts } };
+	    return (await findRoomMentions(chat, "1", "@Jean-Luc, @jean's, @nobody")).mentions;
+	  };
+	  return (await find(read)) + " " + (await find(fail));
+	})`)
+	if want := "jean-luc,jean jean,nobody"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// TestMirror_WaitsForMentions: a message is in the outbox before its mentions
+// are known, and a later message does not overtake it.
+func TestMirror_WaitsForMentions(t *testing.T) {
+	tab, _, texts := openMirror(t)
+	eval[any](t, tab, `mirror.send(roomId, { text: "@bob" }, new Promise((resolve) => (globalThis.found = resolve)));
+	  mirror.send(roomId, { text: "later" }, Promise.reject(new Error()))`)
+	waitFor(t, tab, `mirror.get(roomId).outgoing.length === 2`)
+	eval[any](t, tab, `found({ mentions: ["bob"], mentionsEveryone: false })`)
+	waitFor(t, tab, texts+`.endsWith("later") && mirror.get(roomId).outgoing.length === 0`)
+	const stored = `chat.messages.listMessages({ target: toRoom(roomId) })
+	  .then((r) => r.messages.filter((m) => m.mentions.includes("bob")).map((m) => m.seq + m.text).join())`
+	if got := eval[string](t, tab, stored); got != "3@bob" {
+		t.Errorf("these messages mention bob: %q", got)
+	}
+}

@@ -15,6 +15,7 @@ import { EventService, type Event, type Signal, type SubscribeResponse } from ".
 import { MessageService, type Message, type SearchMessagesRequestSchema } from "./gen/chat/v1/message_pb.ts";
 import { RoomService } from "./gen/chat/v1/room_pb.ts";
 import { createOperationId } from "./operation.ts";
+import { isExposed, tlsRequired } from "./plaintext.ts";
 import { Session } from "./session.ts";
 import { canShare, SharedStream, subscribeShared } from "./sharedstream.ts";
 import { maxPresenceUsers, SignalRequest } from "./signals.ts";
@@ -46,6 +47,13 @@ export interface Options {
    * name also lets the tabs of the user share one connection for events.
    */
   user?: string;
+
+  /**
+   * Whether the client may send passwords and tokens by plain HTTP to another
+   * machine. Set it only if something else encrypts the traffic, such as a VPN.
+   * Otherwise such calls fail with TLS_REQUIRED before anything is sent.
+   */
+  trustedNetwork?: boolean;
 }
 
 /** EventOptions configures {@link Client.events}. */
@@ -137,14 +145,17 @@ export class Client {
 
   /**
    * The constructor opens no connection. It throws a TypeError if
-   * {@link Options.endpoints} is empty, or has an invalid URL.
+   * {@link Options.endpoints} is empty, or has an invalid URL. It throws a
+   * ChatError with the reason TLS_REQUIRED if others could read the token.
    */
   constructor(o: Options = {}) {
     this.#endpoints = (o.endpoints ?? ["/chat"]).map(toAbsoluteURL);
     if (!this.#endpoints.length) throw new TypeError("endpoints is empty; it needs the URL of at least one node");
     this.#session.token = o.token ?? "";
     this.#session.user = o.user ?? "";
-    this.#transport = new FailoverTransport(new EndpointList(this.#endpoints), this.#session);
+    const exposed = o.trustedNetwork ? undefined : this.#endpoints.find(isExposed);
+    if (exposed && o.token) throw tlsRequired(exposed);
+    this.#transport = new FailoverTransport(new EndpointList(this.#endpoints), this.#session, exposed);
     this.accounts = createClient(AccountService, this.#transport);
     this.rooms = createClient(RoomService, this.#transport);
     this.messages = createClient(MessageService, this.#transport);

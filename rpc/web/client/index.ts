@@ -18,7 +18,7 @@ export { reason, retryable } from "./errors.ts";
 export { findMentions, findRoomMentions, type Mentions } from "./mention.ts";
 export { Mirror, type MirrorOptions } from "./mirror.ts";
 export { isFollowed, threadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
-export type { Draft } from "./outbox.ts";
+export type { Draft, DraftMentions } from "./outbox.ts";
 export { toRoom, toThread, toUser } from "./target.ts";
 
 export { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";

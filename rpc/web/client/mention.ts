@@ -7,6 +7,8 @@ const maxSigns = 200; // bounds the work for one text
 const maxNameLength = 256; // the longest display name
 const maxPatternLength = 32;
 const maxBatch = 100;
+const maxUniqueNameLength = 64;
+const searchTimeoutMs = 2000;
 const timeoutMs = 3000;
 
 type Named = { name: string; displayName?: string };
@@ -26,22 +28,25 @@ export interface Mentions {
  * and the longest name or display name that follows, in any case, or
  * "everyone". A name wins over an equal display name, and a display name that
  * several members share mentions nobody. In scripts with spaces, a mention is
- * not part of a word. Links and code in backticks mention nobody. Only the
- * first 200 signs count, and the result has at most 50 names.
+ * not part of a word. Links mention nobody, nor does code in backticks or
+ * between lines of ~~~. Only the first 200 signs count, and the result has at
+ * most 50 names.
  */
 export function findMentions(text: string, members: readonly Named[]): Mentions {
   const owners = new Map<string, string>(); // "" for an ambiguous key
   for (const { name, displayName = "" } of members) {
-    const key = caseless(displayName.trim());
+    const key = toKey(displayName.trim());
     owners.set(key, (owners.get(key) ?? name) === name ? name : "");
   }
-  for (const { name } of [...members, { name: "everyone" }]) owners.set(caseless(name), name);
+  for (const { name } of [...members, { name: "everyone" }]) owners.set(toKey(name), name);
+  // Pages also mark the mentions in the texts of others. To try each length
+  // after each sign would let such a text freeze the page.
+  const sizes = new Set([...owners.keys()].map(sizeOf));
   const ranges: Mentions["ranges"] = [];
   scan(text, (rest, start) => {
-    for (let n = rest.length; n > 0; n--) {
-      if (continuesWord(rest, n)) continue;
+    for (const n of prefixesWithSize(rest, sizes).reverse()) {
       const typed = rest.slice(0, n).join("");
-      const name = owners.get(caseless(typed));
+      const name = owners.get(toKey(typed));
       if (name) ranges.push({ name, start, end: start + 1 + typed.length });
       if (name !== undefined) return typed.length;
     }
@@ -57,41 +62,60 @@ export function findMentions(text: string, members: readonly Named[]): Mentions 
  * loads only members who match a word after an @, so a text without @ needs no
  * call.
  *
- * A mention must not hold up its message. So if the search fails or takes more
- * than 3 s, the word after each @ counts as a name, and the cluster drops the
- * names of those who cannot read the room.
+ * A mention must not hold up its message. So the search among the members ends
+ * after 2 s, which can be too short for a room with tens of thousands. Names
+ * are then still found, but display names only among the members who were
+ * searched. If no node answers within 3 s, the word after each @ counts as a
+ * name. The cluster drops the names of those who cannot read the room.
  */
 export async function findRoomMentions(client: Client, roomId: string, text: string): Promise<Mentions> {
   const patterns = new Set<string>();
+  const possible: string[] = [];
   const guesses: Named[] = [];
   scan(text, (rest) => {
     let n = 1;
     while (n < maxPatternLength && isWord(rest[0]) && isWord(rest[n])) n++;
     patterns.add(rest.slice(0, n).join(""));
     while (continuesWord(rest, n) || (!isWord(rest[0]) && /\p{L}/u.test(rest[n] ?? ""))) n++;
-    guesses.push({ name: caseless(rest.slice(0, n).join("")) });
+    guesses.push({ name: toKey(rest.slice(0, n).join("")) });
+    possible.push(...possibleNames(rest));
     return 0;
   });
-  return findMentions(text, await matchingMembers(client, roomId, patterns).catch(() => guesses));
+  const signal = AbortSignal.timeout(timeoutMs);
+  const found = new Set<string>();
+  try {
+    for await (const name of matchingMembers(client, roomId, patterns)) found.add(name);
+  } catch {
+    for (const name of possible) found.add(name);
+  }
+  return findMentions(text, await readAccounts(client, [...found], signal).catch(() => guesses));
 }
 
-async function matchingMembers(client: Client, roomId: string, patterns: Set<string>): Promise<Named[]> {
-  const options = { signal: AbortSignal.timeout(timeoutMs) };
-  const found = new Set<string>();
+async function* matchingMembers(client: Client, roomId: string, patterns: Set<string>): AsyncGenerator<string> {
+  const options = { signal: AbortSignal.timeout(searchTimeoutMs) };
   for (const pattern of patterns) {
     let pageToken = "";
     do {
       const page = await client.rooms.listMembers({ roomId, pattern, pageSize: 500, pageToken }, options);
-      for (const { name } of page.members) if (name) found.add(name);
+      for (const { name } of page.members) if (name) yield name;
       pageToken = page.nextPageToken;
     } while (pageToken);
   }
-  const members: Named[] = [];
-  for (const names = [...found]; names.length; ) {
-    const { accounts } = await client.accounts.batchGetAccounts({ names: names.splice(0, maxBatch) }, options);
-    members.push(...accounts);
-  }
-  return members;
+}
+
+async function readAccounts(client: Client, names: string[], signal: AbortSignal): Promise<Named[]> {
+  const all: Named[] = [];
+  for (let i = 0; i < names.length; i += maxBatch)
+    all.push(...(await client.accounts.batchGetAccounts({ names: names.slice(i, i + maxBatch) }, { signal })).accounts);
+  return all;
+}
+
+/**
+ * possibleNames yields the names with which the text after a sign can begin.
+ */
+function* possibleNames(rest: string[]): Generator<string> {
+  for (let n = 1; n <= maxUniqueNameLength && rest[n - 1]?.trim(); n++)
+    if (!continuesWord(rest, n) && !/\p{P}/u.test(rest[n - 1])) yield toKey(rest.slice(0, n).join(""));
 }
 
 /**
@@ -99,23 +123,63 @@ async function matchingMembers(client: Client, roomId: string, patterns: Set<str
  * mention. match returns the length of the name in code units.
  */
 function scan(text: string, match: (rest: string[], start: number) => number) {
-  const tokens = /`+|[@＠]|(?::\/\/|\b[wW]{3}\.|\w\.[a-zA-Z]{2,}\/)[^\s<>"`，。、！？）」]*/gu;
+  const tokens =
+    /`+|[@＠]|(?<!~)~{3,}\w*\r?\n|(?::\/\/|\b[wW]{3}\.|\w\.[a-zA-Z]{2,}\/|\w:\d+\/)[^\s<>"`，。、！？）」]*/gu;
   for (let signs = 0, found; signs < maxSigns && (found = tokens.exec(text)); ) {
     const { 0: token, index } = found;
     const at = tokens.lastIndex;
-    if (token[0] === "`") {
-      // As in CommonMark, an equally long run closes the code, and only a
-      // fence needs no end.
-      const end = new RegExp(`(?<!\`)\`{${token.length}}(?!\`)`).exec(text.slice(at));
-      if (end) tokens.lastIndex += end.index + token.length;
-      else if (token.length >= 3) return;
-    } else if ((token === "@" || token === "＠") && !isWord([...text.slice(Math.max(0, index - 2), index)].at(-1))) {
+    if (token[0] === "`" || token[0] === "~") {
+      tokens.lastIndex = Math.max(at, codeEnd(text, index));
+    } else if ((token === "@" || token === "＠") && mayPrecede([...text.slice(Math.max(0, index - 2), index)].at(-1))) {
       signs++;
       const rest = [...text.slice(at, at + 2 * maxNameLength)].slice(0, maxNameLength);
       if (rest[0]?.trim()) tokens.lastIndex += match(rest, index);
     }
   }
 }
+
+/**
+ * codeEnd returns the end of the code that a run of backticks or tildes opens
+ * at text[start], or the end of the run if it opens none. As in CommonMark, an
+ * equally long run of backticks closes code. A run of three or more at the
+ * start of a line is a fence: a longer run closes it too, and it needs no end.
+ */
+function codeEnd(text: string, start: number): number {
+  const runs = new RegExp(`${text[start]}+`, "g");
+  runs.lastIndex = start;
+  const opening = runs.exec(text)![0].length;
+  const isFence = opening >= 3 && /^ *$/.test(text.slice(text.lastIndexOf("\n", start) + 1, start));
+  for (let run; (isFence || text[start] === "`") && (run = runs.exec(text)); )
+    if (isFence ? run[0].length >= opening : run[0].length === opening) return runs.lastIndex;
+  return isFence ? text.length : start + opening;
+}
+
+/**
+ * mayPrecede reports whether a sign after c can begin a mention, and is not
+ * part of an e-mail address. Arabic and Hebrew attach "and" and prepositions to
+ * the front of a name.
+ */
+const mayPrecede = (c = "") => !isWord(c) || /[\p{sc=Arab}\p{sc=Hebr}]/u.test(c);
+
+/**
+ * prefixesWithSize returns the lengths at which a name can end in text, and has
+ * one of the sizes of {@link sizeOf}.
+ */
+function prefixesWithSize(text: string[], sizes: Set<number>): number[] {
+  const lengths: number[] = [];
+  const largest = [...sizes].reduce((a, b) => Math.max(a, b));
+  for (let n = 1, size = 0; n <= text.length && size <= largest; n++) {
+    size += text[n - 1] < "\x80" ? 1 : sizeOf(text[n - 1]);
+    if (sizes.has(size) && !continuesWord(text, n)) lengths.push(n);
+  }
+  return lengths;
+}
+
+/**
+ * sizeOf returns a size that is equal for texts with the same key, and is the
+ * sum of the sizes of their characters.
+ */
+const sizeOf = (text: string) => toKey(text).normalize("NFD").replace(/\p{M}/gu, "").length;
 
 /**
  * continuesWord reports whether a name cannot end before text[i]. A dot or an @
@@ -135,8 +199,11 @@ const unspaced =
  */
 const isWord = (c = "") => /[\p{L}\p{M}\p{Nd}_]/u.test(c) && !unspaced.test(c);
 
-/** caseless removes the case of a name in the same way as the cluster. */
-const caseless = (name: string) =>
+/**
+ * toKey removes the case of a name in the same way as the cluster. It also
+ * restores the plain apostrophe, which the keyboards of phones replace.
+ */
+const toKey = (name: string) =>
   name
     .normalize("NFKD")
     .replace(/(\p{sc=Greek})\p{Mn}+/gu, "$1")
@@ -144,4 +211,5 @@ const caseless = (name: string) =>
     .toLowerCase()
     .replaceAll("ß", "ss")
     .replaceAll("i\u0307", "i")
+    .replaceAll("’", "'")
     .normalize("NFC");

@@ -20,7 +20,7 @@ import {
   type MirroredRoom,
   type OutgoingMessage,
 } from "./mirroredroom.ts";
-import { Outbox, type Draft } from "./outbox.ts";
+import { Outbox, type Draft, type DraftMentions } from "./outbox.ts";
 import { ProfileCache } from "./profiles.ts";
 import { RoomStore } from "./roomstore.ts";
 import { TypingTracker } from "./typing.ts";
@@ -317,10 +317,14 @@ export class Mirror {
    * {@link MirroredRoom.outgoing} at once. The mirror repeats it under one
    * operation ID until the cluster accepts or refuses it. send throws an error
    * if the mirror does not have the room.
+   *
+   * mentions is a result of findRoomMentions. The message waits for it in
+   * outgoing, and keeps the mentions of the draft if it rejects, or if the page
+   * is reloaded first.
    */
-  send(key: string, draft: Draft) {
+  send(key: string, draft: Draft, mentions?: Promise<DraftMentions>) {
     this.#typing.cancelSignal();
-    this.#outbox.send(this.#require(key).key, draft);
+    this.#outbox.send(this.#require(key).key, draft, mentions);
   }
 
   /** resend sends a refused message again, with a new operation ID. */

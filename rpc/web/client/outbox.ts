@@ -19,6 +19,9 @@ export type Draft = Omit<
   "operationId" | "target" | "$typeName" | "$unknown"
 >;
 
+/** DraftMentions has the fields of a Draft that say whom it mentions. */
+export type DraftMentions = Pick<SendRequest, "mentions" | "mentionsEveryone">;
+
 interface OutboxOptions {
   user: string;
   storage?: Pick<Storage, "getItem" | "setItem">;
@@ -40,6 +43,7 @@ export class Outbox {
   #options: OutboxOptions;
   #messages = new Map<string, readonly OutgoingMessage[]>();
   #sending = new Map<string, SendRequest>(); // one request for each room
+  #lookups = new WeakMap<SendRequest, Promise<void>>(); // see send
 
   constructor(client: Client, o: OutboxOptions) {
     this.#client = client;
@@ -50,10 +54,17 @@ export class Outbox {
     return this.#messages.get(key) ?? [];
   }
 
-  send(key: string, draft: Draft) {
-    this.#add(
-      create(SendRequestSchema, { ...draft, target: toTarget(key), operationId: this.#client.newOperationId() }),
-    );
+  /** The message is shown and stored at once, and waits for its mentions. */
+  send(key: string, draft: Draft, lookup?: Promise<DraftMentions>) {
+    const operationId = this.#client.newOperationId();
+    const request = create(SendRequestSchema, { ...draft, target: toTarget(key), operationId });
+    const complete = ({ mentions, mentionsEveryone }: DraftMentions) => {
+      stored.delete(Object.assign(request, { mentions, mentionsEveryone }));
+      // After the end, the storage may belong to another mirror.
+      if (!this.#options.signal.aborted) this.#store();
+    };
+    if (lookup) this.#lookups.set(request, lookup.then(complete).catch(() => {}));
+    this.#add(request);
   }
 
   resend(m: OutgoingMessage) {
@@ -118,6 +129,8 @@ export class Outbox {
       const { request, time } = next;
       this.#sending.set(key, request);
       try {
+        if (this.#lookups.has(request)) await this.#lookups.get(request);
+        signal.throwIfAborted();
         const { receipt } = await repeat(signal, () => this.#client.messages.send(request));
         this.#sending.delete(key);
         this.#set(key, this.#getOthers(key, request), toMessage(request, receipt!, user));

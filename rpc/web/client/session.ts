@@ -29,11 +29,13 @@ export class Session {
 
   /**
    * trackReplacement announces a call that may replace the session of a token.
-   * The promise has the new token, or "" if the session was not replaced.
+   * The promise has the new token, or "" if the session was not replaced. The
+   * repetition of a finished call returns the same token, which replaces
+   * nothing.
    */
   trackReplacement(token: string, call: Promise<string>) {
     const earlier = this.#successors.get(token);
-    const successor = call.catch(() => "").then(async (next) => next || ((await earlier) ?? ""));
+    const successor = call.catch(() => "").then(async (next) => (next !== token && next) || ((await earlier) ?? ""));
     this.#successors.set(token, successor);
   }
 
