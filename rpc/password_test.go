@@ -191,8 +191,8 @@ func TestLogin_ManyAddresses(t *testing.T) {
 	})
 }
 
-// TestLogin_SharedAddress: an address that may be that of a proxy has no rate of
-// its own, but it cannot try any number of passwords for one account.
+// TestLogin_SharedAddress: an address that may be that of a proxy has no rate
+// of its own, but it cannot try any number of passwords for one account.
 func TestLogin_SharedAddress(t *testing.T) {
 	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {

@@ -52,8 +52,8 @@ func TestNames_HostUsers(t *testing.T) {
 	h.mustApply(Actor{}, stranger)
 }
 
-// TestNames_FormerRoom: the name of a deleted or renamed public room is held for
-// its owner, until it expires or an operator releases it.
+// TestNames_FormerRoom: the name of a deleted or renamed public room is held
+// for its owner, until it expires or an operator releases it.
 func TestNames_FormerRoom(t *testing.T) {
 	h := newHarness(t)
 	alice, eve := h.addUser("alice"), h.addUser("eve")
