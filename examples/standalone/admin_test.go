@@ -114,7 +114,7 @@ func (t *adminTest) checkAccounts(alice *client.Client) *client.Client {
 	t.must(alice.UpdateAccount(t.Context(), client.AccountUpdate{DisplayName: new("A\x1b[2J")}))
 	t.want("create-account echo --kind bot", "echo +bot +never")
 	t.want("list-accounts", "alice .* A\necho")
-	t.want("list-accounts ech --json", `^{"account":{"name":"echo".*"disabled":false}\n$`)
+	t.want("list-accounts ech --json", `^{"account":{"name":"echo".*"disabled":false,"stored_bytes":"0"}\n$`)
 	t.want("update-account echo --disabled", "bot, disabled")
 	t.want("create-token echo", "error: .*--disabled=false")
 	t.want("update-account echo --disabled=false", "bot +never")

@@ -106,6 +106,7 @@ func (r *modelRoom) setRole(account uint64, role Role) {
 		r.joins++
 		m.joined = r.joins
 	}
+	r.deleted = r.deleted || r.memberCount() == 0 && r.kind == PrivateRoom
 	if old != RoleOwner || role == RoleModerator {
 		return
 	}
@@ -130,7 +131,6 @@ func (r *modelRoom) setRole(account uint64, role Role) {
 	if next != 0 {
 		r.members[next].role = RoleOwner
 	}
-	r.deleted = r.deleted || r.memberCount() == 0 && r.kind == PrivateRoom
 }
 
 // becomesOwner reports whether an account that joins the room becomes its

@@ -157,7 +157,8 @@ func TestUnread(t *testing.T) {
 			r.mustApply(r.ada, &DeleteMessages{Room: r.id, Seqs: []uint64{3}})
 			r.want(r.id, 0, 0)
 			r.mustApply(Actor{}, &TrimRoom{Room: r.id, FirstSeq: 5})
-			if n := r.countRecords(keyList); n != 0 {
+			// Each member has the room in listRooms.
+			if n := r.countRecords(keyList) - int(r.newView().room(r.id).Members); n != 0 {
 				r.t.Errorf("%d entries remain in lists", n)
 			}
 		},
