@@ -156,12 +156,15 @@ func (r *modelRoom) restrict(account uint64, rank Role) {
 // reactions of all who are banned.
 func (m *model) endRights() {
 	for _, room := range m.rooms {
+		isEmpty := true
 		for account, member := range room.members {
+			isEmpty = isEmpty && member.role < RoleReader
 			if member.role == RoleInvited &&
 				(room.role(member.inviter) < cmp.Or(room.rules.GetInvite(), RoleMember) || m.accounts[member.inviter].disabled) {
 				room.setRole(account, RoleNone)
 			}
 		}
+		room.deleted = room.deleted || isEmpty && room.kind == PrivateRoom
 		for _, msg := range room.messages {
 			for key, accounts := range msg.reactions {
 				msg.reactions[key] = slices.DeleteFunc(accounts, func(a uint64) bool { return room.role(a) == RoleBanned })
@@ -999,6 +1002,9 @@ func TestModel(t *testing.T) {
 				account, session, payload := g.Next()
 				if p, ok := payload.(interface{ GetRoom() uint64 }); ok && account == 0 && m.isInDeletedRoom(p.GetRoom()) {
 					continue // the model does not know the steps of CleanRoom
+				}
+				if p, ok := payload.(*LeaveRoom); ok && m.rooms[p.Room] != nil && m.rooms[p.Room].deleted {
+					continue // an invitation can be declined until one of these steps ends it
 				}
 				actor, op := Actor{account, session}, h.newULID()
 				c := h.newCommand(actor, op, payload)
