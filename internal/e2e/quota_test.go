@@ -49,7 +49,8 @@ func withAddress(address *atomic.Pointer[netip.Addr]) chattest.Option {
 // she can continue after a deletion or with a higher quota.
 func TestQuota_Flood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, c := t.Context(), chattest.New(t, 1)
+		ctx, c := t.Context(), chattest.New(t, 1, chattest.WithOptions(
+			func(_ int, o *chat.Options) { o.Limits = chat.Limits{} }))
 		eve, alice, operator := c.Client("eve"), c.Client("alice"), c.Leader().Admin()
 		quota := mustGet(eve.Settings(ctx)).QuotaBytes
 		if quota != 100<<20 {
@@ -180,7 +181,7 @@ func benchmarkFlood(b *testing.B, guests, calls int, text string) {
 	var address atomic.Pointer[netip.Addr]
 	address.Store(new(netip.MustParseAddr("203.0.113.7")))
 	ctx, c := b.Context(), chattest.New(b, 3, chattest.OnDisk(), withAddress(&address), chattest.WithOptions(
-		func(_ int, o *chat.Options) { o.Limits.RegistrationsPerHour = -1 }))
+		func(_ int, o *chat.Options) { o.Limits = chat.Limits{RegistrationsPerHour: -1} }))
 	mustGet(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{GuestsAllowed: new(true)}))
 	alice := c.Client("alice", c.Others(c.Leader())[0])
 	room := createGuestRoom(ctx, alice)
