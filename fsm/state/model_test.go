@@ -153,7 +153,7 @@ func (r *modelRoom) restrict(account uint64, rank Role) {
 }
 
 // endRights removes the invitations of all who may not invite, and the
-// reactions of all who are banned.
+// reactions of all who are banned. It deletes private rooms without members.
 func (m *model) endRights() {
 	for _, room := range m.rooms {
 		isEmpty := true
@@ -1002,9 +1002,6 @@ func TestModel(t *testing.T) {
 				account, session, payload := g.Next()
 				if p, ok := payload.(interface{ GetRoom() uint64 }); ok && account == 0 && m.isInDeletedRoom(p.GetRoom()) {
 					continue // the model does not know the steps of CleanRoom
-				}
-				if p, ok := payload.(*LeaveRoom); ok && m.rooms[p.Room] != nil && m.rooms[p.Room].deleted {
-					continue // an invitation can be declined until one of these steps ends it
 				}
 				actor, op := Actor{account, session}, h.newULID()
 				c := h.newCommand(actor, op, payload)
