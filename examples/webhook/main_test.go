@@ -71,3 +71,17 @@ func TestDeliver_Fails(t *testing.T) {
 		}
 	}
 }
+
+// The receiver does not learn what a user has read, or whom the user blocks.
+func TestDeliver_Private(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		t.Error("a private event was sent")
+	}))
+	defer server.Close()
+	events := []chat.Event{
+		{Event: client.Event{Kind: client.MarkerMoved}}, {Event: client.Event{Kind: client.BlocksChanged}},
+	}
+	if err := (sender{server.URL, []byte("secret")}).deliver(t.Context(), events); err != nil {
+		t.Error(err)
+	}
+}

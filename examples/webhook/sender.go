@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"example.com/chat"
+	"example.com/chat/rpc/client"
 )
 
 // A redirect could turn the POST into a GET, which would succeed without
@@ -35,6 +36,12 @@ type sender struct {
 // retries, because the node repeats the call after an error.
 func (s sender) deliver(ctx context.Context, events []chat.Event) error {
 	for _, e := range events {
+		switch e.Kind {
+		case client.MarkerMoved, client.MessagesHidden, client.SettingsChanged, client.BlocksChanged:
+			// These events are private to their user. Read markers would also
+			// cause most of the requests.
+			continue
+		}
 		if err := s.postEvent(ctx, e); err != nil {
 			return err
 		}
