@@ -2662,8 +2662,8 @@ type Effect struct {
 	// For an edit, its number if it has added a mention; see FirstMention. For a
 	// deletion, the last such number of the message.
 	Edit uint64 `protobuf:"varint,3,opt,name=edit,proto3" json:"edit,omitempty"`
-	// For a deletion, all accounts that the message has mentioned. 0 stands for
-	// everyone.
+	// For a deletion, all accounts that the message has mentioned. For an
+	// expiry, those that the messages mention. 0 stands for everyone.
 	Mentions []uint64 `protobuf:"varint,4,rep,packed,name=mentions,proto3" json:"mentions,omitempty"`
 	// The change is the deletion of a message.
 	Deletes bool `protobuf:"varint,5,opt,name=deletes,proto3" json:"deletes,omitempty"`

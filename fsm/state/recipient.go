@@ -15,7 +15,7 @@ const (
 	// has an effect.
 	maxMembersDefaultAll, maxMembersAll = 100, 1000
 	// maxBadge is the number at which Badge stops counting. After maxBadgeReads
-	// records, it examines no further room.
+	// records or KiB, it examines no further room.
 	maxBadge, maxBadgeReads = 100, 3 * maxCountCost
 )
 
@@ -126,11 +126,7 @@ func (s *recipientSearch) findForMessage() {
 	if m.DeleteTimeMs == 0 {
 		mentions = everMentioned(m)
 	}
-	candidates := mentions
-	if rec.Members <= maxMembersAll || slices.Contains(mentions, everyone) {
-		candidates, s.next = s.audience(e.Room, rec, s.above, s.limit)
-	}
-	for _, account := range candidates {
+	for _, account := range s.candidates(rec, mentions) {
 		if account <= s.above || account == m.Sender || e.Kind == MessageSent && s.online(account) {
 			continue
 		}
@@ -144,6 +140,16 @@ func (s *recipientSearch) findForMessage() {
 			s.add(account, r)
 		}
 	}
+}
+
+// candidates returns a page of the accounts that messages with these mentions
+// can notify.
+func (s *recipientSearch) candidates(rec *fsmpb.Room, mentions []uint64) (accounts []uint64) {
+	if rec.Members > maxMembersAll && !slices.Contains(mentions, everyone) {
+		return mentions
+	}
+	accounts, s.next = s.audience(s.event.Room, rec, s.above, s.limit)
+	return accounts
 }
 
 // actionFor returns the action for a message that the settings of an account
@@ -204,39 +210,49 @@ func (s *recipientSearch) findForHidden() {
 	}
 }
 
-// findForExpiry finds the members who have not read the messages that have
-// expired. It omits large rooms, in which messages expire all the time.
+// findForExpiry finds the members who may have a notification of the messages
+// that have expired.
 func (s *recipientSearch) findForExpiry() {
 	e := s.event
 	rec := s.room(e.Room)
-	if rec == nil || rec.Members > maxMembersAll {
+	if rec == nil {
 		return
 	}
-	var members []uint64
-	members, s.next = s.audience(e.Room, rec, s.above, s.limit)
-	for _, account := range members {
-		// A thread is deleted with its last message, and then has no access.
-		m := s.member(account, e.Room)
-		if rec.Kind == Thread {
-			m = s.follower(account, e.Room)
+	last := firstSeq(rec) - 1
+	for _, account := range s.candidates(rec, e.effect.Mentions) {
+		// reader.access would refuse a thread whose last message has expired.
+		a := access{rec: rec, parentMember: s.member(account, cmp.Or(rec.Parent, e.Room))}
+		if a.member = a.parentMember; a.isThread() {
+			a.member = s.follower(account, e.Room)
 		}
-		if m.GetReadSeq() < firstSeq(rec)-1 && m.GetSettings().GetLevel() != NotifyNone {
-			s.add(account, s.closing(e.effect.FirstSeq, firstSeq(rec)-1, e.effect.TimeMs))
+		if a.parentMember == nil || a.parentMember.Left {
+			continue
+		}
+		mentioned := isAmong(account, e.effect.Mentions)
+		isUnread := a.member.ReadSeq < last || mentioned && a.member.ReadEdit != rec.LastEdit
+		if isUnread && a.selects(e.TimeMS, mentioned) {
+			s.add(account, s.closing(e.effect.FirstSeq, last, e.effect.TimeMs))
 		}
 	}
 }
 
-// findForBlock adds the account once for each room whose last message is unread
-// and comes from a blocked account.
+// findForBlock adds the account once for each run of unread messages that come
+// from blocked accounts.
 func (s *recipientSearch) findForBlock() {
 	account := s.event.Account
 	s.eachConversation(account, func(a *access) bool {
-		if seq := a.rec.LastSeq; seq > a.member.ReadSeq {
-			if m := s.message(a.room, seq); m != nil && s.blocks(account, m.Sender) {
-				r := s.closing(seq, seq, m.TimeMs)
-				r.Room = a.room
-				s.add(account, r)
+		if a.isMuted(s.event.TimeMS) {
+			return true
+		}
+		seqs := s.newUnreadCounter(a.room, a.rec, account, a.member).findBlocked(a.notificationLevel() == NotifyAll)
+		for len(seqs) > 0 {
+			n := 1
+			for n < len(seqs) && seqs[n] == seqs[n-1]+1 {
+				n++
 			}
+			r := s.closing(seqs[0], seqs[n-1], s.message(a.room, seqs[0]).GetTimeMs())
+			r.Room, seqs = a.room, seqs[n:]
+			s.add(account, r)
 		}
 		return len(s.found) < s.limit
 	})
@@ -332,11 +348,15 @@ func (v *View) pushTokens(account uint64) (tokens []string) {
 func (v *View) Badge(account uint64, nowMS int64) (int, error) {
 	badge := uint64(0)
 	v.eachConversation(account, func(a *access) bool {
-		if !a.isMuted(nowMS) {
-			unread, mentions := v.countUnread(a.room, a.rec, account, a.member)
-			if a.notificationLevel() == NotifyMentions {
-				unread = mentions
-			}
+		switch {
+		case a.isMuted(nowMS):
+		case a.notificationLevel() == NotifyMentions:
+			// Large rooms are seldom read to the end. Counting their other
+			// messages would use up the reads.
+			c := v.newUnreadCounter(a.room, a.rec, account, a.member)
+			badge += c.count(c.newMentions) + c.count(c.addedMentions)
+		default:
+			unread, _ := v.countUnread(a.room, a.rec, account, a.member)
 			badge += unread
 		}
 		return badge < maxBadge
@@ -345,12 +365,13 @@ func (v *View) Badge(account uint64, nowMS int64) (int, error) {
 }
 
 // eachConversation calls f for the rooms of an account and for the threads that
-// it follows, until f returns false or maxBadgeReads records are read.
+// it follows, until f returns false or maxBadgeReads records or KiB are
+// read.
 func (v *View) eachConversation(account uint64, f func(*access) (more bool)) {
-	reads, more := 0, true
+	reads, costBefore, more := 0, v.countCost, true
 	v.StopWhen(func() error { reads++; return nil })
 	visit := func(room uint64) bool {
-		if more = more && reads < maxBadgeReads; more {
+		if more = more && max(reads, v.countCost-costBefore) < maxBadgeReads; more {
 			a, refusal := v.access(account, room)
 			more = refusal != nil || f(&a)
 		}

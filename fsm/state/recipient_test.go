@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -251,6 +252,80 @@ func TestRecipients_InvitationAndRoom(t *testing.T) {
 	h.mustApply(ada, &DeleteRoom{Room: room})
 	h.mustApply(Actor{}, &CleanRoom{Room: room})
 	h.expectActions("ada close 0-99", "ben close 0-99", "cem close 0-99")
+}
+
+// A block closes the notifications of the blocked account, also if other
+// messages follow them, and no other notification.
+func TestRecipients_Block(t *testing.T) {
+	for level, want := range map[NotificationLevel][]string{
+		NotifyAll:      {"ben close 1-1", "ben close 3-4"},
+		NotifyMentions: {"ben close 1-1", "ben close 4-4"},
+		NotifyNone:     nil,
+	} {
+		r := newUnreadRoom(t)
+		r.mustApply(r.ben, &UpdateNotificationSettings{Room: r.id, Settings: &NotificationSettings{Level: level}})
+		r.send(r.ada, 2, &SendMessage{})
+		r.mustApply(r.ben, &MarkRead{Room: r.id, Seq: 2})
+		r.edit(r.id, 1, "ben")
+		r.send(r.ada, 1, &SendMessage{})
+		r.send(r.ada, 1, &SendMessage{Mentions: []string{"ben"}})
+		r.send(r.cleo, 1, &SendMessage{Mentions: []string{"ben"}})
+		r.addSink("push")
+		r.mustApply(r.ben, &BlockAccount{Name: "ada"})
+		r.expectActions(want...)
+	}
+}
+
+// An expiry closes the notifications of mentions in a room of any size. Members
+// who cannot have been notified get nothing, because messages expire all the
+// time.
+func TestRecipients_Expiry(t *testing.T) {
+	for _, others := range []int{0, maxMembersAll} {
+		r := newUnreadRoom(t)
+		for _, a := range []Actor{r.ben, r.cleo} {
+			r.mustApply(a, &UpdateNotificationSettings{Room: r.id, Settings: &NotificationSettings{Level: NotifyMentions}})
+		}
+		if others > 0 {
+			r.addPushUsers(others, r.id)
+		}
+		r.send(r.ada, 1, &SendMessage{Mentions: []string{"cleo"}, Silent: true})
+		r.send(r.ada, 1, &SendMessage{Mentions: []string{"cleo"}})
+		r.send(r.ada, 1, &SendMessage{})
+		r.mustApply(r.ben, &MarkRead{Room: r.id, Seq: 3})
+		r.edit(r.id, 3, "ben")
+		r.addSink("push")
+		for i, want := range [][]string{nil, {"cleo close 2-2"}, {"ben close 3-3"}} {
+			r.mustApply(Actor{}, &TrimRoom{Room: r.id, FirstSeq: uint64(i) + 2})
+			r.expectActions(want...)
+		}
+	}
+}
+
+// The messages of large rooms do not keep the badge from a direct message, and
+// long messages of a blocked account cause limited work.
+func TestBadge_Cost(t *testing.T) {
+	heavy.Only(t)
+	r := newUnreadRoom(t)
+	r.mustApply(r.ben, &BlockAccount{Name: "ada"})
+	var rooms []uint64
+	for i := range maxBadgeReads/maxCountCost + 2 {
+		room := r.mustApply(r.ada, &CreateRoom{Name: fmt.Sprint("room", i)}).Room
+		r.mustApply(r.ben, &JoinRoom{Room: room})
+		r.send(r.ada, maxCountCost/16, &SendMessage{Target: ToRoom(room), Text: strings.Repeat("x", MaxText-1)})
+		rooms = append(rooms, room)
+	}
+	r.send(r.cleo, 1, &SendMessage{Target: ToUser("ben")})
+	v := r.newView()
+	if _, err := v.Badge(r.ben.Account, r.nowMS); err != nil || v.countCost > maxBadgeReads+maxCountCost {
+		t.Errorf("the badge has cost %d, %v, want about %d", v.countCost, err, maxBadgeReads)
+	}
+	for _, room := range rooms {
+		r.mustApply(r.ben, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Level: NotifyMentions}})
+	}
+	v = r.newView()
+	if got, err := v.Badge(r.ben.Account, r.nowMS); got != 1 || err != nil || v.countCost > 10 {
+		t.Errorf("got the badge %d for the cost %d, %v, want 1 for almost nothing", got, v.countCost, err)
+	}
 }
 
 // Whatever happens, Recipients tells nobody of a message more than twice: when

@@ -32,7 +32,7 @@ func (v *View) countUnread(room uint64, rec *fsmpb.Room, account uint64, m *fsmp
 	if m.ReadSeq == rec.LastSeq && m.ReadEdit == rec.LastEdit {
 		return 0, 0
 	}
-	c := unreadCounter{view: v, room: room, rec: rec, account: account, member: m, blocks: v.cachedBlocks(account)}
+	c := v.newUnreadCounter(room, rec, account, m)
 	messages, mentions, edits := c.count(c.newMessages), c.count(c.newMentions), c.count(c.addedMentions)
 	// A mention is also found behind more messages than newMessages examines.
 	return min(max(messages, mentions)+edits, MaxUnread), min(mentions+edits, MaxUnread)
@@ -48,6 +48,10 @@ type unreadCounter struct {
 
 	found uint64 // by the current count
 	cost  int    // of the current count
+}
+
+func (v *View) newUnreadCounter(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) *unreadCounter {
+	return &unreadCounter{view: v, room: room, rec: rec, account: account, member: m, blocks: v.cachedBlocks(account)}
 }
 
 // count calls a method that increments c.found, and returns that number.
@@ -104,6 +108,9 @@ func (c *unreadCounter) newMessages() {
 // newMentions finds the mentions after the read marker. It needs no message if
 // the account blocks nobody, because a message of the account moves the marker.
 func (c *unreadCounter) newMentions() {
+	if c.member.ReadSeq == c.rec.LastSeq {
+		return
+	}
 	c.scanMentions(listMentions, listEveryone, c.firstNew(), func(seq uint64) bool {
 		return len(c.blocks) == 0 || !c.blocks.Has(c.message(seq).GetSender())
 	})
@@ -127,6 +134,28 @@ func (c *unreadCounter) addedMentions() {
 		})
 		return !wasMentioned && m.GetSender() != c.account && !c.blocks.Has(m.GetSender())
 	})
+}
+
+// findBlocked returns the sorted numbers of the unread mentions that come from
+// blocked accounts. If all is true, it also examines the newest MaxUnread
+// messages.
+func (c *unreadCounter) findBlocked(all bool) (seqs []uint64) {
+	examine := func(seq uint64) (isBlocked bool) {
+		if isBlocked = c.blocks.Has(c.message(seq).GetSender()); isBlocked {
+			seqs = append(seqs, seq)
+		}
+		return isBlocked
+	}
+	c.count(func() { c.scanMentions(listMentions, listEveryone, c.firstNew(), examine) })
+	c.count(func() { c.scanMentions(listAddedMentions, listAddedEveryone, c.member.ReadEdit+1, examine) })
+	c.count(func() {
+		for seq := c.rec.LastSeq; all && seq >= c.firstNew() && c.more(); seq-- {
+			examine(seq)
+			c.found++
+		}
+	})
+	slices.Sort(seqs)
+	return slices.Compact(seqs)
 }
 
 // scanMentions finds the messages in a list of the account and in a list of the
