@@ -62,13 +62,12 @@ func TestKeepalive_SlowReader(t *testing.T) {
 			t.Fatal(err)
 		}
 		const size = 1 << 20
-		go func() {
-			_, _ = c.Write(make([]byte, size)) // the reader checks the size
-			_ = c.Close()                      // never fails
-		}()
+		// The writer does not close the tunnel. gRPC's window sometimes takes
+		// all data, and Close would then end the tunnel after closeTimeout.
+		go func() { _, _ = c.Write(make([]byte, size)) }() // the reader checks the size
 		other := <-accepted
 		time.Sleep(time.Hour)
-		if n, err := io.Copy(io.Discard, other); n != size || err != nil {
+		if n, err := io.CopyN(io.Discard, other, size); err != nil {
 			t.Errorf("got %d bytes, %v", n, err)
 		}
 	})
