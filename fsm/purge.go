@@ -35,6 +35,14 @@ const (
 
 	// planFile is the name of the purgePlan in the directory of a state.
 	planFile = "purge.json"
+
+	// expiryFile is the name of the purgePlan for the removal of a diverged
+	// state. It is not planFile, which a purge may write during the repair.
+	expiryFile = "expiry.json"
+
+	// A purge adds no tiny table while level 0 has maxPurgeSublevels and a
+	// compaction runs. It looks again after compactionPollInterval.
+	maxPurgeSublevels, compactionPollInterval = 20, 100 * time.Millisecond
 )
 
 // purgePlan lets the purges of a state keep their times and their progress when
@@ -48,20 +56,20 @@ type purgePlan struct {
 	Next time.Time     `json:"next,omitzero"`
 }
 
-func readPlan(fs files.FS, stateDir string) (p purgePlan) {
-	content, err := fs.ReadFile(filepath.Join(stateDir, planFile))
+func readPlan(fs files.FS, stateDir, name string) (p purgePlan) {
+	content, err := fs.ReadFile(filepath.Join(stateDir, name))
 	if err != nil || json.Unmarshal(content, &p) != nil {
 		return purgePlan{}
 	}
 	return p
 }
 
-func (p purgePlan) write(fs files.FS, stateDir string) error {
+func (p purgePlan) write(fs files.FS, stateDir, name string) error {
 	content, err := json.Marshal(p)
 	if err != nil {
 		return err
 	}
-	return fs.WriteFile(filepath.Join(stateDir, planFile), content)
+	return fs.WriteFile(filepath.Join(stateDir, name), content)
 }
 
 // isDue also returns true if the plan was made with a clock that was ahead.
@@ -80,9 +88,9 @@ func planFirstPurge(s *store, empty bool) error {
 		return err
 	}
 	if empty {
-		return purgePlan{Due: nextPurgeTime()}.write(s.fs, s.dir)
+		return purgePlan{Due: nextPurgeTime()}.write(s.fs, s.dir, planFile)
 	}
-	return purgePlan{Due: time.Now().Add(installedPurgeDelay)}.write(s.fs, s.dir)
+	return purgePlan{Due: time.Now().Add(installedPurgeDelay)}.write(s.fs, s.dir, planFile)
 }
 
 // PurgeDue reports whether it is time for [FSM.Purge].
@@ -92,7 +100,7 @@ func (f *FSM) PurgeDue() bool {
 		return false
 	}
 	defer s.release()
-	return readPlan(s.fs, s.dir).isDue()
+	return readPlan(s.fs, s.dir, planFile).isDue()
 }
 
 // Purge removes deleted and replaced records from the files of the state. Then
@@ -115,13 +123,13 @@ func (f *FSM) Purge(ctx context.Context, pace files.Pace, replaceSnapshots func(
 		}
 		cancel()
 	}()
-	plan := readPlan(s.fs, s.dir)
+	plan := readPlan(s.fs, s.dir, planFile)
 	if plan.Next.IsZero() {
 		plan.Next = nextPurgeTime()
 		if plan.Last, err = files.Flush(ctx, s.db); err != nil {
 			return err
 		}
-		if err := plan.write(s.fs, s.dir); err != nil {
+		if err := plan.write(s.fs, s.dir, planFile); err != nil {
 			return err
 		}
 	}
@@ -134,7 +142,7 @@ func (f *FSM) Purge(ctx context.Context, pace files.Pace, replaceSnapshots func(
 	if err := cmp.Or(replaceSnapshots(ctx), f.Err()); err != nil {
 		return err
 	}
-	return purgePlan{Due: plan.Next}.write(s.fs, s.dir)
+	return purgePlan{Due: plan.Next}.write(s.fs, s.dir, planFile)
 }
 
 // replaceManifests makes Pebble remove its current MANIFEST, which has the
@@ -167,9 +175,19 @@ func (s *store) replaceManifests(ctx context.Context, pace files.Pace) error {
 	return nil
 }
 
+// flushTinyTable adds a sublevel to level 0. A large state needs hundreds of
+// them, and Pebble blocks all writes at L0StopWritesThreshold. So it first lets
+// the compactions catch up.
 func (s *store) flushTinyTable(ctx context.Context, pace files.Pace) error {
 	if err := pace(ctx, 0); err != nil {
 		return err
+	}
+	for m := s.db.Metrics(); m.Levels[0].Sublevels >= maxPurgeSublevels && m.Compact.NumInProgress > 0; m = s.db.Metrics() {
+		select {
+		case <-time.After(compactionPollInterval):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
 	}
 	if err := s.db.Delete([]byte{0}, pebble.NoSync); err != nil { // no record has this key
 		return err
@@ -202,7 +220,7 @@ func (f *FSM) RenewSnapshot() error {
 // ExpireDiverged removes the [FSM.DivergedDir] two days after the repair,
 // because no deletion reaches the text in it.
 func (f *FSM) ExpireDiverged() error {
-	if dir := f.DivergedDir(); dir != "" && readPlan(f.fs, dir).isDue() {
+	if dir := f.DivergedDir(); dir != "" && readPlan(f.fs, dir, expiryFile).isDue() {
 		return f.fs.RemoveAll(dir)
 	}
 	return nil

@@ -7,11 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"go.uber.org/zap"
 
 	"example.com/chat/internal/dev/diskscan"
 	"example.com/chat/internal/files"
@@ -102,6 +105,50 @@ func TestPurge_KeepsCleanTables(t *testing.T) {
 	})
 }
 
+// slowCompactions is a file system on which a compaction waits before it
+// creates a table.
+type slowCompactions struct {
+	vfs.FS
+	delay atomic.Int64
+}
+
+func (s *slowCompactions) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if c == "pebble-compaction" {
+		time.Sleep(time.Duration(s.delay.Load()))
+	}
+	return s.FS.Create(name, c)
+}
+
+// A large state needs many tiny tables for a new MANIFEST. They must not fill
+// level 0 during a long compaction, because Pebble would block all writes.
+func TestPurge_BlocksNoWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := &slowCompactions{FS: vfs.NewMem()}
+		s, err := openStore(files.FS{FS: disk}, "state", false, zap.NewNop(), func(err error) { t.Error(err) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.release()
+		stopAt := storeOptions().L0StopWritesThreshold
+		for i := range byte(stopAt) {
+			key := []byte{1, i}
+			if err := errors.Join(s.db.Set(key, nil, pebble.NoSync), s.db.Compact(t.Context(), key, []byte{1, i, 0}, false)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		disk.delay.Store(int64(5 * time.Second))
+		sublevels := 0
+		err = s.replaceManifests(t.Context(), func(ctx context.Context, space uint64) error {
+			sublevels = max(sublevels, int(s.db.Metrics().Levels[0].Sublevels))
+			// Other writes continue, so that compactions have an output.
+			return errors.Join(s.db.Set([]byte{0, 1}, nil, pebble.NoSync), noPause(ctx, space))
+		})
+		if err != nil || sublevels > stopAt/2 {
+			t.Errorf("level 0 had %d sublevels, and writes stop at %d: %v", sublevels, stopAt, err)
+		}
+	})
+}
+
 // Restarts neither postpone a purge nor forget an unfinished one. A state from
 // a snapshot is purged soon, because its last purge is unknown.
 func TestPurgeDue(t *testing.T) {
@@ -137,16 +184,20 @@ func TestPurgeDue(t *testing.T) {
 	})
 }
 
-// The state that a repair has replaced stays for two days.
+// The state that a repair has replaced stays for two days, also if its purge
+// ends during the repair.
 func TestExpireDiverged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var records bytes.Buffer
 		fsm := newTestFSM(t)
-		if err := errors.Join(newPurgeFSM(t).WriteCopy(&records), fsm.Snapshots().Import(&records), fsm.Repair()); err != nil {
+		repair := func(context.Context) error {
+			return errors.Join(newPurgeFSM(t).WriteCopy(&records), fsm.Snapshots().Import(&records), fsm.Repair())
+		}
+		if err := fsm.Purge(t.Context(), noPause, repair); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range []bool{true, false} {
-			time.Sleep(divergedRetention - time.Hour)
+			time.Sleep(divergedRetention/2 + time.Hour)
 			if err := fsm.ExpireDiverged(); err != nil || want != (fsm.DivergedDir() != "") {
 				t.Errorf("got the directory %q, %v", fsm.DivergedDir(), err)
 			}

@@ -38,7 +38,7 @@ func (f *FSM) Repair() error {
 	if err := removeDivergedDirs(f.fs, f.options.Dir); err != nil {
 		return err
 	}
-	if err := (purgePlan{Due: time.Now().Add(divergedRetention)}).write(f.fs, old.dir); err != nil {
+	if err := (purgePlan{Due: time.Now().Add(divergedRetention)}).write(f.fs, old.dir, expiryFile); err != nil {
 		return err
 	}
 	number := strings.TrimPrefix(filepath.Base(old.dir), stateDirPrefix)
