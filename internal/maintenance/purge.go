@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm"
+	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/datadir"
 )
 
@@ -82,7 +83,7 @@ func (p *Purge) purgeIfDue(ctx context.Context) error {
 		return err
 	}
 	start := time.Now()
-	if err := awaitRaft(ctx, func() error { return p.replica.TrimLog(keptLogAge) }); err != nil {
+	if err := p.trimLog(ctx); err != nil {
 		return err
 	}
 	p.stepStart = time.Now()
@@ -95,6 +96,20 @@ func (p *Purge) purgeIfDue(ctx context.Context) error {
 	}
 	p.log.Info("removed deleted text from the files", zap.Duration("took", time.Since(start)))
 	return nil
+}
+
+// trimLog deletes the old log entries. After a restart, it can fail until a
+// leader has told this node which entries are committed. The deletion ignores
+// ctx, because the node must not close the log meanwhile.
+func (p *Purge) trimLog(ctx context.Context) error {
+	applied := p.fsm.Applied()
+	if err := p.takeSnapshot(ctx); err != nil {
+		return err
+	}
+	if newest, ok := p.fsm.Snapshots().Newest(); !ok || newest.Index < applied {
+		return chaterr.ErrNoLeader
+	}
+	return p.replica.TrimLog(keptLogAge)
 }
 
 // pace pauses between two steps, and makes sure that the disk has the space for
@@ -121,17 +136,17 @@ func (p *Purge) pace(ctx context.Context, space uint64) error {
 }
 
 func (p *Purge) replaceSnapshots(ctx context.Context) error {
-	if err := awaitRaft(ctx, p.replica.Snapshot); err != nil {
+	if err := p.takeSnapshot(ctx); err != nil {
 		return err
 	}
 	return p.fsm.Snapshots().RemoveOld()
 }
 
-// awaitRaft runs a function that takes a snapshot, but returns when ctx ends.
-// Raft takes no snapshot while it receives one, which can last for hours.
-func awaitRaft(ctx context.Context, f func() error) error {
+// takeSnapshot takes a snapshot, but returns when ctx ends. Raft takes no
+// snapshot while it receives one, which can last for hours.
+func (p *Purge) takeSnapshot(ctx context.Context) error {
 	err := context.Canceled // stays if the disk fails, which ends the goroutine
-	if !awaitDisk(ctx, func() { err = f() }) {
+	if !awaitDisk(ctx, func() { err = p.replica.Snapshot() }) {
 		return context.Cause(ctx)
 	}
 	return err
