@@ -589,7 +589,9 @@ type Skeleton struct {
 	// Time at which the last such name was given up, until it is released.
 	DeleteTimeMs *int64 `protobuf:"varint,2,opt,name=delete_time_ms,json=deleteTimeMs,proto3,oneof" json:"delete_time_ms,omitempty"`
 	// Owner of the room at that time, who may use the name again.
-	Owner         uint64 `protobuf:"varint,3,opt,name=owner,proto3" json:"owner,omitempty"`
+	Owner uint64 `protobuf:"varint,3,opt,name=owner,proto3" json:"owner,omitempty"`
+	// Account that has renamed the room, and is charged for the held name.
+	Payer         uint64 `protobuf:"varint,4,opt,name=payer,proto3" json:"payer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -641,6 +643,13 @@ func (x *Skeleton) GetDeleteTimeMs() int64 {
 func (x *Skeleton) GetOwner() uint64 {
 	if x != nil {
 		return x.Owner
+	}
+	return 0
+}
+
+func (x *Skeleton) GetPayer() uint64 {
+	if x != nil {
+		return x.Payer
 	}
 	return 0
 }
@@ -3186,11 +3195,12 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\boperator\x18\x0e \x01(\bR\boperator\x12\x1a\n" +
 	"\bdisabled\x18\x0f \x01(\bR\bdisabled\x12*\n" +
 	"\x11follows_by_others\x18\x10 \x01(\x04R\x0ffollowsByOthers\x12#\n" +
-	"\rskeleton_hash\x18\x11 \x01(\x06R\fskeletonHash\"t\n" +
+	"\rskeleton_hash\x18\x11 \x01(\x06R\fskeletonHash\"\x8a\x01\n" +
 	"\bSkeleton\x12\x14\n" +
 	"\x05names\x18\x01 \x01(\x04R\x05names\x12)\n" +
 	"\x0edelete_time_ms\x18\x02 \x01(\x03H\x00R\fdeleteTimeMs\x88\x01\x01\x12\x14\n" +
-	"\x05owner\x18\x03 \x01(\x04R\x05ownerB\x11\n" +
+	"\x05owner\x18\x03 \x01(\x04R\x05owner\x12\x14\n" +
+	"\x05payer\x18\x04 \x01(\x04R\x05payerB\x11\n" +
 	"\x0f_delete_time_ms\"\xcf\x02\n" +
 	"\aProfile\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x1d\n" +

@@ -17,6 +17,7 @@ const (
 	markBytes      = 48  // of a hidden or saved message
 	roomBytes      = 192 // also of a thread
 	memberBytes    = 160
+	heldNameBytes  = 96 // of the former name of a renamed public room
 	operationBytes = 96
 )
 
@@ -66,6 +67,9 @@ var chargeRules = [256]chargeRule{
 	keyProfile: {of: func(r *reader, k, v []byte) charge {
 		p := decodeAs[fsmpb.Profile](r, k, v)
 		return charge{keyNumber(k, 0), int64(len(p.DisplayName) + len(p.AvatarUri) + len(p.Data))}
+	}},
+	keySkeleton: {of: func(r *reader, k, v []byte) charge {
+		return charge{decodeAs[fsmpb.Skeleton](r, k, v).Payer, heldNameBytes}
 	}},
 	keyReport: {of: func(r *reader, k, v []byte) charge {
 		return charge{decodeAs[fsmpb.Report](r, k, v).Reporter, int64(len(v))}

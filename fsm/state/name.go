@@ -171,10 +171,10 @@ func (t *tx) takeRoomName(room, owner uint64, details *fsmpb.RoomDetails, name, 
 
 // holdRoomName removes the name of a public room, and holds it for the owner.
 // Otherwise a stranger could create a room with the name, and own the room that
-// users still join by this name.
-func (t *tx) holdRoomName(rec *fsmpb.Room, details *fsmpb.RoomDetails) {
+// users still join by this name. payer is charged until the hold ends.
+func (t *tx) holdRoomName(rec *fsmpb.Room, details *fsmpb.RoomDetails, payer uint64) {
 	t.remove(nameKey(keyPublic, rec.Name))
-	held := &fsmpb.Skeleton{Owner: rec.Owner}
+	held := &fsmpb.Skeleton{Owner: rec.Owner, Payer: payer}
 	t.beginHold(details.SkeletonHash, held)
 	t.putSkeleton(details.SkeletonHash, held)
 }

@@ -186,6 +186,22 @@ func TestQuota_Refunds(t *testing.T) {
 	h.checkUsage()
 }
 
+// TestQuota_FormerRoomNames: each new name of a public room holds the old one,
+// so one room could otherwise fill the disk.
+func TestQuota_FormerRoomNames(t *testing.T) {
+	h := newHarness(t)
+	eve := h.addUser("eve")
+	room := h.mustApply(eve, &CreateRoom{Name: "first"}).Room
+	h.setQuota(h.usage(eve.Account).Bytes + heldNameBytes)
+	h.mustApply(eve, &UpdateRoom{Room: room, Name: new("second")})
+	third := &UpdateRoom{Room: room, Name: new("third")}
+	h.checkRefused(eve, nil, third, chaterr.ErrQuotaExceeded)
+	h.mustApply(Actor{}, &ExpireNames{BeforeMs: h.nowMS + 1})
+	h.mustApply(eve, third)
+	h.mustApply(eve, &DeleteRoom{Room: room})
+	h.checkUsage()
+}
+
 // TestQuota_NoChargeForOthers: no command raises the usage of another account,
 // or an attacker could use up the quota of a victim.
 func TestQuota_NoChargeForOthers(t *testing.T) {
