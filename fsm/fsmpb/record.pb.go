@@ -781,16 +781,17 @@ func (x *Profile) GetLoginNetworks() []uint32 {
 // Usage counts what an account or a pool of accounts stores.
 type Usage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Sum of the charges for all records, except for operations.
+	// Sum of the charges for all records, except for operations. 0 for a pool.
 	RecordBytes int64 `protobuf:"varint,1,opt,name=record_bytes,json=recordBytes,proto3" json:"record_bytes,omitempty"`
-	// Day of the last operation, counted from 1970, and the number of operations
-	// on that day and on the day before.
-	Day               int64 `protobuf:"varint,2,opt,name=day,proto3" json:"day,omitempty"`
-	Operations        int64 `protobuf:"varint,3,opt,name=operations,proto3" json:"operations,omitempty"`
-	EarlierOperations int64 `protobuf:"varint,4,opt,name=earlier_operations,json=earlierOperations,proto3" json:"earlier_operations,omitempty"`
+	// Day of the last charge, counted from 1970, and the bytes of that day and of
+	// the day before that count only until the end of the next day. These are the
+	// operations of an account, and all charges of a pool.
+	Day          int64 `protobuf:"varint,2,opt,name=day,proto3" json:"day,omitempty"`
+	DayBytes     int64 `protobuf:"varint,3,opt,name=day_bytes,json=dayBytes,proto3" json:"day_bytes,omitempty"`
+	EarlierBytes int64 `protobuf:"varint,4,opt,name=earlier_bytes,json=earlierBytes,proto3" json:"earlier_bytes,omitempty"`
 	// Quota that an operator has set for this account. 0 means no limit.
 	QuotaBytes *int64 `protobuf:"varint,5,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
-	// Pool whose usage includes that of the account, or 0.
+	// Pool that also gets the charges of the account, or 0.
 	Pool uint64 `protobuf:"varint,6,opt,name=pool,proto3" json:"pool,omitempty"`
 	// Time at which the account leaves the pool, or 0 for never.
 	PoolEndMs     int64 `protobuf:"varint,7,opt,name=pool_end_ms,json=poolEndMs,proto3" json:"pool_end_ms,omitempty"`
@@ -842,16 +843,16 @@ func (x *Usage) GetDay() int64 {
 	return 0
 }
 
-func (x *Usage) GetOperations() int64 {
+func (x *Usage) GetDayBytes() int64 {
 	if x != nil {
-		return x.Operations
+		return x.DayBytes
 	}
 	return 0
 }
 
-func (x *Usage) GetEarlierOperations() int64 {
+func (x *Usage) GetEarlierBytes() int64 {
 	if x != nil {
-		return x.EarlierOperations
+		return x.EarlierBytes
 	}
 	return 0
 }
@@ -3214,14 +3215,12 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\n" +
 	"report_day\x18\b \x01(\x03R\treportDay\x12\x18\n" +
 	"\areports\x18\t \x01(\rR\areports\x12%\n" +
-	"\x0elogin_networks\x18\x0f \x03(\rR\rloginNetworks\"\xf5\x01\n" +
+	"\x0elogin_networks\x18\x0f \x03(\rR\rloginNetworks\"\xe8\x01\n" +
 	"\x05Usage\x12!\n" +
 	"\frecord_bytes\x18\x01 \x01(\x03R\vrecordBytes\x12\x10\n" +
-	"\x03day\x18\x02 \x01(\x03R\x03day\x12\x1e\n" +
-	"\n" +
-	"operations\x18\x03 \x01(\x03R\n" +
-	"operations\x12-\n" +
-	"\x12earlier_operations\x18\x04 \x01(\x03R\x11earlierOperations\x12$\n" +
+	"\x03day\x18\x02 \x01(\x03R\x03day\x12\x1b\n" +
+	"\tday_bytes\x18\x03 \x01(\x03R\bdayBytes\x12#\n" +
+	"\rearlier_bytes\x18\x04 \x01(\x03R\fearlierBytes\x12$\n" +
 	"\vquota_bytes\x18\x05 \x01(\x03H\x00R\n" +
 	"quotaBytes\x88\x01\x01\x12\x12\n" +
 	"\x04pool\x18\x06 \x01(\x04R\x04pool\x12\x1e\n" +

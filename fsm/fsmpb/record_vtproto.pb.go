@@ -221,13 +221,13 @@ func (m *Usage) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x28
 	}
-	if m.EarlierOperations != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EarlierOperations))
+	if m.EarlierBytes != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EarlierBytes))
 		i--
 		dAtA[i] = 0x20
 	}
-	if m.Operations != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Operations))
+	if m.DayBytes != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.DayBytes))
 		i--
 		dAtA[i] = 0x18
 	}
@@ -1236,11 +1236,11 @@ func (m *Usage) SizeVT() (n int) {
 	if m.Day != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Day))
 	}
-	if m.Operations != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Operations))
+	if m.DayBytes != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.DayBytes))
 	}
-	if m.EarlierOperations != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.EarlierOperations))
+	if m.EarlierBytes != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.EarlierBytes))
 	}
 	if m.QuotaBytes != nil {
 		n += 1 + protohelpers.SizeOfVarint(uint64(*m.QuotaBytes))
@@ -2107,9 +2107,9 @@ func (m *Usage) UnmarshalVT(dAtA []byte) error {
 			}
 		case 3:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Operations", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field DayBytes", wireType)
 			}
-			m.Operations = 0
+			m.DayBytes = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -2119,16 +2119,16 @@ func (m *Usage) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Operations |= int64(b&0x7F) << shift
+				m.DayBytes |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
 			}
 		case 4:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field EarlierOperations", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field EarlierBytes", wireType)
 			}
-			m.EarlierOperations = 0
+			m.EarlierBytes = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -2138,7 +2138,7 @@ func (m *Usage) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.EarlierOperations |= int64(b&0x7F) << shift
+				m.EarlierBytes |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

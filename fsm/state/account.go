@@ -134,6 +134,8 @@ func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result
 	}
 	if erase {
 		t.set(key(keyList, 0, listErasedAccounts, account), nil)
+	} else {
+		t.leavePool(account) // an erased account leaves after its refunds
 	}
 	t.emitToSinks(Event{Kind: AccountDeleted, Name: a.Name})
 	t.holdAccountName(a)

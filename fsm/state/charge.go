@@ -10,7 +10,8 @@ import (
 // with the entries that find it. A new value would change the meaning of
 // existing log entries, like a new limit.
 const (
-	messageBytes   = 96 // without its content; a deleted message keeps this part
+	messageBytes   = 96 // without its content
+	deletedBytes   = 32 // of a deleted message; lower, so that each deletion helps
 	mentionBytes   = 48
 	historyBytes   = 8   // of each account in the history of the mentions
 	reactionsBytes = 192 // all reactions of an account to one message
@@ -93,6 +94,9 @@ func decodeAs[T any, P interface {
 // messageCharge returns the bytes that the sender pays for a message. They do
 // not include what other accounts attach to the message.
 func messageCharge(m *fsmpb.Message) int64 {
+	if m.DeleteTimeMs != 0 {
+		return deletedBytes
+	}
 	n := messageBytes + len(m.Text) + len(m.Data) + len(m.Mentions)*mentionBytes + len(m.MentionHistory)*historyBytes
 	for _, a := range m.Attachments {
 		n += a.SizeVT()

@@ -23,12 +23,20 @@ func (t *tx) settleCharges(d decodedCommand) bool {
 			continue
 		}
 		u := t.usage(c.account)
-		if u.Pool != 0 && currentPool(u, t.batch.meta.TimeMs) == 0 {
-			u = t.leavePool(c.account)
+		now := t.batch.meta.TimeMs
+		if currentPool(u, now) == 0 {
+			u.Pool, u.PoolEndMs = 0, 0
 		}
-		own, pooled := t.addUsage(c.account, u, c.bytes, isActor && hasOperation), int64(0)
+		// The operation of a removal is free. Deleting a short message would
+		// otherwise raise the usage.
+		var operation, pooled int64
+		if isActor && hasOperation && c.bytes >= 0 {
+			operation = operationBytes
+		}
+		u.RecordBytes += c.bytes
+		own := t.addRecentBytes(c.account, u, operation)
 		if u.Pool != 0 {
-			pooled = t.addUsage(u.Pool, t.usage(u.Pool), c.bytes, isActor && hasOperation)
+			pooled = t.addRecentBytes(u.Pool, t.usage(u.Pool), c.bytes+operation)
 		}
 		if isActor && !d.kind.admin {
 			if t.overQuota = t.exceedsQuota(d.command, u, own, pooled); t.overQuota && c.bytes > 0 {
@@ -39,14 +47,14 @@ func (t *tx) settleCharges(d decodedCommand) bool {
 	return true
 }
 
-// addUsage adds bytes, and perhaps an operation, to the record u of an account
-// or a pool. It writes the record and returns the new total.
-func (t *tx) addUsage(id uint64, u *fsmpb.Usage, bytes int64, withOperation bool) int64 {
+// addRecentBytes adds bytes that count until the end of the next day to the
+// record u of an account or a pool. Negative bytes cancel the newest ones. It
+// writes the record and returns the new total.
+func (t *tx) addRecentBytes(id uint64, u *fsmpb.Usage, bytes int64) int64 {
 	now := t.batch.meta.TimeMs
-	if u.RecordBytes += bytes; withOperation {
-		today, yesterday := operationCounts(u, now)
-		u.Day, u.Operations, u.EarlierOperations = operationDay(now), today+1, yesterday
-	}
+	today, yesterday := recentBytes(u, now)
+	today += bytes
+	u.Day, u.DayBytes, u.EarlierBytes = operationDay(now), max(0, today), max(0, yesterday+min(0, today))
 	t.put(t.newKey(keyUsage, id), u)
 	return totalBytes(u, now)
 }
@@ -61,25 +69,31 @@ func (t *tx) exceedsQuota(c *Command, u *fsmpb.Usage, own, pooled int64) bool {
 		t.batch.quota = t.settings().QuotaBytes
 	}
 	quota := *t.batch.quota
-	return quota > 0 && max(own, pooled/PoolFactor) > quota && !c.Exempt && kindOf(t.reader.account(t.account)) != Bot
+	if quota == 0 || c.Exempt || max(own, pooled/PoolFactor) <= quota {
+		return false
+	}
+	a := t.reader.account(t.account)
+	years := 1 + max(0, t.batch.meta.TimeMs-a.GetCreateTimeMs())/quotaPeriod.Milliseconds()
+	return kindOf(a) != Bot && max(own/years, pooled/PoolFactor) > quota
 }
 
 // totalBytes returns the bytes that count towards the quota at a time.
 //
 // Operations are deleted as a range after OperationWindow, and nobody knows
 // whose they were. So they are counted by day, and count until the end of the
-// next day.
+// next day. So do all charges of a pool. Otherwise abandoned accounts would
+// fill it for good, and would lock out everybody who has their address later.
 func totalBytes(u *fsmpb.Usage, nowMS int64) int64 {
-	today, yesterday := operationCounts(u, nowMS)
-	return u.RecordBytes + (today+yesterday)*operationBytes
+	today, yesterday := recentBytes(u, nowMS)
+	return u.RecordBytes + today + yesterday
 }
 
-func operationCounts(u *fsmpb.Usage, nowMS int64) (today, yesterday int64) {
+func recentBytes(u *fsmpb.Usage, nowMS int64) (today, yesterday int64) {
 	switch operationDay(nowMS) - u.Day {
 	case 0:
-		return u.Operations, u.EarlierOperations
+		return u.DayBytes, u.EarlierBytes
 	case 1:
-		return 0, u.Operations
+		return 0, u.DayBytes
 	default:
 		return 0, 0
 	}
@@ -116,16 +130,13 @@ func (t *tx) joinPool(account uint64, kind AccountKind, network uint32) {
 	t.put(key(keyUsage, account), u)
 }
 
-// leavePool takes an account and its bytes out of its pool, if it has one. It
-// returns the record of the account.
-func (t *tx) leavePool(account uint64) *fsmpb.Usage {
-	u := t.usage(account)
-	if u.Pool != 0 {
-		t.addUsage(u.Pool, t.usage(u.Pool), -u.RecordBytes, false)
+// leavePool takes an account out of its pool, if it has one. What the account
+// has added so far still counts there.
+func (t *tx) leavePool(account uint64) {
+	if u := t.usage(account); u.Pool != 0 {
 		u.Pool, u.PoolEndMs = 0, 0
 		t.put(key(keyUsage, account), u)
 	}
-	return u
 }
 
 // currentPool returns the pool of an account at a time, or 0. The record names

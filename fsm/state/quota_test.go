@@ -19,12 +19,11 @@ import (
 func (h *harness) checkUsage() {
 	h.t.Helper()
 	r := &reader{store: h.db}
-	got, want, pools := map[uint64]int64{}, map[uint64]int64{}, map[uint64]uint64{}
+	got, want := map[uint64]int64{}, map[uint64]int64{}
 	r.scan(nil, nil, func(k, v []byte) bool {
 		switch rule := chargeRules[k[0]]; {
 		case k[0] == keyUsage:
-			u := decodeAs[fsmpb.Usage](r, k, v)
-			got[lastNumber(k)], pools[lastNumber(k)] = u.RecordBytes, u.Pool
+			got[lastNumber(k)] = decodeAs[fsmpb.Usage](r, k, v).RecordBytes
 		case k[0] == keyMessage:
 			m := decodeAs[fsmpb.Message](r, k, v)
 			want[m.Sender] += messageCharge(m)
@@ -34,11 +33,6 @@ func (h *harness) checkUsage() {
 		}
 		return true
 	})
-	for account, pool := range pools {
-		if pool != 0 {
-			want[pool] += want[account]
-		}
-	}
 	isEmpty := func(id uint64, bytes int64) bool { return id == 0 || bytes == 0 }
 	maps.DeleteFunc(got, isEmpty)
 	maps.DeleteFunc(want, isEmpty)
@@ -177,12 +171,12 @@ func TestQuota_Refunds(t *testing.T) {
 	check("after retries and a day", count*(messageBytes+10+operationBytes))
 	h.nowMS += OperationWindow.Milliseconds()
 	h.mustApply(eve, &DeleteMessages{Room: room, Seqs: []uint64{1}})
-	check("after two days and a deletion", count*(messageBytes+10)-10)
+	check("after two days and a deletion", (count-1)*(messageBytes+10)+deletedBytes)
 	h.mustApply(Actor{}, &TrimRoom{Room: room, FirstSeq: count - 1})
 	check("after the expiry", 2*(messageBytes+10))
 	h.mustApply(eve, &DeleteAccount{PasswordVersion: 1, Erase: true})
 	h.mustApply(Actor{}, &EraseMessages{Account: eve.Account, Room: room, Seqs: []uint64{count - 1, count}})
-	check("after the erasure", 2*messageBytes)
+	check("after the erasure", 2*deletedBytes)
 	h.checkUsage()
 }
 
@@ -283,4 +277,89 @@ func TestQuota_NewAccounts(t *testing.T) {
 	h.nowMS += NewAccountTime.Milliseconds()
 	h.mustApply(a, send)
 	h.checkUsage()
+}
+
+// TestQuota_PoolsDrain: accounts that fill their pool and never return do not
+// lock out their address for good. Deletions help at once, and a deleted
+// account keeps no hash of its address.
+func TestQuota_PoolsDrain(t *testing.T) {
+	for _, kind := range []AccountKind{Person, Guest} {
+		h := newHarness(t)
+		h.mustApply(Actor{}, &AdminUpdateSettings{
+			Settings: &Settings{QuotaBytes: new(int64(16 << 10)), GuestsAllowed: new(true)},
+		})
+		owner := h.addUser("owner")
+		room := h.mustApply(owner, &CreateRoom{Name: "room"}).Room
+		h.mustApply(owner, &UpdateRoom{Room: room, Rules: &Rules{GuestsAllowed: true}})
+		add := func() (a Actor) {
+			if name := fmt.Sprint("user", h.index); kind == Guest {
+				r := h.mustApply(Actor{}, &CreateGuest{Name: name, TokenHash: tokenHash(name), Network: 1})
+				a = Actor{r.Account, r.Session}
+			} else {
+				a = h.login(h.mustApply(Actor{}, &RegisterAccount{Name: name, PasswordHash: "hash", Network: 1}).Account, 1)
+			}
+			h.mustApply(a, &JoinRoom{Room: room})
+			return a
+		}
+		send := &SendMessage{Target: ToRoom(room), Text: strings.Repeat("x", 15<<10)}
+		for range 2 {
+			h.mustApply(add(), send)
+			seq := h.mustApply(add(), send).Seq
+			h.nowMS += OperationWindow.Milliseconds()
+			a := add()
+			h.checkRefused(a, nil, send, chaterr.ErrQuotaExceeded)
+			if kind == Guest { // a person has left the pool by now
+				h.mustApply(owner, &DeleteMessages{Room: room, Seqs: []uint64{seq}})
+				h.mustApply(a, send)
+			}
+			if h.mustApply(a, &DeleteAccount{PasswordVersion: 1}); h.usage(a.Account).Pool != 0 {
+				t.Errorf("a deleted %v is still in its pool", kind)
+			}
+			h.nowMS += 2 * OperationWindow.Milliseconds()
+		}
+	}
+}
+
+// TestQuota_WayOut: at the quota, a retry gets its first result, and deleting
+// the shortest messages one by one makes room at once.
+func TestQuota_WayOut(t *testing.T) {
+	h := newHarness(t)
+	eve := h.addUser("eve")
+	send := &SendMessage{Target: ToRoom(h.mustApply(eve, &CreateRoom{Name: "room"}).Room), Text: "x"}
+	var last *Command
+	var first *Result
+	for range 4 {
+		last = h.newCommand(eve, h.newULID(), send)
+		first = h.applyEntry(last)[0]
+	}
+	h.setQuota(h.usage(eve.Account).Bytes - 1)
+	if r := h.applyEntry(last)[0]; !r.Duplicate || r.Seq != first.Seq || Err(r) != nil {
+		t.Errorf("the retry has the result %v", r)
+	}
+	h.checkRefused(eve, h.newULID(), send, chaterr.ErrQuotaExceeded)
+	for seq := range uint64(3) {
+		h.applyEntry(h.newCommand(eve, h.newULID(), &DeleteMessages{Room: first.Room, Seqs: []uint64{seq + 1}}))
+	}
+	if err := Err(h.apply(eve, h.newULID(), send)); err != nil {
+		t.Errorf("after three deletions: %v", err)
+	}
+}
+
+// TestQuota_Years: 300 messages of 200 bytes and 300 reactions a day never meet
+// the default quota in ten years, and an old account still has a total. One
+// message stands for half a year.
+func TestQuota_Years(t *testing.T) {
+	const scale = 300 * 365 / 2
+	h := newHarness(t)
+	h.setQuota(DefaultQuota / scale)
+	alice := h.addUser("alice")
+	send := &SendMessage{Target: ToUser("alice"), Text: strings.Repeat("x", 200)}
+	for range 20 {
+		r := h.mustApply(alice, send)
+		h.mustApply(alice, &React{Room: r.Room, Seq: r.Seq, Key: "a"})
+		h.nowMS += quotaPeriod.Milliseconds() / 2
+		alice = h.login(alice.Account, 1)
+	}
+	send.Text = strings.Repeat("x", MaxText)
+	h.checkRefused(alice, nil, send, chaterr.ErrQuotaExceeded)
 }

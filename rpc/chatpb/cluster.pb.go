@@ -339,19 +339,21 @@ type Settings struct {
 	RegistrationClosed bool `protobuf:"varint,5,opt,name=registration_closed,json=registrationClosed,proto3" json:"registration_closed,omitempty"`
 	// Whether the Rules.retention of a room can be longer than retention.
 	LongerRetentionAllowed bool `protobuf:"varint,6,opt,name=longer_retention_allowed,json=longerRetentionAllowed,proto3" json:"longer_retention_allowed,omitempty"`
-	// The bytes that one account may store. The default is 100 MiB, which is half
-	// a million messages of 100 bytes, and 0 means no limit. Operators can give
-	// an account another quota. Without that, bots and the host program have no
+	// The bytes that an account may store in its first year. Each further year
+	// adds the same amount. The default is 100 MiB, which is half a million
+	// messages of 100 bytes, and 0 means no limit. Operators can give an account
+	// a fixed quota instead. Without that, bots and the host program have no
 	// quota.
 	//
 	// Messages, reactions, rooms, memberships, profiles, reports, and the marks
 	// of hidden and saved messages count until they are deleted or expire. What
-	// the cluster must keep of a deleted message or room still counts, with 100
-	// to 200 bytes. An operation ID counts with 96 bytes for up to two days.
-	// Nobody is charged for what another user does.
+	// the cluster must keep still counts: 32 bytes of a deleted message, and up
+	// to 200 of a room or a membership. An operation ID counts with 96 bytes for
+	// up to two days. Nobody is charged for what another user does.
 	//
-	// All guests from one address together have twice the quota and the rates of
-	// one account. So have the accounts from one address on their first day.
+	// All guests from one address together have twice the rates of one account,
+	// and can add twice this quota in two days. The same holds for the accounts
+	// from one address on their first day.
 	QuotaBytes    int64 `protobuf:"varint,7,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
