@@ -65,14 +65,16 @@ const (
 const serversKey = "chat-servers"
 
 const (
-	// failurePause is the shortest time by which the error of a unary call is
-	// delayed if the calls of its account fail more often than
-	// failuresPerSecond.
-	failurePause = 500 * time.Millisecond
+	// If the calls of an account or a pool fail more often than
+	// failuresPerSecond, their errors wait in a queue. One error leaves it in
+	// each failurePause. No error waits much longer than maxFailurePause,
+	// because clients give up on a node after two seconds.
+	failurePause, maxFailurePause = 25 * time.Millisecond, time.Second
 
 	// unaryFailureCost is the weight of a failed unary call in that rate. A
-	// failed send on a stream has the weight 1.
-	unaryFailureCost = 10
+	// failed send on a stream has the weight 1. A call that exceeds a rate has
+	// rateFailureCost, because it may have gone to the leader and back.
+	unaryFailureCost, rateFailureCost = 10, 100
 
 	// maxAccountReads is the number of lists and searches that run for one
 	// account at a time. Further reads wait, and at most maxWaitingReads of
@@ -220,6 +222,7 @@ type Service struct {
 	// failedCalls counts failed unary calls and failed sends on Connect
 	// streams, by account.
 	failedCalls   *limit.PooledRates
+	failurePauses *limit.Turns[uint64] // see pauseFailedCall
 	responses     *guard.Responses
 	responseBytes *limit.PooledRates
 	userWaits     *limit.Shares[netip.Prefix] // see maxUserWaits; by client address
@@ -284,6 +287,7 @@ func New(o Options) *Service {
 		passwords:        newPasswords(o),
 		reads:            limit.NewTurns[uint64](2*runtime.GOMAXPROCS(0), maxAccountReads, maxWaitingReads),
 		failedCalls:      ratesPerSecond("failures", failuresPerSecond, failureBurst),
+		failurePauses:    limit.NewTurns[uint64](math.MaxInt, 1, math.MaxInt),
 		anonymousWaits:   limit.NewShares[netip.Prefix](maxAnonymousWaits),
 		health:           newHealthReports(),
 		responses:        guard.NewResponses(guard.MaxUnreadBytes, guard.MaxAccountUnreadBytes),
@@ -480,7 +484,7 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 				return err
 			}
 			if resp, err = s.runUnary(ctx, info.FullMethod, req, handle); err != nil {
-				s.pauseFailedCall(ctx)
+				s.pauseFailedCall(ctx, err)
 				return err
 			}
 			return grpc.SetHeader(ctx, metadata.Pairs(indexKey, strconv.FormatUint(s.options.Replica.Applied(), 10)))
@@ -530,19 +534,27 @@ func (s *Service) runUnary(ctx context.Context, method string, req any, handle g
 }
 
 // pauseFailedCall delays the error of a call if too many calls of the account
-// have failed. A caller who repeats refused calls at once could otherwise
-// occupy all processors. Calls that succeed do not pause here.
-func (s *Service) pauseFailedCall(ctx context.Context) {
-	if caller := rateKey(ctx); caller.Account == 0 || s.failedCalls.Take(caller, unaryFailureCost) == nil {
+// or its pool have failed. A caller who repeats refused calls at once could
+// otherwise occupy all processors. With a fixed pause, more concurrent calls
+// would get more attempts, so the errors wait in one queue. Calls that succeed
+// do not pause here.
+func (s *Service) pauseFailedCall(ctx context.Context, err error) {
+	cost := unaryFailureCost
+	if errors.Is(err, chaterr.ErrRateLimited) {
+		cost = rateFailureCost
+	}
+	if caller := rateKey(ctx); caller.Account == 0 || s.failedCalls.Take(caller, cost) == nil {
 		return
 	}
-	// The pause is random, so that the calls do not all end at the same time.
-	ctx, cancel := context.WithTimeout(ctx, failurePause+rand.N(failurePause/2))
+	// The limit is random, so that the calls do not all end at the same time.
+	ctx, cancel := context.WithTimeout(ctx, maxFailurePause+rand.N(maxFailurePause/2))
 	defer cancel()
 	// An error only means that the pause has ended early.
 	_ = s.waitInShare(ctx, s.userWaits, func(ctx context.Context) error {
-		<-ctx.Done()
-		return nil
+		return s.failurePauses.Do(ctx, turnKey(ctx), func() error {
+			time.Sleep(failurePause)
+			return nil
+		})
 	})
 }
 

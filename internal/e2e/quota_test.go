@@ -129,6 +129,40 @@ func TestQuota_Pools(t *testing.T) {
 	})
 }
 
+// TestQuota_Refusals lets guests of one address repeat 60 refused sends at a
+// time. Each attempt takes processor time, so after a burst they must get only
+// about 80 attempts a second.
+func TestQuota_Refusals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, c := t.Context(), chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Limits = chat.Limits{MessagesPerSecond: 10, RegistrationsPerHour: -1}
+		}))
+		mustGet(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{GuestsAllowed: new(true)}))
+		room := createGuestRoom(ctx, c.Client("alice"))
+		var senders []func(context.Context) error
+		for range 6 {
+			senders = append(senders, newFlooder(t, c, c.Leader(), room, "x"))
+		}
+		flood, stop := context.WithTimeout(ctx, 2*time.Second)
+		defer stop()
+		var attackers sync.WaitGroup
+		var refused atomic.Int64
+		for _, send := range slices.Repeat(senders, 10) {
+			attackers.Go(func() {
+				for flood.Err() == nil {
+					if send(flood) != nil {
+						refused.Add(1)
+					}
+				}
+			})
+		}
+		attackers.Wait()
+		if n := refused.Load(); n < 100 || n > 500 {
+			t.Errorf("%d calls were refused in two seconds", n)
+		}
+	})
+}
+
 func createGuestRoom(ctx context.Context, owner *client.Client) string {
 	room := mustGet(owner.CreateRoom(ctx, "lobby")).ID
 	return mustGet(owner.UpdateRoom(ctx, room, client.RoomUpdate{Rules: &client.Rules{GuestsAllowed: true}})).ID
@@ -232,7 +266,7 @@ func benchmarkFlood(b *testing.B, guests, calls int, text string) {
 // newFlooder creates a guest with a connection of its own, and returns a
 // function that sends one text without retries.
 func newFlooder(
-	b *testing.B, c *chattest.Cluster, n *chattest.Node, room, text string,
+	b testing.TB, c *chattest.Cluster, n *chattest.Node, room, text string,
 ) func(context.Context) error {
 	conn := mustGet(grpc.NewClient("passthrough:///"+n.Addr,
 		grpc.WithContextDialer(c.Dialer("attacker")), grpc.WithTransportCredentials(insecure.NewCredentials())))
