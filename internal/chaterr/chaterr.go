@@ -62,6 +62,10 @@ var (
 	// Correct the argument, or give up.
 	ErrInvalid = errors.New("invalid argument")
 
+	// ErrNoToken means that the token function of a client has failed or has
+	// not returned in time. Only clients create it. Retry later.
+	ErrNoToken = errors.New("the token function has failed")
+
 	// ErrUnauthenticated means that the caller has no session, or that the
 	// session has ended. Log in again.
 	ErrUnauthenticated = errors.New("not logged in")

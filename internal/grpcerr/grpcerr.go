@@ -46,6 +46,7 @@ type mapping struct {
 // wrap several sentinels, and ToStatus uses the first that matches.
 var mappings = []mapping{
 	{chaterr.ErrUnknownOutcome, codes.DeadlineExceeded, "UNKNOWN_OUTCOME", 100 * time.Millisecond},
+	{chaterr.ErrNoToken, codes.Unavailable, "NO_TOKEN", 0},
 	{chaterr.ErrNoLeader, codes.Unavailable, "NO_LEADER", 100 * time.Millisecond},
 	{chaterr.ErrDraining, codes.Unavailable, "DRAINING", 100 * time.Millisecond},
 	{chaterr.ErrClosed, codes.Unavailable, "CLOSED", 100 * time.Millisecond},

@@ -29,7 +29,7 @@ type MirrorOptions struct {
 
 	// User is the name of this user, in the form of [Account.Name]. It is
 	// necessary only if this client has not logged in itself, as with
-	// [WithToken].
+	// [WithToken] and [WithTokenFunc].
 	User string
 
 	// OnLive is called when the connection is lost or restored; see

@@ -14,7 +14,8 @@ import (
 // perhaps before the new token has arrived. These calls and streams wait for
 // the new token, and continue with it.
 type sessionToken struct {
-	value string // empty without a session
+	value     string // empty without a session
+	renewable bool   // the function of WithTokenFunc supplies the next token
 
 	// The mu of the Client guards the fields below.
 	successor *sessionToken // nil unless the session was replaced

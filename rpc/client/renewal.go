@@ -1,0 +1,193 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcerr"
+)
+
+const (
+	// tokenTimeout is how long the client waits for the token function.
+	tokenTimeout = 10 * time.Second
+
+	// minTokenPause is the time between two calls of the token function, so
+	// that refused calls cannot flood the issuer of the tokens. While the
+	// function fails, the pause doubles up to maxTokenPause.
+	minTokenPause = time.Second
+	maxTokenPause = 8 * time.Second
+
+	// freshTokenTime is how long a token counts as new for the call that has
+	// waited for it. The refusal of a new token is final. A later refusal may
+	// mean that this token has expired too, for example during an outage.
+	freshTokenTime = 5 * time.Second
+)
+
+// errLoggedOut reports that the token function has returned "", or that the
+// client no longer uses the function.
+var errLoggedOut = fmt.Errorf("%w: there is no new token; log in again", chaterr.ErrUnauthenticated)
+
+// WithTokenFunc makes the client get its tokens from f. Use it if the host
+// program manages the users and its tokens expire. A token consists of
+// printable ASCII, and all tokens must belong to the same user.
+//
+// [Dial] calls f for the first token, unless [WithToken] supplies it. When a
+// node, an interceptor or a proxy answers UNAUTHENTICATED, the client calls f
+// again, once for all waiting calls and at most once a second. f must then
+// return a new token, and not the refused one from a cache. Calls,
+// subscriptions and mirrors continue with it, and fail only if it is refused,
+// too. After [Client.Logout] or a login, the client no longer calls f.
+//
+// If the user is no longer logged in to the host program, f returns "" and no
+// error. Calls and subscriptions then end with [ErrUnauthenticated].
+//
+// The context of f ends after 10 seconds. If f fails or has not returned by
+// then, the waiting calls fail with [ErrNoToken], and later calls try again.
+// Running subscriptions report false to [SubscribeOptions.OnLive], keep trying,
+// and miss no event.
+func WithTokenFunc(f func(ctx context.Context) (string, error)) Option {
+	return func(o *options) { o.tokenFunc = f }
+}
+
+// renewal is one call of the token function, which all waiting calls share.
+type renewal struct {
+	done chan struct{} // closed when the fields below are set
+
+	// Until then, the mu of the Client guards these fields.
+	err   error
+	end   time.Time
+	pause time.Duration // from end to the next call of the function
+}
+
+// needsNewToken reports whether the token function may cure the error of an
+// attempt that began at start. renewTime is the last result of renewToken for
+// the same call or subscription.
+func needsNewToken(token *sessionToken, err error, start, renewTime time.Time) bool {
+	return token.renewable && refusesToken(err) && start.Sub(renewTime) > freshTokenTime
+}
+
+// refusesToken reports whether a node, the host program or a proxy has refused
+// the token of a call, and not, for example, a password in the request.
+func refusesToken(err error) bool {
+	reason := grpcerr.Reason(err)
+	return errors.Is(err, chaterr.ErrUnauthenticated) ||
+		status.Code(err) == codes.Unauthenticated && (reason == "" || reason == grpcerr.HostRefused)
+}
+
+// renewToken waits until the client has a successor for a refused token, and
+// returns the time at which the token function has supplied it. If the client
+// has a successor already, that token may be old too, and the time is zero.
+func (c *Client) renewToken(ctx context.Context, refused *sessionToken) (time.Time, error) {
+	r, err := c.startRenewal(refused)
+	if r == nil {
+		return time.Time{}, err
+	}
+	select {
+	case <-r.done:
+		if r.err != nil {
+			return time.Time{}, r.err
+		}
+		return r.end, nil
+	case <-ctx.Done():
+		if c.ctx.Err() != nil {
+			return time.Time{}, chaterr.ErrClosed
+		}
+		return time.Time{}, newTokenError(fmt.Errorf("no answer yet: %w", context.Cause(ctx)))
+	}
+}
+
+// startRenewal returns the renewal in progress, or starts one. It returns nil
+// and no error if the refused token has a successor already.
+func (c *Client) startRenewal(refused *sessionToken) (*renewal, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.closed:
+		return nil, chaterr.ErrClosed
+	case !c.token.renewable:
+		return nil, errLoggedOut
+	case c.token != refused:
+		return nil, nil
+	}
+	if previous := c.renewal; previous == nil || !previous.end.IsZero() {
+		r := &renewal{done: make(chan struct{})}
+		c.renewal = r
+		c.goroutines.Go(func() { c.runRenewal(r, previous) })
+	}
+	return c.renewal, nil
+}
+
+// runRenewal waits for the pause after the previous renewal, which may be nil,
+// calls the token function, and gives the result to the client.
+func (c *Client) runRenewal(r, previous *renewal) {
+	if previous != nil {
+		sleepContext(c.ctx, previous.pause-time.Since(previous.end))
+	}
+	token, err := c.callTokenFunc()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r.err, r.end, r.pause = err, time.Now(), minTokenPause
+	if err == nil && c.token.renewable {
+		c.token = &sessionToken{value: token, renewable: true}
+	} else if previous != nil && previous.err != nil {
+		r.pause = min(2*previous.pause, maxTokenPause)
+	}
+	close(r.done)
+}
+
+// callTokenFunc returns a valid token. The token function may ignore its
+// context, so it runs in a goroutine for which not even Close waits.
+func (c *Client) callTokenFunc() (string, error) {
+	if c.ctx.Err() != nil {
+		return "", chaterr.ErrClosed
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, tokenTimeout)
+	defer cancel()
+	var token string
+	result := make(chan error, 1)
+	go func() {
+		var err error
+		token, err = c.options.tokenFunc(ctx)
+		result <- err
+	}()
+	var err error
+	select {
+	case err = <-result:
+	case <-ctx.Done():
+		err = fmt.Errorf("no answer within %v", tokenTimeout)
+	}
+	switch {
+	case c.ctx.Err() != nil:
+		return "", chaterr.ErrClosed
+	case err != nil:
+		return "", newTokenError(err)
+	case token == "":
+		return "", errLoggedOut
+	}
+	if err := checkToken(token); err != nil {
+		return "", newTokenError(err)
+	}
+	return token, nil
+}
+
+func newTokenError(cause error) error {
+	return fmt.Errorf("%w: %w; try again when the function works", chaterr.ErrNoToken, cause)
+}
+
+// checkToken refuses a token that cannot be sent. gRPC would refuse it with an
+// error that looks like the error of a proxy, and the client would repeat each
+// call in vain.
+func checkToken(token string) error {
+	if strings.ContainsFunc(token, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return grpcerr.Invalid("token", "contains a line break or another character that is not printable ASCII")
+	}
+	return nil
+}

@@ -1,0 +1,231 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/rpc/chatpb"
+)
+
+// issuer issues the tokens 1, 2 and so on, and its node accepts those from
+// oldest on.
+type issuer struct {
+	calls, oldest atomic.Int32
+	fault         atomic.Pointer[func() (string, error)] // replaces the next results
+}
+
+func (i *issuer) token(context.Context) (string, error) {
+	n := i.calls.Add(1)
+	time.Sleep(100 * time.Millisecond)
+	if fault := i.fault.Load(); fault != nil {
+		return (*fault)()
+	}
+	return fmt.Sprint(n), nil
+}
+
+func (i *issuer) expire() { i.oldest.Store(i.calls.Load() + 1) }
+
+func (i *issuer) accepts(ctx context.Context) bool {
+	var n int32
+	_, err := fmt.Sscanf(metadata.ValueFromIncomingContext(ctx, "authorization")[0], "Bearer %d", &n)
+	return err == nil && n >= i.oldest.Load()
+}
+
+// startIssuer returns a client with a token function. Its node refuses old
+// tokens with refusal. Each stream has the next message, and ends within a
+// second after its token has expired.
+func startIssuer(t *testing.T, c *fakeCluster, refusal error) (*issuer, *Client) {
+	t.Helper()
+	i, n := &issuer{}, c.startNode("n1:1")
+	n.send = func(ctx context.Context, _ *chatpb.SendRequest) (*chatpb.SendResponse, error) {
+		if !i.accepts(ctx) {
+			return nil, refusal
+		}
+		return &chatpb.SendResponse{Receipt: &chatpb.Receipt{Seq: 1}}, nil
+	}
+	n.logout = func(context.Context) error { return nil }
+	var last atomic.Int32
+	n.subscribe = func(_ int, r *chatpb.SubscribeRequest, s subscribeServer) error {
+		if !i.accepts(s.Context()) {
+			return refusal
+		}
+		seq := int(last.Add(1))
+		if seq > 1 && r.Cursor != cursorAt(seq-1) {
+			t.Errorf("stream %d has the cursor %q", seq, r.Cursor)
+		}
+		if err := s.Send(messageFrame(seq, seq)); err != nil {
+			return err
+		}
+		for i.accepts(s.Context()) && sleepContext(s.Context(), time.Second) {
+		}
+		return refusal
+	}
+	cl, err := Dial(t.Context(), []string{n.addr}, WithDialer(c.net.Dialer("client")), WithTokenFunc(i.token))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cl.Close() }) // never fails
+	return i, cl
+}
+
+func sendHello(ctx context.Context, cl *Client) error {
+	_, err := cl.Send(ctx, ToUser("bob"), Draft{Text: "hello"})
+	return err
+}
+
+var tokenRefusals = map[string]error{
+	"node":        wireError(chaterr.ErrUnauthenticated),
+	"host":        grpcerr.NameHostRefusal(status.Error(codes.Unauthenticated, "expired")),
+	"interceptor": status.Error(codes.Unauthenticated, "expired"),
+}
+
+// All calls and subscriptions share one call of the function, whoever has
+// refused the token. The refusal of the new token is final.
+func TestTokenFunc_Shared(t *testing.T) {
+	for name, refusal := range tokenRefusals {
+		t.Run(name, func(t *testing.T) {
+			runWithStreamAndUnary(t, func(t *testing.T, c *fakeCluster) {
+				i, cl := startIssuer(t, c, refusal)
+				s, err := cl.Subscribe(t.Context(), SubscribeOptions{OnLive: func(live bool) {
+					if !live && i.oldest.Load() < 100 {
+						t.Error("the subscription has reported an interruption")
+					}
+				}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				i.expire()
+				var senders sync.WaitGroup
+				for range 20 {
+					senders.Go(func() {
+						if err := sendHello(t.Context(), cl); err != nil {
+							t.Error(err)
+						}
+					})
+				}
+				senders.Wait()
+				if got := receiveSeqs(t, s, 2); !slices.Equal(got, []uint64{1, 2}) || i.calls.Load() != 2 {
+					t.Errorf("got %v after %d calls of the function, want 2 of each", got, i.calls.Load())
+				}
+
+				i.oldest.Store(100)
+				if err := sendHello(t.Context(), cl); !refusesToken(err) {
+					t.Errorf("with a new token that is refused, Send has returned %v", err)
+				}
+				if _, err := s.Next(t.Context()); !refusesToken(err) || i.calls.Load() > 12 {
+					t.Errorf("Next has returned %v after %d calls of the function", err, i.calls.Load())
+				}
+			})
+		})
+	}
+}
+
+// While the function fails, calls get an error and the subscription waits.
+func TestTokenFunc_Fails(t *testing.T) {
+	errDown := errors.New("the issuer is down")
+	for name, fault := range map[string]func(end chan struct{}) (string, error){
+		"error":     func(chan struct{}) (string, error) { return "", errDown },
+		"hangs":     func(end chan struct{}) (string, error) { <-end; return "late", nil },
+		"malformed": func(chan struct{}) (string, error) { return "1\n", nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				i, cl := startIssuer(t, newFakeCluster(t), tokenRefusals["node"])
+				var live atomic.Bool
+				s, err := cl.Subscribe(t.Context(), SubscribeOptions{OnLive: live.Store})
+				if err != nil {
+					t.Fatal(err)
+				}
+				end := make(chan struct{})
+				defer close(end)
+				f := func() (string, error) { return fault(end) }
+				i.fault.Store(&f)
+				i.expire()
+				err = sendHello(t.Context(), cl)
+				if Reason(err) != "NO_TOKEN" || errors.Is(err, errDown) != (name == "error") {
+					t.Errorf("Send has returned %v", err)
+				}
+				if _, err := cl.Subscribe(t.Context(), SubscribeOptions{}); !errors.Is(err, ErrNoToken) {
+					t.Errorf("Subscribe has returned %v", err)
+				}
+				time.Sleep(2 * time.Minute)
+				if live.Load() || i.calls.Load() > 20 {
+					t.Errorf("live is %t after %d calls of the function", live.Load(), i.calls.Load())
+				}
+				i.fault.Store(nil)
+				if got := receiveSeqs(t, s, 2); !slices.Equal(got, []uint64{1, 2}) || !live.Load() {
+					t.Errorf("got %v, and live is %t", got, live.Load())
+				}
+				if err := sendHello(t.Context(), cl); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}
+
+// A logout ends the subscriptions, whether it is that of the host program or
+// that of the client.
+func TestTokenFunc_LoggedOut(t *testing.T) {
+	for _, byHost := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			i, cl := startIssuer(t, newFakeCluster(t), tokenRefusals["interceptor"])
+			s, err := cl.Subscribe(t.Context(), SubscribeOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if none := func() (string, error) { return "", nil }; byHost {
+				i.fault.Store(&none)
+			} else if err := cl.Logout(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			i.expire()
+			receiveSeqs(t, s, 1)
+			if _, err := s.Next(t.Context()); !errors.Is(err, ErrUnauthenticated) || (i.calls.Load() == 2) != byHost {
+				t.Errorf("byHost is %t: got %v after %d calls of the function", byHost, err, i.calls.Load())
+			}
+		})
+	}
+}
+
+// A host program that refuses only in a stream interceptor ends a running
+// subscription, also while another node is down.
+func TestSubscribe_LastingDenial(t *testing.T) {
+	for _, code := range []codes.Code{codes.Unauthenticated, codes.PermissionDenied} {
+		synctest.Test(t, func(t *testing.T) {
+			c, denial := newFakeCluster(t), status.Error(code, "revoked")
+			n, down := c.startNode("n1:1"), c.startNode("n2:1")
+			n.subscribe = func(times int, r *chatpb.SubscribeRequest, s subscribeServer) error {
+				if times > 1 {
+					return denial
+				}
+				return sendFrames(denial, messageFrame(1, 1))(times, r, s)
+			}
+			cl := c.newClient(n, down)
+			down.kill()
+			s, err := cl.Subscribe(t.Context(), SubscribeOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			receiveSeqs(t, s, 1)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*maxStreamDeniedTime)
+			defer cancel()
+			if took := elapsed(func() { _, err = s.Next(ctx) }); status.Code(err) != code || took < maxStreamDeniedTime {
+				t.Errorf("got %v after %v", err, took)
+			}
+		})
+	}
+}
