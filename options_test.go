@@ -30,8 +30,10 @@ func TestOptions_Faults(t *testing.T) {
 		spoil func(*Options)
 		want  string // empty if the options are valid
 	}{
-		"none":                       {func(*Options) {}, ""},
-		"users without a login":      {func(o *Options) { o.UserExists = func(context.Context, string) (bool, error) { return true, nil } }, "UserExists is set, but Authenticator is not"},
+		"none": {func(*Options) {}, ""},
+		"users without a login": {func(o *Options) {
+			o.LookupUser = func(context.Context, string) (Identity, error) { return Identity{}, nil }
+		}, "LookupUser is set, but Authenticator is not"},
 		"no node id":                 {func(o *Options) { o.NodeID = "" }, `NodeID "": want 1 to 64 letters`},
 		"a node id of 65 bytes":      {func(o *Options) { o.NodeID = strings.Repeat("x", 65) }, "NodeID"},
 		"a node id of 64 bytes":      {func(o *Options) { o.NodeID = strings.Repeat("x", 64) }, ""},

@@ -327,12 +327,13 @@ func (s accountService) ListAccounts(
 // findAccount returns the account or the user of the host program with a whole
 // name. The result has at most one element.
 func (s accountService) findAccount(ctx context.Context, name string) ([]*chatpb.Account, error) {
-	name, _ = canonicalName("pattern", name) // no account has an empty name
+	name, _ = s.accountName("pattern", name) // no account has an empty name
 	accounts, err := s.readAccounts(ctx, []string{name})
-	if err != nil || len(accounts) > 0 || name == "" {
+	if err != nil || len(accounts) > 0 || name == "" || s.mayNotStartConversations(ctx) {
 		return accounts, err
 	}
-	if found, err := s.hostUserExists(ctx, name); !found {
+	user, err := s.lookUpHostUser(ctx, name)
+	if user.ID == "" {
 		return nil, err
 	}
 	return []*chatpb.Account{{Name: name}}, nil
@@ -367,8 +368,11 @@ func (s accountService) readAccounts(ctx context.Context, names []string) (accou
 	err = s.withViewInTurn(ctx, func(v *state.View) error {
 		viewer := viewerOf(ctx, v)
 		for _, name := range names {
-			name, _ = canonicalName("names", name) // no account has an empty name
+			name, _ = s.accountName("names", name) // no account has an empty name
 			a, found, err := v.AccountByName(name)
+			if found && s.mayNotStartConversations(ctx) {
+				found, err = viewer.HasMet(a.ID)
+			}
 			if err != nil {
 				return err
 			}

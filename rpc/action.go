@@ -67,8 +67,8 @@ func hostCallFromContext(ctx context.Context) *hostCall {
 
 // maxActionBytes limits the size of a request about which the host program is
 // asked. Such a request waits in memory before its handler validates it. The
-// largest valid request has about 64 KiB.
-const maxActionBytes = 128 << 10
+// largest valid request names maxPresenceUsers users.
+const maxActionBytes = maxSubscribeBytes
 
 // authorizeByHost asks the host program whether the caller may make a call, and
 // creates the account of the user whom the call names. The host program is not
@@ -80,6 +80,9 @@ const maxActionBytes = 128 << 10
 func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (context.Context, error) {
 	if callerFromContext(ctx) == (state.Actor{}) { // the method needs no authentication
 		return ctx, nil
+	}
+	if err := s.checkStartsNoConversation(ctx, req); err != nil {
+		return nil, err
 	}
 	if _, local := localUser(ctx); !local && (s.options.Authorizer != nil || s.options.BeforeCommit != nil) {
 		if size := proto.Size(req.(proto.Message)); size > maxActionBytes {
@@ -143,7 +146,7 @@ func (s *Service) newAction(ctx context.Context, method string, req any) (Action
 	if r, ok := req.(interface{ GetAttachments() []*chatpb.Attachment }); ok {
 		a.Attachments = r.GetAttachments()
 	}
-	a.Target, _ = canonicalName("user", targetUser(req)) // the handler refuses invalid names
+	a.Target, _ = s.accountName("user", targetUser(req)) // the handler refuses invalid names
 	switch r := req.(type) {
 	case *chatpb.CreateRoomRequest:
 		a.RoomName, _ = canonicalName("name", r.Name)

@@ -248,8 +248,8 @@ func TestCallHost_Turns(t *testing.T) {
 		"BeforeCommit": func(o *Options, f func() error) {
 			o.BeforeCommit = func(context.Context, Action, *chatpb.SendRequest) error { return f() }
 		},
-		"UserExists": func(o *Options, f func() error) {
-			o.UserExists = func(context.Context, string) (bool, error) { return false, f() }
+		"LookupUser": func(o *Options, f func() error) {
+			o.LookupUser = func(context.Context, string) (Identity, error) { return Identity{}, f() }
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {

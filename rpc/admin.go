@@ -76,7 +76,7 @@ func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest
 	if err != nil {
 		return nil, err
 	}
-	name, _ := canonicalName("user", r.User) // no account has an empty name
+	name, _ := s.accountName("user", r.User) // no account has an empty name
 	resp := &adminpb.ListRoomsResponse{}
 	list := func(v *state.View, above uint64, size int) (uint64, error) {
 		account, err := v.AccountID(name)

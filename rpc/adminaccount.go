@@ -76,7 +76,7 @@ func (s adminService) CreateAccount(
 	// An ID of the host program is not refused because it looks like another
 	// name. A reserved name itself would still let the account pose as somebody
 	// else.
-	name, err := canonicalName("name", r.Name)
+	name, err := s.accountName("name", r.Name)
 	skeleton, hostUser := text.Skeleton(name), s.options.Authenticator != nil || s.isReservedName(name)
 	if !hostUser || slices.Contains(reservedNames, name) {
 		name, skeleton, err = s.canonicalAccountName(r.Name)
@@ -188,7 +188,7 @@ func (s adminService) checkNewCredentials(ctx context.Context, name string) erro
 func (s adminService) CreateToken(
 	ctx context.Context, r *adminpb.CreateTokenRequest,
 ) (*adminpb.CreateTokenResponse, error) {
-	name, err := canonicalName("user", r.User)
+	name, err := s.accountName("user", r.User)
 	err = cmp.Or(err, checkSize("label", r.Label, state.MaxDisplayName), s.checkNewCredentials(ctx, name))
 	if err != nil {
 		return nil, err
@@ -205,7 +205,7 @@ func (s adminService) CreateToken(
 func (s adminService) DeleteAccount(
 	ctx context.Context, r *adminpb.DeleteAccountRequest,
 ) (*adminpb.DeleteAccountResponse, error) {
-	name, err := canonicalName("user", r.User)
+	name, err := s.accountName("user", r.User)
 	if err != nil {
 		return nil, err
 	}
@@ -230,7 +230,7 @@ func (s adminService) ReleaseName(
 // resolveUser returns the canonical name of the user whom a change names. If
 // the host program has such a user, the user has an account afterwards.
 func (s adminService) resolveUser(ctx context.Context, r interface{ GetUser() string }) (string, error) {
-	name, err := canonicalName("user", r.GetUser())
+	name, err := s.accountName("user", r.GetUser())
 	// For callers with an account, authorizeByHost has done this already.
 	if err == nil && adminCallerFromContext(ctx).isTrusted {
 		err = s.ensureTargetAccount(ctx, r)

@@ -11,7 +11,7 @@ import (
 func (s accountService) BlockAccount(
 	ctx context.Context, r *chatpb.BlockAccountRequest,
 ) (*chatpb.BlockAccountResponse, error) {
-	name, err := canonicalName("user", r.User)
+	name, err := s.accountName("user", r.User)
 	if err != nil {
 		return nil, err
 	}

@@ -123,7 +123,7 @@ func (s *Service) authenticateCaller(ctx context.Context, access access) (state.
 	if user, byHost, err := s.identifyByHost(ctx); err != nil {
 		return state.Actor{}, err
 	} else if byHost {
-		if err := checkExpectedUser(ctx, user); err != nil {
+		if err := s.checkExpectedUser(ctx, user.ID); err != nil {
 			return state.Actor{}, err
 		}
 		if wait != nil {

@@ -30,7 +30,7 @@ func TestAccess_EndsDuringCall(t *testing.T) {
 		for c := range secretCalls(t) {
 			thief := c.newSession(c.alice.Account)
 			if isHostUser {
-				c.options.Authenticator = func(context.Context) (string, error) { return "alice", nil }
+				c.options.Authenticator = func(context.Context) (Identity, error) { return Identity{ID: "alice"}, nil }
 			}
 			c.runAfterAuthentication(func() {
 				c.mustPropose(state.Actor{}, &state.AdminUpdateAccount{Name: "alice", EndSessions: true, Disabled: new(isHostUser)})

@@ -251,7 +251,7 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 		}
 		var command *state.Command
 		if err == nil {
-			command, err = newSendCommand(c.caller, r)
+			command, err = c.newSendCommand(c.caller, r)
 		}
 		if err != nil {
 			c.addOutcome(c.lastNumber, nil, err)
@@ -271,11 +271,12 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 	return nil
 }
 
-// needsHost reports whether functions of the host program run before a message
-// is sent.
+// needsHost reports whether functions or rules of the host program decide about
+// a message before it is sent.
 func (s *Service) needsHost(r *chatpb.SendRequest) bool {
 	o := s.options
-	return o.Authorizer != nil || o.BeforeCommit != nil || o.UserExists != nil && r.GetTarget().GetUser() != ""
+	return o.Authorizer != nil || o.BeforeCommit != nil ||
+		(o.LookupUser != nil || o.HostStartsConversations) && r.GetTarget().GetUser() != ""
 }
 
 // sendAlone sends one message and queues its outcome. It runs in a goroutine of

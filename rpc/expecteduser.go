@@ -18,7 +18,7 @@ const expectedUserKey = "chat-user"
 // host program has identified. All tabs of a browser share their cookies, so
 // after a login in one tab, the other tabs would act as the new user without
 // showing it.
-func checkExpectedUser(ctx context.Context, user string) error {
+func (s *Service) checkExpectedUser(ctx context.Context, user string) error {
 	values := metadata.ValueFromIncomingContext(ctx, expectedUserKey)
 	if len(values) == 0 {
 		return nil
@@ -27,12 +27,12 @@ func checkExpectedUser(ctx context.Context, user string) error {
 	if expected == user {
 		return nil // ensureHostSession checks the name
 	}
-	name, err := canonicalName("user", user)
+	name, err := s.accountName("user", user)
 	if err != nil {
 		return err
 	}
 	if expected != name {
-		expected, _ = canonicalName(expectedUserKey, expected) // empty after an error
+		expected, _ = s.accountName(expectedUserKey, expected) // empty after an error
 	}
 	if expected != name {
 		return fmt.Errorf("%w: the credentials belong to another user than %s names; load the page again",

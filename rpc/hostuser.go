@@ -13,11 +13,13 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
 	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/text"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
+
+// Identity is a user of the host program. chat.Identity describes the fields.
+type Identity struct{ ID, DisplayName, AvatarURI string }
 
 // maxHostUsers is the number of host users whose sessions a node caches. When
 // the cache is full, a new user evicts an arbitrary other user.
@@ -67,15 +69,15 @@ func (c *hostUserCache) getOrAdd(name string) *hostUser {
 // identifyByHost returns the host user who makes a call. byHost is false if the
 // host program does not authenticate the call, so that the caller needs a
 // token.
-func (s *Service) identifyByHost(ctx context.Context) (user string, byHost bool, err error) {
-	if user, ok := localUser(ctx); ok {
-		return user, true, nil
+func (s *Service) identifyByHost(ctx context.Context) (user Identity, byHost bool, err error) {
+	if id, ok := localUser(ctx); ok {
+		return Identity{ID: id}, true, nil
 	}
 	if s.options.Authenticator == nil {
-		return "", false, nil
+		return Identity{}, false, nil
 	}
 	user, err = s.options.Authenticator(ctx)
-	if err == nil && user == "" {
+	if err == nil && user.ID == "" {
 		err = chaterr.ErrUnauthenticated
 	}
 	if _, hasStatus := gstatus.FromError(err); err != nil && !hasStatus && ctx.Err() == nil {
@@ -96,9 +98,9 @@ func (s *Service) isIdentifiedByHost(ctx context.Context) bool {
 // Creating a session needs a leader, and reads must work without a leader. So
 // for a method with accessRead, a user who has an account but no session gets
 // an Actor without a session.
-func (s *Service) ensureHostSession(ctx context.Context, user string, access access) (state.Actor, error) {
+func (s *Service) ensureHostSession(ctx context.Context, user Identity, access access) (state.Actor, error) {
 	_, local := localUser(ctx)
-	name, err := s.checkHostName(user, local)
+	name, err := s.checkHostName(user.ID, local)
 	if err != nil {
 		return state.Actor{}, err
 	}
@@ -148,22 +150,15 @@ func (s *Service) ensureHostSession(ctx context.Context, user string, access acc
 	return caller, nil
 }
 
-// checkHostName returns the canonical name of a host user. With an
-// Authenticator, the name must be canonical already: otherwise two users of the
-// host program, such as "Bob" and "bob", would share an account. The
-// Authenticator must not return a reserved name either.
-func (s *Service) checkHostName(user string, local bool) (name string, err error) {
-	switch name, err = canonicalName("user", user); {
-	case err != nil || s.options.Authenticator == nil:
-		return name, err
-	case name != user:
-		return "", grpcerr.Invalid("user",
-			"%q would share the account %q; the host program must use canonical names, in lower case", user, name)
-	case !local && s.isReservedName(name):
+// checkHostName returns the name of the account of a host user. The
+// Authenticator must not return a reserved name.
+func (s *Service) checkHostName(id string, local bool) (string, error) {
+	name, err := s.accountName("user", id)
+	if err == nil && !local && s.isReservedName(name) {
 		return "", fmt.Errorf("%w: the host program has reserved the name %q for itself; use another account",
 			chaterr.ErrNotAllowed, name)
 	}
-	return name, nil
+	return name, err
 }
 
 // checkHostUser asks the Authenticator again who the caller is. It returns an
@@ -177,7 +172,7 @@ func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 	if err != nil {
 		return err
 	}
-	a, err := s.findHostAccount(user)
+	a, err := s.findHostAccount(user.ID)
 	if err == nil && a.ID != account {
 		err = chaterr.ErrUnauthenticated
 	}
@@ -221,7 +216,7 @@ func (s *Service) findHostAccount(name string) (state.Account, error) {
 //
 // authenticated is true if the Authenticator has returned the name, which
 // proves that the user exists. Otherwise ensureHostAccount asks
-// [Options.UserExists], if that is set, and returns ErrNoSuchUser for an
+// [Options.LookupUser], if that is set, and returns ErrNoSuchUser for an
 // unknown user.
 func (s *Service) ensureHostAccount(ctx context.Context, name string, authenticated bool) (state.Account, error) {
 	a, err := s.findHostAccount(name)
@@ -234,10 +229,10 @@ func (s *Service) ensureHostAccount(ctx context.Context, name string, authentica
 	if a, err = s.findHostAccount(name); err != nil || a.ID != 0 {
 		return a, err
 	}
-	if !authenticated && s.options.UserExists != nil {
-		if exists, err := s.hostUserExists(ctx, name); err != nil {
+	if !authenticated && s.options.LookupUser != nil {
+		if user, err := s.lookUpHostUser(ctx, name); err != nil {
 			return a, err
-		} else if !exists {
+		} else if user.ID == "" {
 			return a, fmt.Errorf("%w: %q", chaterr.ErrNoSuchUser, name)
 		}
 	}
@@ -257,19 +252,24 @@ func (s *Service) ensureHostAccount(ctx context.Context, name string, authentica
 	return a, err
 }
 
-// hostUserExists reports whether the host program has a user with this name. It
-// returns false if [Options.UserExists] is nil.
-func (s *Service) hostUserExists(ctx context.Context, name string) (exists bool, err error) {
-	if s.options.UserExists == nil {
-		return false, nil
+// lookUpHostUser returns the user of the host program with an ID. It returns
+// the zero Identity if there is none, or if [Options.LookupUser] is nil.
+func (s *Service) lookUpHostUser(ctx context.Context, id string) (user Identity, err error) {
+	if s.options.LookupUser == nil {
+		return Identity{}, nil
 	}
 	if err = s.callHost(ctx, func() (err error) {
-		exists, err = s.options.UserExists(ctx, name)
+		user, err = s.options.LookupUser(ctx, id)
 		return err
 	}); err != nil {
-		err = fmt.Errorf("UserExists for %q: %w", name, err)
+		return Identity{}, fmt.Errorf("LookupUser for %q: %w", id, err)
 	}
-	return exists, err
+	// Many databases ignore case. Another spelling of an ID must not get an
+	// account, because nobody would ever read its messages.
+	if user.ID != id {
+		return Identity{}, nil
+	}
+	return user, nil
 }
 
 // ensureTargetAccount creates the account of the host user whom a change names,
@@ -278,7 +278,7 @@ func (s *Service) hostUserExists(ctx context.Context, name string) (exists bool,
 // An unknown user is no error here. The state refuses such a change itself,
 // unless the change is a retry, which must get its first result.
 func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
-	if _, isChange := req.(interface{ GetOperationId() string }); !isChange || s.options.UserExists == nil {
+	if _, isChange := req.(interface{ GetOperationId() string }); !isChange || s.options.LookupUser == nil {
 		return nil
 	}
 	// Do not create an account only to delete it: its erasure would erase
@@ -286,7 +286,7 @@ func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
 	if _, isDeletion := req.(*adminpb.DeleteAccountRequest); isDeletion {
 		return nil
 	}
-	name, err := canonicalName("user", targetUser(req))
+	name, err := s.accountName("user", targetUser(req))
 	if err != nil { // the request names no user, or its handler refuses the name
 		return nil
 	}

@@ -34,11 +34,11 @@ func TestHostUser_CredentialsEnd(t *testing.T) {
 	for _, later := range []string{"", "bob"} {
 		synctest.Test(t, func(t *testing.T) {
 			h, expiry := newTestHost(t, zap.NewNop()), time.Now().Add(90*time.Second)
-			h.options.Authenticator = func(context.Context) (string, error) {
+			h.options.Authenticator = func(context.Context) (Identity, error) {
 				if time.Now().After(expiry) {
-					return later, nil
+					return Identity{ID: later}, nil
 				}
-				return "alice", nil
+				return Identity{ID: "alice"}, nil
 			}
 			ctx, cancel := context.WithDeadline(t.Context(), expiry.Add(sessionCheckInterval))
 			defer cancel()
@@ -64,7 +64,7 @@ func TestHostUser_CredentialsEnd(t *testing.T) {
 // new one and report a success.
 func TestHostUser_EraseDeleted(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
-	h.options.UserExists = func(context.Context, string) (bool, error) { return true, nil }
+	h.options.LookupUser = func(_ context.Context, id string) (Identity, error) { return Identity{ID: id}, nil }
 	err := h.ensureTargetAccount(t.Context(), &adminpb.DeleteAccountRequest{User: "alice", Erase: true})
 	if a, _ := h.findHostAccount("alice"); err != nil || a.ID != 0 {
 		t.Errorf("got the account %d, %v", a.ID, err)

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/oklog/ulid/v2"
@@ -37,7 +38,7 @@ const (
 //
 // Nodes with different Unicode tables could fold a name differently. Therefore
 // a name is folded before it is replicated, and the replicated state compares
-// only bytes.
+// only bytes. For a field that names a user, call [Service.accountName].
 func canonicalName(field, name string) (string, error) {
 	if name == "" {
 		return "", grpcerr.Invalid(field, "is empty")
@@ -57,6 +58,28 @@ func canonicalName(field, name string) (string, error) {
 		return "", grpcerr.Invalid(field, "has %d bytes, at most %d are allowed", len(folded), state.MaxName)
 	}
 	return folded, nil
+}
+
+// accountName returns the name of the account that a field of a request means.
+// With an Authenticator, that is the value itself, because only the host
+// program knows which IDs are the same user. Otherwise it is the canonicalName.
+// For an invalid value, accountName returns an empty string and an error.
+func (s *Service) accountName(field, value string) (string, error) {
+	if s.options.Authenticator == nil {
+		return canonicalName(field, value)
+	}
+	const advice = "an ID has 1 to 255 bytes of UTF-8 without control characters, so encode or hash other IDs"
+	switch {
+	case value == "":
+		return "", grpcerr.Invalid(field, "is empty")
+	case len(value) > state.MaxAccountName:
+		return "", grpcerr.Invalid(field, "has %d bytes; %s", len(value), advice)
+	case !utf8.ValidString(value):
+		return "", grpcerr.Invalid(field, "is not UTF-8; %s", advice)
+	case strings.ContainsFunc(value, unicode.IsControl):
+		return "", grpcerr.Invalid(field, "has a control character; %s", advice)
+	}
+	return value, nil
 }
 
 // checkSize returns an error if the value of a field has more than maxBytes.

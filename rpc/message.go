@@ -29,11 +29,11 @@ func (s messageService) Send(ctx context.Context, r *chatpb.SendRequest) (*chatp
 
 // send sends a message of the caller.
 func (s *Service) send(ctx context.Context, r *chatpb.SendRequest) (*state.Result, error) {
-	return s.proposeDraft(ctx, r, func() (*state.Command, error) { return newSendCommand(callerFromContext(ctx), r) })
+	return s.proposeDraft(ctx, r, func() (*state.Command, error) { return s.newSendCommand(callerFromContext(ctx), r) })
 }
 
 // newSendCommand validates a request and returns its command.
-func newSendCommand(caller state.Actor, r *chatpb.SendRequest) (*state.Command, error) {
+func (s *Service) newSendCommand(caller state.Actor, r *chatpb.SendRequest) (*state.Command, error) {
 	if r == nil { // package guard leaves nil for a send that it cannot decode
 		return nil, grpcerr.Invalid("send",
 			"cannot be decoded, for example because a string is not UTF-8 or a list is too long")
@@ -46,10 +46,10 @@ func newSendCommand(caller state.Actor, r *chatpb.SendRequest) (*state.Command, 
 		Data:             r.Data,
 	}
 	var err error
-	if command.Mentions, command.Attachments, err = convertContent(r); err != nil {
+	if command.Mentions, command.Attachments, err = s.convertContent(r); err != nil {
 		return nil, err
 	}
-	if err := setTarget(command, r.Target); err != nil {
+	if err := s.setTarget(command, r.Target); err != nil {
 		return nil, err
 	}
 	return newCommand(caller, r.OperationId, command)
@@ -65,7 +65,7 @@ type content interface {
 
 // convertContent validates the content of a message, and converts the parts
 // that have another form in the state.
-func convertContent(c content) (mentions []string, attachments []*state.Attachment, err error) {
+func (s *Service) convertContent(c content) (mentions []string, attachments []*state.Attachment, err error) {
 	if c.GetText() != "" || len(c.GetAttachments()) == 0 && c.GetData() == "" {
 		if err := checkText(c.GetText()); err != nil {
 			return nil, nil, err
@@ -83,7 +83,7 @@ func convertContent(c content) (mentions []string, attachments []*state.Attachme
 	for _, user := range c.GetMentions() {
 		// A mention that cannot be a name is omitted, as the state omits an
 		// unknown user.
-		if name, err := canonicalName("mentions", user); err == nil {
+		if name, err := s.accountName("mentions", user); err == nil {
 			mentions = append(mentions, name)
 		}
 	}
@@ -125,7 +125,7 @@ func (s messageService) ListMessages(
 	newestFirst := r.Order != chatpb.Order_ORDER_OLDEST_FIRST
 	resp := &chatpb.ListMessagesResponse{}
 	err = s.withViewInTurn(ctx, func(v *state.View) error {
-		id, err := resolveTarget(ctx, v, r.Target)
+		id, err := s.resolveTarget(ctx, v, r.Target)
 		if err != nil || id == 0 {
 			return err
 		}
@@ -166,8 +166,8 @@ func (s messageService) ListMessages(
 // unchanged.
 func (s *Service) ignoreMissingAccount(ctx context.Context, target *chatpb.Target, err error) error {
 	if errors.Is(err, chaterr.ErrNoSuchUser) {
-		name, _ := canonicalName("user", target.GetUser()) // resolveTarget has checked it
-		if exists, hostErr := s.hostUserExists(ctx, name); exists || hostErr != nil {
+		name, _ := s.accountName("user", target.GetUser()) // resolveTarget has checked it
+		if user, hostErr := s.lookUpHostUser(ctx, name); user.ID != "" || hostErr != nil {
 			return hostErr
 		}
 	}
@@ -255,7 +255,7 @@ func (s messageService) UpdateMessage(
 		Data:             r.Data,
 	}
 	if _, err := s.proposeDraft(ctx, draft, func() (*state.Command, error) {
-		mentions, attachments, err := convertContent(draft)
+		mentions, attachments, err := s.convertContent(draft)
 		if err != nil {
 			return nil, err
 		}
@@ -476,14 +476,14 @@ func (s messageService) MarkRead(ctx context.Context, r *chatpb.MarkReadRequest)
 }
 
 // setTarget sets the target of a command to that of a request.
-func setTarget(command *state.SendMessage, t *chatpb.Target) error {
+func (s *Service) setTarget(command *state.SendMessage, t *chatpb.Target) error {
 	switch to := t.GetTo().(type) {
 	case *chatpb.Target_RoomId:
 		id, err := parseRoomID(to.RoomId)
 		command.Target = state.ToRoom(id)
 		return err
 	case *chatpb.Target_User:
-		name, err := canonicalName("target.user", to.User)
+		name, err := s.accountName("target.user", to.User)
 		command.Target = state.ToUser(name)
 		return err
 	case *chatpb.Target_ThreadRoot:
@@ -501,9 +501,9 @@ func setTarget(command *state.SendMessage, t *chatpb.Target) error {
 // resolveTarget returns the ID of the room that a request means. It returns 0
 // if the target is a user with whom the caller has no direct room yet, or a
 // message without a thread.
-func resolveTarget(ctx context.Context, v *state.View, t *chatpb.Target) (uint64, error) {
+func (s *Service) resolveTarget(ctx context.Context, v *state.View, t *chatpb.Target) (uint64, error) {
 	command := &state.SendMessage{}
-	if err := setTarget(command, t); err != nil {
+	if err := s.setTarget(command, t); err != nil {
 		return 0, err
 	}
 	if name := command.GetName(); name != "" {

@@ -91,7 +91,7 @@ func (s *Service) parseWatchedUsers(
 	}
 	var valid []string
 	for _, name := range names {
-		if name, err := canonicalName(field, name); err == nil {
+		if name, err := s.accountName(field, name); err == nil {
 			valid = append(valid, name)
 		}
 	}

@@ -82,7 +82,7 @@ func (s *Service) authorizeRecipient(ctx context.Context, user string, room uint
 // [state.View.Badge]. It returns 0 if the user has no account, and an error if
 // the name is invalid.
 func (s *Service) Badge(user string) (badge int, err error) {
-	name, err := canonicalName("user", user)
+	name, err := s.accountName("user", user)
 	if err != nil {
 		return 0, err
 	}
@@ -98,7 +98,7 @@ func (s *Service) Badge(user string) (badge int, err error) {
 
 // RemovePushToken removes a push token from all sessions of a user.
 func (s *Service) RemovePushToken(ctx context.Context, user, token string) error {
-	name, err := canonicalName("user", user)
+	name, err := s.accountName("user", user)
 	if err := cmp.Or(err, checkSize("token", token, state.MaxPushToken)); err != nil {
 		return err
 	}

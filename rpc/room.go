@@ -25,7 +25,7 @@ var _ chatpb.RoomServiceServer = roomService{}
 func (s roomService) OpenDirectRoom(
 	ctx context.Context, r *chatpb.OpenDirectRoomRequest,
 ) (*chatpb.OpenDirectRoomResponse, error) {
-	name, err := canonicalName("name", r.Name)
+	name, err := s.accountName("name", r.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +139,7 @@ func (s roomService) SetRole(ctx context.Context, r *chatpb.SetRoleRequest) (*ch
 	if err != nil {
 		return nil, err
 	}
-	name, err := canonicalName("user", r.User)
+	name, err := s.accountName("user", r.User)
 	if err != nil {
 		return nil, err
 	}

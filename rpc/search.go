@@ -29,7 +29,7 @@ func (s messageService) SearchMessages(
 ) (*chatpb.SearchMessagesResponse, error) {
 	p, pageErr := parsePageRequest(r.PageSize, r.PageToken)
 	from, tokenErr := decodeCursor[search.Cursor](p)
-	q, sender, queryErr := parseQuery(r)
+	q, sender, queryErr := s.parseQuery(r)
 	if err := cmp.Or(pageErr, tokenErr, queryErr); err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func (s messageService) SearchMessages(
 	resp := &chatpb.SearchMessagesResponse{}
 	err = s.withScanView(ctx, func(v *state.View) (err error) {
 		if r.Target != nil {
-			if q.Room, err = resolveTarget(ctx, v, r.Target); err != nil || q.Room == 0 {
+			if q.Room, err = s.resolveTarget(ctx, v, r.Target); err != nil || q.Room == 0 {
 				return err
 			}
 		}
@@ -68,7 +68,7 @@ func (s messageService) SearchMessages(
 
 // parseQuery returns the terms and the times of a request, and the canonical
 // name of the sender.
-func parseQuery(r *chatpb.SearchMessagesRequest) (q search.Query, sender string, err error) {
+func (s *Service) parseQuery(r *chatpb.SearchMessagesRequest) (q search.Query, sender string, err error) {
 	if err := checkSize("words", r.Words, maxInputBytes); err != nil {
 		return q, "", err
 	}
@@ -78,7 +78,7 @@ func parseQuery(r *chatpb.SearchMessagesRequest) (q search.Query, sender string,
 	case len(q.Terms) > maxSearchTerms:
 		return q, "", grpcerr.Invalid("words", "has %d terms, at most %d are allowed", len(q.Terms), maxSearchTerms)
 	case r.Sender != "":
-		sender, err = canonicalName("sender", r.Sender)
+		sender, err = s.accountName("sender", r.Sender)
 	}
 	var startErr, endErr error
 	q.StartMS, startErr = parseTimeBound("start_time", r.StartTime, 0)

@@ -126,15 +126,19 @@ type Options struct {
 	// Signals exchanges presence and the signals of users with the other nodes.
 	Signals *signals.Exchange
 
-	// Authenticator returns the name of the user who makes a call. If it is
-	// nil, callers need a session token from Login.
-	Authenticator func(ctx context.Context) (user string, err error)
+	// Authenticator returns the user who makes a call. If it is nil, callers
+	// need a session token from Login.
+	Authenticator func(ctx context.Context) (Identity, error)
 
-	// UserExists reports whether the host program has a user with this
-	// canonical name. Such a user gets an account as soon as a change names the
-	// user. If UserExists is nil, a host user has no account before the user's
-	// own first call.
-	UserExists func(ctx context.Context, user string) (bool, error)
+	// LookupUser returns the user of the host program with an ID, or the zero
+	// Identity. Such a user gets an account as soon as a change names the user.
+	// If LookupUser is nil, a host user has no account before the user's own
+	// first call.
+	LookupUser func(ctx context.Context, id string) (Identity, error)
+
+	// HostStartsConversations keeps users from creating rooms, opening direct
+	// rooms, inviting, and finding strangers.
+	HostStartsConversations bool
 
 	// Authorizer refuses a call of a user by returning an error. It is also
 	// asked about the rooms and users in results, and a refusal then hides

@@ -31,7 +31,7 @@ func (s eventService) SendSignal(ctx context.Context, r *chatpb.SendSignalReques
 		return nil, err
 	}
 	err := s.withView(func(v *state.View) (err error) {
-		if signal.Room, err = resolveTarget(ctx, v, r.Target); err == nil && signal.Room != 0 {
+		if signal.Room, err = s.resolveTarget(ctx, v, r.Target); err == nil && signal.Room != 0 {
 			signal.Parent, err = v.CheckSignal(signal.Account, signal.Room)
 		}
 		return err

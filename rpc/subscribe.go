@@ -59,7 +59,7 @@ const (
 	// maxSubscribeBytes limits the request of Subscribe, because the stream
 	// keeps its request in memory. The limit leaves room for maxPresenceUsers
 	// names of the greatest length.
-	maxSubscribeBytes = 40 << 10
+	maxSubscribeBytes = 136 << 10
 
 	// maxCursorBytes is longer than any valid cursor.
 	maxCursorBytes = 256

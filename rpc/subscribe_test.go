@@ -685,7 +685,7 @@ func TestSubscribe_LargeRequest(t *testing.T) {
 			_, err := h.subscribeFor(time.Second, eve, &chatpb.SubscribeRequest{PresenceUsers: names}).Recv()
 			return err
 		}
-		wantStatus(t, "the longest names", subscribe(64), codes.OK, "")
-		wantStatus(t, "longer names", subscribe(100), codes.InvalidArgument, "INVALID")
+		wantStatus(t, "the longest names", subscribe(255), codes.OK, "")
+		wantStatus(t, "longer names", subscribe(300), codes.InvalidArgument, "INVALID")
 	})
 }

@@ -21,7 +21,7 @@ func TestFeed(t *testing.T) {
 		sessions, f := newSessionStore(), &feed{index: searchIndex{}, log: slog.New(slog.NewTextHandler(&log, nil))}
 		c := chattest.New(t, 1,
 			chattest.WithOptions(func(_ int, o *chat.Options) {
-				o.Authenticator, o.UserExists = userFromContext, sessions.userExists
+				o.Authenticator, o.LookupUser = authenticate, sessions.lookUpUser
 				o.Sinks = map[string]chat.Sink{"shop": {Deliver: f.deliver}}
 			}),
 			chattest.WithLogin(func(user string) client.Option { return client.WithToken(sessions.signIn(user)) }),

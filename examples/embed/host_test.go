@@ -26,7 +26,7 @@ func TestHost(t *testing.T) {
 			return newServer(sessions, &orderService{node: n}, n, grpc.Creds(credentials.NewServerTLSFromCert(&cert)))
 		}),
 		chattest.WithOptions(func(_ int, o *chat.Options) {
-			o.Authenticator, o.UserExists, o.PeerTLS = userFromContext, sessions.userExists, tlsConfig
+			o.Authenticator, o.LookupUser, o.PeerTLS = authenticate, sessions.lookUpUser, tlsConfig
 		}),
 		chattest.WithClient(client.WithTLS(tlsConfig)),
 		chattest.WithLogin(func(user string) client.Option {

@@ -97,9 +97,9 @@ func run(ctx context.Context, out io.Writer) (err error) {
 		BootstrapExpect: 1,                        // the number of nodes that form the cluster
 		ClusterSecret:   secret,
 		PeerTLS:         &tls.Config{RootCAs: roots}, // for connections to other nodes
-		Authenticator:   userFromContext,             // the users of the shop are the users of chat
+		Authenticator:   authenticate,                // the users of the shop are the users of chat
 		// Users of the shop can receive messages before they have used chat.
-		UserExists:    sessions.userExists,
+		LookupUser:    sessions.lookUpUser,
 		ReservedNames: []string{"orders"}, // the shop writes as this user
 		Sinks:         map[string]chat.Sink{"shop": {Deliver: feed.deliver}},
 	})

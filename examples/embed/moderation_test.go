@@ -17,7 +17,7 @@ func TestDeleteMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions := newSessionStore()
 		c := chattest.New(t, 1,
-			chattest.WithOptions(func(_ int, o *chat.Options) { o.Authenticator, o.UserExists = userFromContext, sessions.userExists }),
+			chattest.WithOptions(func(_ int, o *chat.Options) { o.Authenticator, o.LookupUser = authenticate, sessions.lookUpUser }),
 			chattest.WithLogin(func(user string) client.Option { return client.WithToken(sessions.signIn(user)) }),
 			chattest.WithServer(func(n *chat.Node) *grpc.Server { return newServer(sessions, &orderService{node: n}, n) }))
 		alice, mallory := c.Client("alice"), c.Client("mallory")

@@ -28,7 +28,7 @@ func TestOrders_LeaderDies(t *testing.T) {
 			}
 		}()
 		c := chattest.New(t, 3,
-			chattest.WithOptions(func(_ int, o *chat.Options) { o.Authenticator, o.UserExists = userFromContext, sessions.userExists }),
+			chattest.WithOptions(func(_ int, o *chat.Options) { o.Authenticator, o.LookupUser = authenticate, sessions.lookUpUser }),
 			chattest.WithLogin(func(user string) client.Option { return client.WithToken(sessions.signIn(user)) }),
 			chattest.WithServer(func(n *chat.Node) *grpc.Server {
 				services[n] = &orderService{node: n}

@@ -65,8 +65,8 @@ func (s *sessionStore) withUser(ctx context.Context, token string) context.Conte
 }
 
 // userFromContext returns the user who makes a call. The services and pages of
-// the shop use it, and so does chat, as its [chat.Options.Authenticator]. Chat
-// creates an account when a user calls for the first time.
+// the shop use it, and so does chat, through authenticate. Chat creates an
+// account when a user calls for the first time.
 //
 // The result is the name of the chat account. If names in your shop can change,
 // or can pass to another customer, return a permanent ID instead.
@@ -79,12 +79,21 @@ func userFromContext(ctx context.Context) (string, error) {
 	return "", status.Error(codes.Unauthenticated, "you are not logged in to the shop")
 }
 
-// userExists is the [chat.Options.UserExists] of the shop. A real shop asks its
+// authenticate is the [chat.Options.Authenticator] of the shop.
+func authenticate(ctx context.Context) (chat.Identity, error) {
+	user, err := userFromContext(ctx)
+	return chat.Identity{ID: user, DisplayName: user}, err
+}
+
+// lookUpUser is the [chat.Options.LookupUser] of the shop. A real shop asks its
 // database. The user "orders" is the shop itself.
-func (s *sessionStore) userExists(_ context.Context, user string) (bool, error) {
+func (s *sessionStore) lookUpUser(_ context.Context, user string) (chat.Identity, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return user == "orders" || s.users[user], nil
+	if user != "orders" && !s.users[user] {
+		return chat.Identity{}, nil
+	}
+	return chat.Identity{ID: user, DisplayName: user}, nil
 }
 
 // middleware puts the user of an HTTP request into its context.

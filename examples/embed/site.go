@@ -87,7 +87,7 @@ func serveUser(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *site) signIn(w http.ResponseWriter, r *http.Request) {
-	user := strings.ToLower(r.FormValue("user")) // chat refuses names in upper case
+	user := strings.ToLower(r.FormValue("user")) // chat tells Alice and alice apart
 	http.SetCookie(w, &http.Cookie{
 		Name: sessionCookie, Value: s.sessions.signIn(user), Path: "/",
 		HttpOnly: true, SameSite: http.SameSiteLaxMode,

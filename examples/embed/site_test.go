@@ -25,7 +25,7 @@ func TestSite(t *testing.T) {
 	orders := &orderService{}
 	c := chattest.Start(t, 1,
 		chattest.WithOptions(func(_ int, o *chat.Options) {
-			o.Seeds, o.Authenticator, o.UserExists = nil, userFromContext, sessions.userExists
+			o.Seeds, o.Authenticator, o.LookupUser = nil, authenticate, sessions.lookUpUser
 		}),
 		chattest.WithServer(func(n *chat.Node) *grpc.Server { return newServer(sessions, orders, n) }))
 	orders.node = c.Nodes[0].Node

@@ -39,7 +39,7 @@ func (t *tx) registerAccount(c *RegisterAccount) *Result {
 
 // addAccount creates an account with a name that is not in use.
 func (t *tx) addAccount(n newName, passwordHash string) (id uint64, a *fsmpb.Account, refusal *Result) {
-	if !validName(n.name) || !validPasswordHash(passwordHash) {
+	if !validAccountName(n.name) || !validPasswordHash(passwordHash) {
 		return 0, nil, newRefusal(fsmpb.Reason_REASON_INVALID)
 	}
 	id = t.newID()

@@ -17,10 +17,10 @@ func TestRegisterAccount(t *testing.T) {
 		t.Errorf("got %+v, %v, %v", a, ok, err)
 	}
 	for name, want := range map[string]error{
-		"alice":                           chaterr.ErrNameTaken,
-		"":                                chaterr.ErrInvalid,
-		strings.Repeat("a", MaxName+1):    chaterr.ErrInvalid,
-		strings.Repeat("a", MaxName) + "": nil,
+		"alice":                                  chaterr.ErrNameTaken,
+		"":                                       chaterr.ErrInvalid,
+		strings.Repeat("a", MaxAccountName+1):    chaterr.ErrInvalid,
+		strings.Repeat("a", MaxAccountName) + "": nil,
 	} {
 		if want == nil {
 			h.mustApply(Actor{}, &RegisterAccount{Name: name, PasswordHash: "h"})

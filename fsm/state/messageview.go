@@ -37,7 +37,7 @@ type Message struct {
 
 // Bytes returns the approximate size of the message in memory.
 func (m *Message) Bytes() int {
-	n := len(m.Text) + len(m.Data)
+	n := len(m.Sender) + len(m.Text) + len(m.Data)
 	for _, a := range m.Attachments {
 		n += len(a.Uri) + len(a.Name) + len(a.MediaType) + len(a.Data)
 	}

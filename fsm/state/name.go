@@ -148,10 +148,10 @@ func (v *View) HoldsNames(beforeMS int64) (bool, error) {
 	return len(v.heldNames(beforeMS, 1)) > 0, v.err
 }
 
-// roomSkeletonHash is skeletonHash for a public room. No name has a space, so a
-// room never collides with an account.
+// roomSkeletonHash is skeletonHash for a public room. No name has a line
+// break, so a room never collides with an account.
 func roomSkeletonHash(name, skeleton string) uint64 {
-	return skeletonHash("room "+cmp.Or(skeleton, name), "")
+	return skeletonHash("room\n"+cmp.Or(skeleton, name), "")
 }
 
 // takeRoomName gives a name to the public room of an owner. It returns false if

@@ -12,6 +12,8 @@ type Viewer struct {
 
 	rooms    []uint64 // of the viewer, sorted; valid if hasRooms is true
 	hasRooms bool
+
+	knownRooms []uint64 // of the viewer; nil until HasMet needs them
 }
 
 // Viewer returns the Viewer for an account. isHost is true if the host program
@@ -65,4 +67,37 @@ func (w *Viewer) sharesNamedRoom(account uint64) (found bool) {
 		return !found
 	})
 	return found
+}
+
+// maxExaminedMemberships limits the work of [Viewer.HasMet].
+const maxExaminedMemberships = MaxRooms
+
+// HasMet reports whether the viewer and an account share a room, or have shared
+// one. A former member counts, because its messages remain in the room. If both
+// have had more than maxExaminedMemberships rooms, HasMet can miss a room that
+// one of them has left.
+func (w *Viewer) HasMet(account uint64) (bool, error) {
+	v := w.view
+	if w.isHost || account == w.account || v.readID(directKey(w.account, account)) != 0 {
+		return true, v.err
+	}
+	if w.knownRooms == nil {
+		w.knownRooms = v.knownRooms(w.account)
+	}
+	rooms, other := w.knownRooms, account
+	if theirs := v.knownRooms(account); len(theirs) < len(rooms) {
+		rooms, other = theirs, w.account
+	}
+	hasMet := slices.ContainsFunc(rooms, func(room uint64) bool { return v.member(other, room) != nil })
+	return hasMet || w.sharesNamedRoom(account), v.err
+}
+
+// knownRooms returns up to maxExaminedMemberships rooms in which an account has
+// a Member record.
+func (r *reader) knownRooms(account uint64) (rooms []uint64) {
+	r.scanPrefix(key(keyMember, account), func(k, _ []byte) bool {
+		rooms = append(rooms, lastNumber(k))
+		return len(rooms) < maxExaminedMemberships
+	})
+	return rooms
 }

@@ -22,17 +22,17 @@ import (
 // It expects no error, no interruption, and each message once.
 func TestTokenFunc_ShortTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		authenticate := func(ctx context.Context) (string, error) {
+		authenticate := func(ctx context.Context) (chat.Identity, error) {
 			var user string
 			var expiry int64
 			header := fmt.Sprint(metadata.ValueFromIncomingContext(ctx, "authorization"))
 			if _, err := fmt.Sscanf(header, "[Bearer %s %d]", &user, &expiry); err != nil {
-				return "", err
+				return chat.Identity{}, err
 			}
 			if time.Now().UnixMilli() >= expiry {
-				return "", errors.New("the token has expired")
+				return chat.Identity{}, errors.New("the token has expired")
 			}
-			return user, nil
+			return chat.Identity{ID: user}, nil
 		}
 		var issued atomic.Int32
 		c := chattest.New(t, 1,

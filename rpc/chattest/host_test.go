@@ -45,9 +45,9 @@ func TestHost_RefusesAnonymous(t *testing.T) {
 		"passwords": nil,
 		"host users": {
 			WithOptions(func(_ int, o *chat.Options) {
-				o.Authenticator = func(ctx context.Context) (string, error) {
+				o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 					user, _ := strings.CutPrefix(authorization(ctx), "Bearer token of ")
-					return user, nil
+					return chat.Identity{ID: user}, nil
 				}
 			}),
 			WithLogin(func(user string) client.Option { return client.WithToken("token of " + user) }),
@@ -125,7 +125,7 @@ func TestHost_ReportsMistakes(t *testing.T) {
 			return grpc.NewServer(grpc.StreamInterceptor(newPeerInterceptor(true)))
 		})}, "chat.IsPeerMethod"},
 		"an authenticator that accepts all callers": {[]Option{WithOptions(func(_ int, o *chat.Options) {
-			o.Authenticator = func(context.Context) (string, error) { return "somebody", nil }
+			o.Authenticator = func(context.Context) (chat.Identity, error) { return chat.Identity{ID: "somebody"}, nil }
 		}), WithLogin(func(string) client.Option { return client.WithToken("x") })}, "without credentials can list rooms"},
 		"printing": {[]Option{WithServer(func(*chat.Node) *grpc.Server {
 			fmt.Println("starting the server")

@@ -33,9 +33,9 @@ func withSession(next http.Handler) http.Handler {
 
 // sessionUser tells the node who makes a call. It refuses callers without a
 // name.
-func sessionUser(ctx context.Context) (string, error) {
+func sessionUser(ctx context.Context) (chat.Identity, error) {
 	user, _ := ctx.Value(userKey{}).(string)
-	return user, nil
+	return chat.Identity{ID: user}, nil
 }
 
 // A host program adds chat to its own routes. Its users need no second

@@ -101,12 +101,12 @@ func serve(node *chat.Node, addrs harness.NodeAddrs) error {
 // authenticateByName accepts the name of a user as the token. Registering
 // hashes a password, so thousands of accounts would take minutes. The nodes
 // still check sessions and permissions as usual.
-func authenticateByName(ctx context.Context) (string, error) {
+func authenticateByName(ctx context.Context) (chat.Identity, error) {
 	name, ok := strings.CutPrefix(strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), ""), "Bearer ")
 	if !ok {
-		return "", errors.New("the request has no token")
+		return chat.Identity{}, errors.New("the request has no token")
 	}
-	return name, nil
+	return chat.Identity{ID: name}, nil
 }
 
 // withUser returns a context in which gRPC calls act for a user.

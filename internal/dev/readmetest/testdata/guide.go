@@ -38,7 +38,8 @@ var (
 	authorities     *x509.CertPool
 	cardNumber      *regexp.Regexp
 	loadCertificate func() (*tls.Certificate, error)
-	userOf          func(context.Context) (string, error)
+	userOf          func(context.Context) (chat.Identity, error)
+	findCustomer    func(id string) chat.Identity
 	isCustomer      func(user string) bool
 	sendMail        func(user, text, key string) error
 )

@@ -1,0 +1,134 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"example.com/chat"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// newIdentityCluster starts a node whose tokens contain an escaped ID, because
+// metadata must be ASCII.
+func newIdentityCluster(t *testing.T, configure func(*chat.Options)) *chattest.Cluster {
+	return chattest.New(t, 1,
+		chattest.WithLogin(func(id string) client.Option { return withHostToken(url.QueryEscape(id)) }),
+		chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Authenticator = func(ctx context.Context) (user chat.Identity, err error) {
+				if user, err = authenticateHostUser(ctx); err == nil {
+					user.ID, err = url.QueryUnescape(user.ID)
+				}
+				return user, err
+			}
+			configure(o)
+		}))
+}
+
+func wantError(t *testing.T, what string, got, want error) {
+	t.Helper()
+	if !errors.Is(got, want) {
+		t.Fatalf("%s: got %v, want %v", what, got, want)
+	}
+}
+
+// TestIdentity_IDs uses IDs that a folded name would merge or refuse. It
+// expects an account for each, which every kind of request finds.
+func TestIdentity_IDs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ids := []string{
+			"aB", "Ab", "ab", "\u00e9", "e\u0301", "auth0|5F7c", "room plans", " ab", "everyone",
+			strings.Repeat("X", 255), strings.Repeat("X", 254) + "x",
+		}
+		c := newIdentityCluster(t, func(o *chat.Options) { o.PublicDirectory = true })
+		ctx, owner := t.Context(), c.Client("Owner")
+		for _, id := range ids {
+			if a, err := c.Client(id).OwnAccount(ctx); err != nil || a.Name != id {
+				t.Fatalf("%q has the account %q, %v", id, a.Name, err)
+			}
+		}
+		room, err := owner.CreateRoom(ctx, "plans")
+		wantError(t, "create the room that the ID \"room plans\" resembles", err, nil)
+		for _, id := range ids {
+			user := c.Client(id)
+			wantError(t, "join", errorOf(user.JoinRoom(ctx, "plans")), nil)
+			wantError(t, "send", errorOf(user.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "hi"})), nil)
+			draft := client.Draft{Text: "for you", Mentions: []string{id}}
+			wantError(t, "send directly", errorOf(owner.Send(ctx, client.ToUser(id), draft)), nil)
+			var got []string
+			for m, err := range user.History(ctx, client.ToUser("Owner"), client.Query{}) {
+				wantError(t, "read", err, nil)
+				got = append(got, m.Mentions...)
+			}
+			if !slices.Equal(got, []string{id}) {
+				t.Errorf("the direct messages to %q mention %q", id, got)
+			}
+		}
+		accounts, err := owner.Accounts(ctx, "aB", "AB")
+		if err != nil || len(accounts) != 1 || accounts[0].Name != "aB" {
+			t.Errorf("aB and AB have the accounts %v, %v, want only aB", accounts, err)
+		}
+		wantError(t, "send to AB", errorOf(owner.Send(ctx, client.ToUser("AB"), client.Draft{Text: "hi"})),
+			client.ErrNoSuchUser)
+
+		var watched []string
+		for i := range client.MaxPresenceUsers {
+			watched = append(watched, fmt.Sprintf("%0255d", i))
+		}
+		sub, err := owner.Subscribe(ctx, client.SubscribeOptions{PresenceUsers: watched})
+		wantError(t, "watch the longest IDs", err, nil)
+		wantError(t, "close", sub.Close(), nil)
+	})
+}
+
+// TestHostStartsConversations expects that users talk only where the host
+// program has put them, and cannot tell strangers from users who do not exist.
+func TestHostStartsConversations(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newIdentityCluster(t, func(o *chat.Options) {
+			o.HostStartsConversations = true
+			o.LookupUser = func(_ context.Context, id string) (chat.Identity, error) {
+				return chat.Identity{ID: strings.ToLower(id)}, nil // a database that ignores case
+			}
+		})
+		ctx, hi := t.Context(), client.Draft{Text: "hi"}
+		ann, ben, eve := c.Client("ann"), c.Client("ben"), c.Client("eve")
+		wantError(t, "the first call", errorOf(eve.OwnAccount(ctx)), nil)
+		host, err := c.Nodes[0].Client(ctx, "ann")
+		wantError(t, "act as ann", err, nil)
+		defer func() { _ = host.Close() }()
+		room, err := host.CreatePrivateRoom(ctx, "order")
+		wantError(t, "the host creates a room", err, nil)
+		wantError(t, "the host invites", host.Invite(ctx, room.ID, "ben"), nil)
+		wantError(t, "the host invites another spelling", host.Invite(ctx, room.ID, "Ben"), client.ErrNoSuchUser)
+		wantError(t, "join", errorOf(ben.AcceptInvitation(ctx, room.ID)), nil)
+		wantError(t, "send", errorOf(ben.Send(ctx, client.ToRoom(room.ID), hi)), nil)
+		wantError(t, "leave", ben.LeaveRoom(ctx, room.ID), nil)
+
+		wantError(t, "create a room", errorOf(ann.CreateRoom(ctx, "mine")), client.ErrNotAllowed)
+		for _, user := range []string{"ben", "eve", "nobody"} {
+			wantError(t, "invite "+user, ann.Invite(ctx, room.ID, user), client.ErrNotAllowed)
+			wantError(t, "send to "+user, errorOf(ann.Send(ctx, client.ToUser(user), hi)), client.ErrNotAllowed)
+			wantError(t, "open a room with "+user, errorOf(ann.OpenDirect(ctx, user)), client.ErrNotAllowed)
+		}
+		for _, user := range []string{"eve", "nobody"} {
+			wantError(t, "block "+user, ann.Block(ctx, user), client.ErrNoSuchUser)
+			for a, err := range ann.Users(ctx, user) {
+				t.Errorf("the search finds the stranger %q, %v", a.Name, err)
+			}
+		}
+		if found, err := ann.Accounts(ctx, "ben", "eve"); err != nil || len(found) != 1 || found[0].Name != "ben" {
+			t.Errorf("ann finds %v, %v, want only the former member ben", found, err)
+		}
+
+		wantError(t, "the host writes to eve", errorOf(host.Send(ctx, client.ToUser("eve"), hi)), nil)
+		wantError(t, "eve answers", errorOf(eve.Send(ctx, client.ToUser("ann"), hi)), nil)
+		wantError(t, "eve blocks", eve.Block(ctx, "ann"), nil)
+	})
+}
