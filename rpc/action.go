@@ -33,6 +33,9 @@ type Action struct {
 	// create that room.
 	RoomName string
 
+	// RoomKey is the key of a room of the host program, or empty.
+	RoomKey string
+
 	// Target is the canonical name of the user whom the call names, or of the
 	// other user of a direct room. It is empty if there is no such user.
 	Target string
@@ -94,6 +97,11 @@ func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (
 		}
 		call := &hostCall{action: a}
 		ctx = context.WithValue(ctx, hostCallKey{}, call)
+		// The caller could become a member before the command is applied, and
+		// the host program would not have been asked about that room.
+		if requestedKey(req) != "" && a.RoomID == "" {
+			return ctx, call.refuse(grpcerr.ToStatus(chaterr.ErrNoSuchRoom), req)
+		}
 		if s.options.Authorizer != nil {
 			err := s.callAuthorizer(ctx, a)
 			// Ask about the new name too. Otherwise a user could evade the
@@ -142,6 +150,13 @@ func (s *Service) newAction(ctx context.Context, method string, req any) (Action
 	}
 	if r, ok := req.(interface{ GetTarget() *chatpb.Target }); ok {
 		a.RoomID = cmp.Or(r.GetTarget().GetRoomId(), r.GetTarget().GetThreadRoot().GetRoomId())
+	}
+	if key := requestedKey(req); key != "" {
+		if id, err := s.findRoomByKey(ctx, key); err == nil {
+			a.RoomID = formatRoomID(id)
+		} else if !errors.Is(err, chaterr.ErrNoSuchRoom) {
+			return a, err
+		}
 	}
 	if r, ok := req.(interface{ GetAttachments() []*chatpb.Attachment }); ok {
 		a.Attachments = r.GetAttachments()
@@ -192,6 +207,7 @@ func (s *Service) completeAction(ctx context.Context, a *Action) error {
 				a.RoomID = formatRoomID(room)
 			}
 		}
+		a.RoomKey, _ = v.RoomKey(room) // RoomNames returns the error
 		name, peer, err := v.RoomNames(caller.ID, room)
 		a.User, a.RoomName, a.Target = caller.Name, cmp.Or(name, a.RoomName), cmp.Or(a.Target, peer)
 		return err

@@ -133,6 +133,9 @@ func (s adminService) SetRole(ctx context.Context, r *adminpb.SetRoleRequest) (*
 		return nil, err
 	}
 	err = s.proposeChange(ctx, r, &state.AdminSetRole{Room: room, Name: name, Role: role, EndBan: r.EndBan})
+	if role == state.RoleOwner {
+		return &adminpb.SetRoleResponse{}, explainInvalid(err, "a room with a key has no owner; use the role MODERATOR")
+	}
 	return &adminpb.SetRoleResponse{}, explainInvalid(err, "the user owns the room; make another user the owner first")
 }
 

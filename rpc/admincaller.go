@@ -46,16 +46,18 @@ func (s *Service) ForOperators(r grpc.ServiceRegistrar) grpc.ServiceRegistrar {
 	return wrappingRegistrar{r, s, s.authorizeOperator}
 }
 
-// RegisterTrustedAdmin registers chat.admin.v1.AdminService on r, without a
-// check of the callers. Use it only for a server that authenticates its callers
-// itself. identify returns the name and the address of a caller for the audit
-// log.
+// RegisterTrustedAdmin registers AdminService and HostService of chat.admin.v1
+// on r, without a check of the callers. Use it only for a server that
+// authenticates its callers itself. identify returns the name and the address
+// of a caller for the audit log.
 func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(context.Context) (name, address string)) {
 	authorize := func(ctx context.Context, _ string) (context.Context, error) {
 		name, address := identify(ctx)
 		return context.WithValue(ctx, adminCallerKey{}, adminCaller{name, address, true}), s.waitLinearizable(ctx)
 	}
-	adminpb.RegisterAdminServiceServer(wrappingRegistrar{r, s, authorize}, adminService{Service: s})
+	w := wrappingRegistrar{r, s, authorize}
+	adminpb.RegisterAdminServiceServer(w, adminService{Service: s})
+	adminpb.RegisterHostServiceServer(w, hostService{Service: s})
 }
 
 var errNoOperator = fmt.Errorf("%w: only operators may do this; ask an operator for the rights", chaterr.ErrNotAllowed)

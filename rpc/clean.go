@@ -17,7 +17,7 @@ import (
 func cleanRequest(req any) {
 	switch r := req.(type) {
 	case *chatpb.SendRequest:
-		if r != nil { // see newSendCommand
+		if r != nil { // see newSendPayload
 			cleanContent(&r.Text, r.Attachments)
 		}
 	case *chatpb.UpdateMessageRequest:
@@ -38,6 +38,10 @@ func cleanRequest(req any) {
 		cleanLabels(r.DisplayName)
 	case *chatpb.UpdateSessionRequest:
 		cleanLabels(r.Label)
+	case *adminpb.EnsureRoomRequest:
+		cleanLabels(&r.DisplayName)
+	case *adminpb.PostRequest:
+		cleanRequest(r.Message)
 	case *adminpb.CreateTokenRequest:
 		cleanLabels(&r.Label)
 	case *adminpb.ResolveReportRequest:

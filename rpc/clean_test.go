@@ -28,6 +28,9 @@ func TestCleanRequest(t *testing.T) {
 			&chatpb.CreateGuestRequest{DisplayName: label},
 			&chatpb.UpdateAccountRequest{DisplayName: new(label)},
 			&chatpb.UpdateSessionRequest{Label: new(label)},
+			&adminpb.EnsureRoomRequest{DisplayName: label},
+			&adminpb.PostRequest{Message: &chatpb.SendRequest{Text: text}},
+			&adminpb.PostRequest{},
 			&adminpb.CreateTokenRequest{Label: label},
 			&adminpb.ResolveReportRequest{Resolution: text},
 		}

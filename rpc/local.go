@@ -25,6 +25,9 @@ type LocalServer struct {
 	newConns   chan net.Conn
 	closed     chan struct{}
 	closeOnce  sync.Once
+
+	// adminConn returns the connection that all calls of Invoke share.
+	adminConn func() (*grpc.ClientConn, error)
 }
 
 // NewLocalServer starts a server for clients within the process. The server has
@@ -36,6 +39,10 @@ func (s *Service) NewLocalServer() *LocalServer {
 		newConns:   make(chan net.Conn),
 		closed:     make(chan struct{}),
 	}
+	l.adminConn = sync.OnceValues(func() (*grpc.ClientConn, error) {
+		return grpc.NewClient("passthrough:in-process", grpc.WithTransportCredentials(insecure.NewCredentials()),
+			grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.Dial(ctx, "") }))
+	})
 	s.Register(l.grpcServer)
 	s.RegisterTrustedAdmin(l.grpcServer, func(context.Context) (name, address string) {
 		return "host program", localAddr{}.String()
@@ -59,8 +66,7 @@ func (l *LocalServer) Dial(ctx context.Context, user string) (net.Conn, error) {
 	}
 }
 
-// Invoke calls a unary method of chat.admin.v1 as the host program. Such calls
-// are rare, so each call has a connection of its own.
+// Invoke calls a unary method of chat.admin.v1 as the host program.
 //
 // If ctx has already ended, Invoke makes no call and returns the cause of ctx.
 // Other errors wrap a sentinel of package chaterr. If the call fails without a
@@ -70,12 +76,10 @@ func (l *LocalServer) Invoke(ctx context.Context, method string, req, resp any) 
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	conn, err := grpc.NewClient("passthrough:in-process", grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.Dial(ctx, "") }))
+	conn, err := l.adminConn()
 	if err != nil {
 		return err
 	}
-	defer func() { _ = conn.Close() }() // the call has ended
 	if err = conn.Invoke(ctx, method, req, resp); err != nil && grpcerr.Reason(err) == "" {
 		return fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, cmp.Or(context.Cause(ctx), err))
 	}
@@ -88,6 +92,9 @@ func (l *LocalServer) Invoke(ctx context.Context, method string, req, resp any) 
 func (l *LocalServer) Close() {
 	l.closeOnce.Do(func() { close(l.closed) })
 	l.grpcServer.Stop()
+	if conn, err := l.adminConn(); err == nil {
+		_ = conn.Close() // fails only if it is closed already
+	}
 }
 
 // localListener accepts the connections from LocalServer.Dial.

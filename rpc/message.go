@@ -34,6 +34,15 @@ func (s *Service) send(ctx context.Context, r *chatpb.SendRequest) (*state.Resul
 
 // newSendCommand validates a request and returns its command.
 func (s *Service) newSendCommand(caller state.Actor, r *chatpb.SendRequest) (*state.Command, error) {
+	payload, err := s.newSendPayload(r)
+	if err != nil {
+		return nil, err
+	}
+	return newCommand(caller, r.OperationId, payload)
+}
+
+// newSendPayload validates a request and returns the payload of its command.
+func (s *Service) newSendPayload(r *chatpb.SendRequest) (*state.SendMessage, error) {
 	if r == nil { // package guard leaves nil for a send that it cannot decode
 		return nil, grpcerr.Invalid("send",
 			"cannot be decoded, for example because a string is not UTF-8 or a list is too long")
@@ -44,15 +53,19 @@ func (s *Service) newSendCommand(caller state.Actor, r *chatpb.SendRequest) (*st
 		MentionsEveryone: r.MentionsEveryone,
 		Silent:           r.Silent,
 		Data:             r.Data,
+		Type:             r.Type,
 	}
-	var err error
+	err := checkMessageType(r.Type, r.Text)
+	if err != nil {
+		return nil, err
+	}
 	if command.Mentions, command.Attachments, err = s.convertContent(r); err != nil {
 		return nil, err
 	}
 	if err := s.setTarget(command, r.Target); err != nil {
 		return nil, err
 	}
-	return newCommand(caller, r.OperationId, command)
+	return command, nil
 }
 
 // content is the content of a message in a request.
@@ -129,7 +142,7 @@ func (s messageService) ListMessages(
 		if err != nil || id == 0 {
 			return err
 		}
-		lastSeq, err := v.LastSeq(callerFromContext(ctx).Account, id)
+		lastSeq, err := v.LastSeq(readerOf(ctx), id)
 		if err != nil {
 			return err
 		}
@@ -149,8 +162,7 @@ func (s messageService) ListMessages(
 			resp.Messages = append(resp.Messages, toMessage(m))
 			return true
 		}
-		account := callerFromContext(ctx).Account
-		next, err := v.Messages(account, id, first, last, filter, newestFirst, maxExaminedRecords, add)
+		next, err := v.Messages(readerOf(ctx), id, first, last, filter, newestFirst, maxExaminedRecords, add)
 		if err != nil {
 			return err
 		}
@@ -195,7 +207,7 @@ func quotedSeqs(page []*chatpb.Message) (quoted []uint64) {
 func readMessages(
 	ctx context.Context, v *state.View, room uint64, seqs []uint64, maxBytes int,
 ) (messages []*chatpb.Message, err error) {
-	account, bytes := callerFromContext(ctx).Account, 0
+	account, bytes := readerOf(ctx), 0
 	for _, seq := range seqs {
 		if _, err := v.Messages(account, room, seq, seq, state.AllMessages, false, 1, func(m state.Message) bool {
 			if bytes += m.Bytes(); bytes <= maxBytes {
@@ -270,7 +282,7 @@ func (s messageService) UpdateMessage(
 			Revision:         r.Revision,
 		})
 	}); err != nil {
-		return nil, err
+		return nil, explainInvalid(err, "a message with a type needs a text")
 	}
 	message, err := s.readChangedMessage(ctx, room, r.Seq)
 	return &chatpb.UpdateMessageResponse{Message: message}, err
@@ -482,6 +494,9 @@ func (s *Service) setTarget(command *state.SendMessage, t *chatpb.Target) error 
 		id, err := parseRoomID(to.RoomId)
 		command.Target = state.ToRoom(id)
 		return err
+	case *chatpb.Target_RoomKey:
+		command.Target = state.ToKey(to.RoomKey)
+		return checkRoomKey("target.room_key", to.RoomKey)
 	case *chatpb.Target_User:
 		name, err := s.accountName("target.user", to.User)
 		command.Target = state.ToUser(name)
@@ -509,8 +524,11 @@ func (s *Service) resolveTarget(ctx context.Context, v *state.View, t *chatpb.Ta
 	if name := command.GetName(); name != "" {
 		return v.DirectRoom(callerFromContext(ctx).Account, name)
 	}
+	if key := command.GetRoomKey(); key != "" {
+		return v.RoomByKey(readerOf(ctx), key)
+	}
 	if command.ThreadRoot != 0 {
-		return v.ThreadOf(callerFromContext(ctx).Account, command.GetRoom(), command.ThreadRoot)
+		return v.ThreadOf(readerOf(ctx), command.GetRoom(), command.ThreadRoot)
 	}
 	if command.GetRoom() == 0 {
 		return 0, chaterr.ErrNoSuchRoom

@@ -64,6 +64,7 @@ func (s *Service) authorizeRecipient(ctx context.Context, user string, room uint
 		parent, err := v.Parent(room)
 		if ok && parent != 0 {
 			a.RoomID = formatRoomID(parent)
+			a.RoomKey, _ = v.RoomKey(parent) // RoomNames returns the error
 			a.RoomName, a.Target, err = v.RoomNames(account.ID, parent)
 		}
 		return err

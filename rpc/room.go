@@ -78,13 +78,19 @@ func checkRoomFields(rules *state.Rules, displayName, topic, avatarURI, data str
 }
 
 func (s roomService) GetRoom(ctx context.Context, r *chatpb.GetRoomRequest) (*chatpb.GetRoomResponse, error) {
-	id, err := parseRoomID(r.RoomId)
-	if err != nil {
-		return nil, err
+	if r.RoomId != "" && r.RoomKey != "" {
+		return nil, grpcerr.Invalid("room_key", "is set together with room_id; set one of them")
 	}
-	resp := &chatpb.GetRoomResponse{}
-	err = s.withViewInTurn(ctx, func(v *state.View) error {
-		room, err := v.VisibleRoom(callerFromContext(ctx).Account, id)
+	resp, account := &chatpb.GetRoomResponse{}, callerFromContext(ctx).Account
+	err := s.withViewInTurn(ctx, func(v *state.View) error {
+		id, err := parseRoomID(r.RoomId)
+		if r.RoomKey != "" {
+			id, err = v.RoomByKey(account, r.RoomKey)
+		}
+		if err != nil {
+			return err
+		}
+		room, err := v.VisibleRoom(account, id)
 		if err == nil && room.Role < state.RoleInvited {
 			err = chaterr.ErrNotMember
 		}

@@ -131,7 +131,7 @@ export class Actions {
       [
         maySend && { label: "Reply", run: () => composer.reply(m) },
         !isThread && may(room, "threadReply") && { label: "Reply in thread", run: () => open(threadKey(m)) },
-        isOwn && maySend && isWithin(m, settings.editWindow) && { label: "Edit", run: () => composer.edit(m) },
+        isOwn && maySend && isEditable(m, settings) && { label: "Edit", run: () => composer.edit(m) },
         m.text && { label: "Copy text", run: () => this.#attempt(li, navigator.clipboard.writeText(m.text)) },
         { label: "Copy ID", run: () => this.#attempt(li, navigator.clipboard.writeText(`${m.roomId}:${m.seq}`)) },
         !isThread &&
@@ -195,7 +195,10 @@ export class Actions {
 
 /** lastOwn returns the newest message that the user can edit, or undefined. */
 export const lastOwn = ({ messages }, { me, settings }) =>
-  messages.findLast((m) => m.sender === me && !m.deleteTime && isWithin(m, settings.editWindow));
+  messages.findLast((m) => m.sender === me && !m.deleteTime && isEditable(m, settings));
+
+// Only the host program and bots can edit a message with a type.
+const isEditable = (m, settings) => !m.type && isWithin(m, settings.editWindow);
 
 /**
  * isWithin reports whether a message is younger than a duration from the

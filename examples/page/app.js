@@ -172,7 +172,7 @@ function announce({ mirror, me, roomId }, message) {
   if (!room || message.sender === me) return;
   if (!notifies(mirror, room, message, me) && room.id !== roomId) return;
   const line = document.createElement("p");
-  line.textContent = `${message.sender}${room.peer ? "" : describePlace(mirror, room.id)}: ${message.text}`;
+  line.textContent = `${message.sender || "system"}${room.peer ? "" : describePlace(mirror, room.id)}: ${message.text}`;
   $("#announcer").append(line);
   if ($("#announcer").childElementCount > 20) $("#announcer").firstElementChild.remove();
 }

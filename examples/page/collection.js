@@ -1,6 +1,7 @@
 import { MessageFilter, Order, timestampDate, toRoom } from "/chat/client.js";
 import { dayAndTime, h, iconButton, setText } from "./dom.js";
 import { explain } from "./errors.js";
+import { senderName } from "./format.js";
 import { openPanel } from "./panel.js";
 import { describePlace } from "./room.js";
 import { fileLink } from "./text.js";
@@ -79,7 +80,7 @@ export function entry(app, m, { remove, content = [m.text], withPlace = m.roomId
     h(
       "span",
       { className: "by" },
-      `${m.sender || "deleted account"}${place}, ${dayAndTime.format(timestampDate(m.createTime))}`,
+      `${senderName(m)}${place}, ${dayAndTime.format(timestampDate(m.createTime))}`,
     ),
     h("span", { dir: "auto" }, ...content),
   );

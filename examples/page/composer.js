@@ -2,6 +2,7 @@ import { findRoomMentions, MemberRole, timestampDate } from "/chat/client.js";
 import { lastOwn } from "./actions.js";
 import { $, avatar, h, iconButton, isTouch, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
+import { senderName } from "./format.js";
 import { typingText } from "./person.js";
 import { isDirect, may, title } from "./room.js";
 
@@ -120,7 +121,7 @@ export class Composer {
       this.view.$(".subject p"),
       subject.isEdit
         ? "Edit message"
-        : `Reply to ${subject.message.sender || "deleted account"}: ${subject.message.text}`,
+        : `Reply to ${senderName(subject.message)}: ${subject.message.text}`,
     );
     this.focus();
   }

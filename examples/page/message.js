@@ -54,7 +54,8 @@ export function updateMessage(e, item, { mirror, me }) {
   const hasChanged = (k) => old?.[k] !== item[k];
   if (item.starts && ["m", "starts", "profile", "presence"].some(hasChanged)) {
     drawAvatar(parts.avatar, mirror, m.sender);
-    drawName(parts.by, mirror, m.sender);
+    if (m.system) parts.by.replaceChildren(h("span", { className: "tag" }, "system"));
+    else drawName(parts.by, mirror, m.sender);
   }
   const inputs = [
     outgoing ? "outgoing" : "m",

@@ -149,6 +149,7 @@ export class Messages {
         item.isNew ||
         before.isRoot ||
         before.m.sender !== m.sender ||
+        !!before.m.system !== !!m.system ||
         date - before.date > groupTime ||
         !!m.deleteTime !== !!before.m.deleteTime;
       item.quoted = m.replyTo ? (messages.find((q) => q.seq === m.replyTo) ?? quoted.get(m.replyTo)) : undefined;

@@ -70,6 +70,13 @@ func TestAdmin(t *testing.T) {
 	a.must(alice.Register(t.Context(), "alice", "correct horse"))
 	bot := a.checkAccounts(alice)
 	a.checkRooms(alice, bot)
+	a.want("ensure-room order:1 alice --title Order", `r\d+ +1 +order:1 +Order`)
+	a.want("ensure-room order:1 nobody", `error: .*no such user: "nobody"`)
+	a.want("post key=order:1 placed --type order --data {}", `^r\d+:1`)
+	a.want("post key=order:1 thanks --sender alice --json", `"seq":2`)
+	a.want("remove-members key=order:1 alice", "^done")
+	a.want("read-messages key=order:1", `\(system\) +order +placed\n.* alice +- +thanks`)
+	a.want("read-messages key=order:2", "error: .*no such room")
 	a.checkSettings()
 	a.want("update-account echo --end-sessions", "echo +bot")
 	if _, err := bot.OwnAccount(t.Context()); !errors.Is(err, client.ErrUnauthenticated) {

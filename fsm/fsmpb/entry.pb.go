@@ -88,6 +88,9 @@ const (
 	Kind_KIND_CLEAN_REACTIONS              Kind = 56
 	Kind_KIND_EXPIRE_OPERATIONS            Kind = 57
 	Kind_KIND_REMOVE_PUSH_TOKEN            Kind = 60
+	Kind_KIND_ENSURE_ROOM                  Kind = 75
+	Kind_KIND_REMOVE_MEMBERS               Kind = 76
+	Kind_KIND_POST_MESSAGE                 Kind = 77
 )
 
 // Enum value maps for Kind.
@@ -152,6 +155,9 @@ var (
 		56: "KIND_CLEAN_REACTIONS",
 		57: "KIND_EXPIRE_OPERATIONS",
 		60: "KIND_REMOVE_PUSH_TOKEN",
+		75: "KIND_ENSURE_ROOM",
+		76: "KIND_REMOVE_MEMBERS",
+		77: "KIND_POST_MESSAGE",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -213,6 +219,9 @@ var (
 		"KIND_CLEAN_REACTIONS":              56,
 		"KIND_EXPIRE_OPERATIONS":            57,
 		"KIND_REMOVE_PUSH_TOKEN":            60,
+		"KIND_ENSURE_ROOM":                  75,
+		"KIND_REMOVE_MEMBERS":               76,
+		"KIND_POST_MESSAGE":                 77,
 	}
 )
 
@@ -687,7 +696,7 @@ type Command struct {
 	// because the payloads of the attempts can differ.
 	Intent []byte `protobuf:"bytes,6,opt,name=intent,proto3" json:"intent,omitempty"`
 	// Whether the host program acts as the caller. The rates of accounts and the
-	// quota of the cluster then do not apply.
+	// quota of the cluster then do not apply, and messages can have a type.
 	Exempt bool `protobuf:"varint,7,opt,name=exempt,proto3" json:"exempt,omitempty"`
 	// Pool whose rates and turn the caller shares, or 0. The state ignores it.
 	Pool          uint64 `protobuf:"varint,8,opt,name=pool,proto3" json:"pool,omitempty"`
@@ -2541,6 +2550,7 @@ type SendMessage struct {
 	//
 	//	*SendMessage_Room
 	//	*SendMessage_Name
+	//	*SendMessage_RoomKey
 	Target isSendMessage_Target `protobuf_oneof:"target"`
 	Text   string               `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
 	// Number of the quoted message in the room.
@@ -2554,7 +2564,9 @@ type SendMessage struct {
 	Data        string        `protobuf:"bytes,9,opt,name=data,proto3" json:"data,omitempty"`
 	// Number of a message in the target room. The new message goes to its thread,
 	// which is created if necessary.
-	ThreadRoot    uint64 `protobuf:"varint,10,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
+	ThreadRoot uint64 `protobuf:"varint,10,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
+	// How clients show the data. Only the host program and bots may set it.
+	Type          string `protobuf:"bytes,46,opt,name=type,proto3" json:"type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2609,6 +2621,15 @@ func (x *SendMessage) GetName() string {
 	if x != nil {
 		if x, ok := x.Target.(*SendMessage_Name); ok {
 			return x.Name
+		}
+	}
+	return ""
+}
+
+func (x *SendMessage) GetRoomKey() string {
+	if x != nil {
+		if x, ok := x.Target.(*SendMessage_RoomKey); ok {
+			return x.RoomKey
 		}
 	}
 	return ""
@@ -2670,6 +2691,13 @@ func (x *SendMessage) GetThreadRoot() uint64 {
 	return 0
 }
 
+func (x *SendMessage) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
 type isSendMessage_Target interface {
 	isSendMessage_Target()
 }
@@ -2684,9 +2712,16 @@ type SendMessage_Name struct {
 	Name string `protobuf:"bytes,2,opt,name=name,proto3,oneof"`
 }
 
+type SendMessage_RoomKey struct {
+	// Key of a room of the host program.
+	RoomKey string `protobuf:"bytes,45,opt,name=room_key,json=roomKey,proto3,oneof"`
+}
+
 func (*SendMessage_Room) isSendMessage_Target() {}
 
 func (*SendMessage_Name) isSendMessage_Target() {}
+
+func (*SendMessage_RoomKey) isSendMessage_Target() {}
 
 // Attachment is a file to which a message refers.
 type Attachment struct {
@@ -4631,6 +4666,204 @@ func (x *AdminUpdateSettings) GetSettings() *Settings {
 	return nil
 }
 
+// EnsureRoom creates the private room with a key, or updates it. Empty fields
+// keep their values.
+type EnsureRoom struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Key         string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	DisplayName string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	Data        string                 `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
+	// Replaces all rules.
+	Rules *Rules `protobuf:"bytes,4,opt,name=rules,proto3" json:"rules,omitempty"`
+	// Canonical names of accounts that become members, unless they are banned.
+	Members []string `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
+	// Number of the last messages that are unread for the added members.
+	Unread        uint64 `protobuf:"varint,6,opt,name=unread,proto3" json:"unread,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EnsureRoom) Reset() {
+	*x = EnsureRoom{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EnsureRoom) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EnsureRoom) ProtoMessage() {}
+
+func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
+func (*EnsureRoom) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *EnsureRoom) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *EnsureRoom) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+func (x *EnsureRoom) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *EnsureRoom) GetRules() *Rules {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+func (x *EnsureRoom) GetMembers() []string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *EnsureRoom) GetUnread() uint64 {
+	if x != nil {
+		return x.Unread
+	}
+	return 0
+}
+
+// RemoveMembers ends memberships and invitations in a room that is not direct.
+type RemoveMembers struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	// Canonical names of accounts.
+	Members       []string `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveMembers) Reset() {
+	*x = RemoveMembers{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveMembers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveMembers) ProtoMessage() {}
+
+func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
+func (*RemoveMembers) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *RemoveMembers) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *RemoveMembers) GetMembers() []string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+// PostMessage adds a message to any room, whatever its members and rules are.
+type PostMessage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its target is a room or a key, without thread_root.
+	Message *SendMessage `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
+	// Canonical name of the sender, or empty for a message without a sender.
+	Sender        string `protobuf:"bytes,2,opt,name=sender,proto3" json:"sender,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PostMessage) Reset() {
+	*x = PostMessage{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PostMessage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PostMessage) ProtoMessage() {}
+
+func (x *PostMessage) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
+func (*PostMessage) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *PostMessage) GetMessage() *SendMessage {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
+func (x *PostMessage) GetSender() string {
+	if x != nil {
+		return x.Sender
+	}
+	return ""
+}
+
 // Settings apply to the whole cluster. A field that is not set has its default,
 // and a time of 0 means no limit.
 type Settings struct {
@@ -4651,7 +4884,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4663,7 +4896,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4676,7 +4909,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -4765,7 +4998,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4777,7 +5010,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4790,7 +5023,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Result) GetReason() Reason {
@@ -5043,10 +5276,11 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\fthread_reply\x18\n" +
 	" \x01(\x0e2\x11.chat.fsm.v1.RoleR\vthreadReply\x12%\n" +
 	"\x0eguests_allowed\x18\v \x01(\bR\rguestsAllowedB\x0f\n" +
-	"\r_retention_ms\"\xc3\x02\n" +
+	"\r_retention_ms\"\xf4\x02\n" +
 	"\vSendMessage\x12\x14\n" +
 	"\x04room\x18\x01 \x01(\x04H\x00R\x04room\x12\x14\n" +
-	"\x04name\x18\x02 \x01(\tH\x00R\x04name\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tH\x00R\x04name\x12\x1b\n" +
+	"\broom_key\x18- \x01(\tH\x00R\aroomKey\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x19\n" +
 	"\breply_to\x18\x04 \x01(\x04R\areplyTo\x12\x1a\n" +
 	"\bmentions\x18\x05 \x03(\tR\bmentions\x12+\n" +
@@ -5056,7 +5290,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04data\x18\t \x01(\tR\x04data\x12\x1f\n" +
 	"\vthread_root\x18\n" +
 	" \x01(\x04R\n" +
-	"threadRootB\b\n" +
+	"threadRoot\x12\x12\n" +
+	"\x04type\x18. \x01(\tR\x04typeB\b\n" +
 	"\x06target\"\x9c\x01\n" +
 	"\n" +
 	"Attachment\x12\x10\n" +
@@ -5193,7 +5428,21 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"resolution\x18\x02 \x01(\tR\n" +
 	"resolution\"H\n" +
 	"\x13AdminUpdateSettings\x121\n" +
-	"\bsettings\x18\x01 \x01(\v2\x15.chat.fsm.v1.SettingsR\bsettings\"\xe4\x03\n" +
+	"\bsettings\x18\x01 \x01(\v2\x15.chat.fsm.v1.SettingsR\bsettings\"\xb1\x01\n" +
+	"\n" +
+	"EnsureRoom\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12!\n" +
+	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x12\n" +
+	"\x04data\x18\x03 \x01(\tR\x04data\x12(\n" +
+	"\x05rules\x18\x04 \x01(\v2\x12.chat.fsm.v1.RulesR\x05rules\x12\x18\n" +
+	"\amembers\x18\x05 \x03(\tR\amembers\x12\x16\n" +
+	"\x06unread\x18\x06 \x01(\x04R\x06unread\"=\n" +
+	"\rRemoveMembers\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x18\n" +
+	"\amembers\x18\x02 \x03(\tR\amembers\"Y\n" +
+	"\vPostMessage\x122\n" +
+	"\amessage\x18\x01 \x01(\v2\x18.chat.fsm.v1.SendMessageR\amessage\x12\x16\n" +
+	"\x06sender\x18\x02 \x01(\tR\x06sender\"\xe4\x03\n" +
 	"\bSettings\x12)\n" +
 	"\x0eedit_window_ms\x18\x01 \x01(\x03H\x00R\feditWindowMs\x88\x01\x01\x12-\n" +
 	"\x10delete_window_ms\x18\x02 \x01(\x03H\x01R\x0edeleteWindowMs\x88\x01\x01\x12&\n" +
@@ -5227,7 +5476,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\vfreed_space\x18\f \x01(\bR\n" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
-	"over_quota\x18\r \x01(\bR\toverQuota*\xc2\v\n" +
+	"over_quota\x18\r \x01(\bR\toverQuota*\x88\f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -5289,7 +5538,10 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x11KIND_EXPIRE_NAMES\x107\x12\x18\n" +
 	"\x14KIND_CLEAN_REACTIONS\x108\x12\x1a\n" +
 	"\x16KIND_EXPIRE_OPERATIONS\x109\x12\x1a\n" +
-	"\x16KIND_REMOVE_PUSH_TOKEN\x10<*\x91\x01\n" +
+	"\x16KIND_REMOVE_PUSH_TOKEN\x10<\x12\x14\n" +
+	"\x10KIND_ENSURE_ROOM\x10K\x12\x17\n" +
+	"\x13KIND_REMOVE_MEMBERS\x10L\x12\x15\n" +
+	"\x11KIND_POST_MESSAGE\x10M*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +
@@ -5358,7 +5610,7 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
 	(NotificationLevel)(0),             // 1: chat.fsm.v1.NotificationLevel
@@ -5429,8 +5681,11 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*AdminDeleteMessages)(nil),        // 66: chat.fsm.v1.AdminDeleteMessages
 	(*AdminResolveReport)(nil),         // 67: chat.fsm.v1.AdminResolveReport
 	(*AdminUpdateSettings)(nil),        // 68: chat.fsm.v1.AdminUpdateSettings
-	(*Settings)(nil),                   // 69: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 70: chat.fsm.v1.Result
+	(*EnsureRoom)(nil),                 // 69: chat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 70: chat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 71: chat.fsm.v1.PostMessage
+	(*Settings)(nil),                   // 72: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 73: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	7,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
@@ -5452,13 +5707,15 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	36, // 16: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
 	4,  // 17: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
 	3,  // 18: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	69, // 19: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
-	5,  // 20: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
-	21, // [21:21] is the sub-list for method output_type
-	21, // [21:21] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	72, // 19: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	34, // 20: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
+	35, // 21: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
+	5,  // 22: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
+	23, // [23:23] is the sub-list for method output_type
+	23, // [23:23] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_chat_fsm_v1_entry_proto_init() }
@@ -5473,17 +5730,18 @@ func file_chat_fsm_v1_entry_proto_init() {
 	file_chat_fsm_v1_entry_proto_msgTypes[29].OneofWrappers = []any{
 		(*SendMessage_Room)(nil),
 		(*SendMessage_Name)(nil),
+		(*SendMessage_RoomKey)(nil),
 	}
 	file_chat_fsm_v1_entry_proto_msgTypes[31].OneofWrappers = []any{}
 	file_chat_fsm_v1_entry_proto_msgTypes[54].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[63].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[66].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   65,
+			NumMessages:   68,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -995,7 +995,10 @@ type Room struct {
 	// Set for a deleted room.
 	DeleteTimeMs int64 `protobuf:"varint,16,opt,name=delete_time_ms,json=deleteTimeMs,proto3" json:"delete_time_ms,omitempty"`
 	// Number of the last edit that has added a mention; see FirstMention.
-	LastEdit      uint64 `protobuf:"varint,20,opt,name=last_edit,json=lastEdit,proto3" json:"last_edit,omitempty"`
+	LastEdit uint64 `protobuf:"varint,20,opt,name=last_edit,json=lastEdit,proto3" json:"last_edit,omitempty"`
+	// Whether the room belongs to the host program. Its name is then its key, and
+	// it never has an owner.
+	Keyed         bool `protobuf:"varint,45,opt,name=keyed,proto3" json:"keyed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1140,6 +1143,13 @@ func (x *Room) GetLastEdit() uint64 {
 		return x.LastEdit
 	}
 	return 0
+}
+
+func (x *Room) GetKeyed() bool {
+	if x != nil {
+		return x.Keyed
+	}
+	return false
 }
 
 // RoomDetails contains the data of a room that is not needed to send a message.
@@ -1325,7 +1335,10 @@ type Member struct {
 	ReadEdit uint64 `protobuf:"varint,13,opt,name=read_edit,json=readEdit,proto3" json:"read_edit,omitempty"`
 	// Account whose command has created the record, and which is charged for it.
 	// It never changes.
-	Payer         uint64 `protobuf:"varint,30,opt,name=payer,proto3" json:"payer,omitempty"`
+	Payer uint64 `protobuf:"varint,30,opt,name=payer,proto3" json:"payer,omitempty"`
+	// Log index of the last message that the host program has added in the name
+	// of the account while the account was not a member.
+	PostedIndex   uint64 `protobuf:"varint,45,opt,name=posted_index,json=postedIndex,proto3" json:"posted_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1528,6 +1541,13 @@ func (x *Member) GetPayer() uint64 {
 	return 0
 }
 
+func (x *Member) GetPostedIndex() uint64 {
+	if x != nil {
+		return x.PostedIndex
+	}
+	return 0
+}
+
 // Message is a message in a room. Its key contains the room and the number of
 // the message.
 type Message struct {
@@ -1535,8 +1555,9 @@ type Message struct {
 	Index  uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Number uint32                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	TimeMs int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	Sender uint64                 `protobuf:"varint,4,opt,name=sender,proto3" json:"sender,omitempty"`
-	Text   string                 `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`
+	// 0 if the host program has posted the message without a sender.
+	Sender uint64 `protobuf:"varint,4,opt,name=sender,proto3" json:"sender,omitempty"`
+	Text   string `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`
 	// Number of edits.
 	Revision     uint32 `protobuf:"varint,6,opt,name=revision,proto3" json:"revision,omitempty"`
 	UpdateTimeMs int64  `protobuf:"varint,7,opt,name=update_time_ms,json=updateTimeMs,proto3" json:"update_time_ms,omitempty"`
@@ -1567,6 +1588,7 @@ type Message struct {
 	// All accounts that the message has ever mentioned. Empty until an edit
 	// changes the mentions.
 	MentionHistory []*FirstMention `protobuf:"bytes,28,rep,name=mention_history,json=mentionHistory,proto3" json:"mention_history,omitempty"`
+	Type           string          `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1767,6 +1789,13 @@ func (x *Message) GetMentionHistory() []*FirstMention {
 		return x.MentionHistory
 	}
 	return nil
+}
+
+func (x *Message) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
 }
 
 // FirstMention says since when a message mentions an account.
@@ -3233,7 +3262,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
 	"push_token\x18\x05 \x01(\tR\tpushToken\x12\x17\n" +
-	"\aby_host\x18\x06 \x01(\bR\x06byHost\"\xe1\x03\n" +
+	"\aby_host\x18\x06 \x01(\bR\x06byHost\"\xf7\x03\n" +
 	"\x04Room\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.chat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -3253,7 +3282,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06parent\x18\r \x01(\x04R\x06parent\x12\x19\n" +
 	"\broot_seq\x18\x0e \x01(\x04R\arootSeq\x12$\n" +
 	"\x0edelete_time_ms\x18\x10 \x01(\x03R\fdeleteTimeMs\x12\x1b\n" +
-	"\tlast_edit\x18\x14 \x01(\x04R\blastEdit\"\xc4\x02\n" +
+	"\tlast_edit\x18\x14 \x01(\x04R\blastEdit\x12\x14\n" +
+	"\x05keyed\x18- \x01(\bR\x05keyed\"\xc4\x02\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -3265,7 +3295,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rinvite_losses\x18\a \x03(\x03R\finviteLosses\x12!\n" +
 	"\fnext_invited\x18\b \x01(\x04R\vnextInvited\x12#\n" +
 	"\rskeleton_hash\x18\t \x01(\x06R\fskeletonHash\x12\x14\n" +
-	"\x05payer\x18\f \x01(\x04R\x05payer\"\xd6\x06\n" +
+	"\x05payer\x18\f \x01(\x04R\x05payer\"\xf9\x06\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -3297,7 +3327,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0einviter_offset\x18\x16 \x01(\x03R\rinviterOffset\x126\n" +
 	"\rrestricted_by\x18\x17 \x01(\x0e2\x11.chat.fsm.v1.RoleR\frestrictedBy\x12\x1b\n" +
 	"\tread_edit\x18\r \x01(\x04R\breadEdit\x12\x14\n" +
-	"\x05payer\x18\x1e \x01(\x04R\x05payer\"\xcd\x06\n" +
+	"\x05payer\x18\x1e \x01(\x04R\x05payer\x12!\n" +
+	"\fposted_index\x18- \x01(\x04R\vpostedIndex\"\xe1\x06\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -3323,7 +3354,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0ethread_replies\x18\x15 \x01(\x04R\rthreadReplies\x12/\n" +
 	"\x14thread_reply_time_ms\x18\x16 \x01(\x03R\x11threadReplyTimeMs\x12/\n" +
 	"\x13reaction_generation\x18\x17 \x01(\x04R\x12reactionGeneration\x12B\n" +
-	"\x0fmention_history\x18\x1c \x03(\v2\x19.chat.fsm.v1.FirstMentionR\x0ementionHistory\"<\n" +
+	"\x0fmention_history\x18\x1c \x03(\v2\x19.chat.fsm.v1.FirstMentionR\x0ementionHistory\x12\x12\n" +
+	"\x04type\x18- \x01(\tR\x04type\"<\n" +
 	"\fFirstMention\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x12\n" +
 	"\x04edit\x18\x02 \x01(\x04R\x04edit\"R\n" +

@@ -27,6 +27,9 @@ type access struct {
 
 // access returns a refusal if an account may not read a room.
 func (r *reader) access(account, room uint64) (access, *Result) {
+	if account == Host {
+		return r.hostAccess(0, room)
+	}
 	rec := r.room(room)
 	if rec.GetKind() == Thread {
 		return r.threadAccess(account, room, rec)

@@ -96,6 +96,7 @@ func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 	m := t.member(account, c.Room)
 	switch old := roleOf(rec, account, m); {
 	case c.Role < RoleBanned || c.Role > RoleOwner || c.Role == RoleInvited, c.EndBan && c.Role != RoleNone,
+		c.Role == RoleOwner && rec.Keyed,
 		old == RoleOwner && c.Role >= RoleReader && c.Role < RoleOwner:
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
 	case isOutdatedRemoval(old, c.Role, c.EndBan):
@@ -152,7 +153,7 @@ func (t *tx) adminDeleteMessages(c *AdminDeleteMessages) *Result {
 		if m == nil || !isManaged(m.parent) {
 			return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
 		}
-		if c.EraseDeletedSenders && t.activeAccount(m.Sender) == nil {
+		if c.EraseDeletedSenders && m.Sender != 0 && t.activeAccount(m.Sender) == nil {
 			t.set(key(keyList, 0, listErasedAccounts, m.Sender), nil)
 		}
 		return m, nil

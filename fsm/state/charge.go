@@ -97,7 +97,8 @@ func messageCharge(m *fsmpb.Message) int64 {
 	if m.DeleteTimeMs != 0 {
 		return deletedBytes
 	}
-	n := messageBytes + len(m.Text) + len(m.Data) + len(m.Mentions)*mentionBytes + len(m.MentionHistory)*historyBytes
+	n := messageBytes + len(m.Text) + len(m.Type) + len(m.Data) +
+		len(m.Mentions)*mentionBytes + len(m.MentionHistory)*historyBytes
 	for _, a := range m.Attachments {
 		n += a.SizeVT()
 	}

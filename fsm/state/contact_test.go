@@ -61,7 +61,7 @@ func TestCommands_UnwantedContact(t *testing.T) {
 				}
 			}
 			for kind, k := range untried {
-				if !k.noSession && !k.admin {
+				if !k.noSession && !k.admin && !k.hostOnly {
 					t.Errorf("contactAttempts lacks %v", kind)
 				}
 			}

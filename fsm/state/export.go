@@ -139,16 +139,16 @@ func (e *exportPage) addRoom() (done bool) {
 			ID: e.at.ID, Kind: rec.Kind, Parent: rec.Parent, RootSeq: rec.RootSeq,
 			Role: roleOf(parent, e.owner, parentMember), ReadSeq: m.ReadSeq, Settings: m.Settings,
 		}
-		if rec.Kind == DirectRoom {
+		if slices.Contains(rec.Pair, e.owner) {
 			r.Peer = e.accountName(directPeer(rec, e.owner))
 		} else if isVisible(parent, parentMember) {
-			r.Name, r.DisplayName = rec.Name, e.details(r.ID).DisplayName
+			r.Name, r.Key, r.DisplayName = rec.Name, roomKey(rec), e.details(r.ID).DisplayName
 		}
 		e.add(r)
 	}
 	lastIndex := e.at.Index
 	if parentMember.Left { // cursors must not reveal how many messages the room has received since
-		lastIndex = min(lastIndex, parentMember.Index)
+		lastIndex = min(lastIndex, max(parentMember.Index, parentMember.PostedIndex))
 	}
 	lastHidden := uint64(0)
 	if parentMember.Left || rec.Kind == Thread && hidesThread(parent, parentMember, rec) {

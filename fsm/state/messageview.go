@@ -14,7 +14,9 @@ type Message struct {
 	Position
 	Room             uint64
 	Seq              uint64
-	Sender           string // empty if the account is deleted
+	Sender           string // empty if the account is deleted, or with System
+	System           bool   // the host program has posted it without a sender
+	Type             string
 	Text             string
 	TimeMS           int64
 	Revision         uint32
@@ -37,7 +39,7 @@ type Message struct {
 
 // Bytes returns the approximate size of the message in memory.
 func (m *Message) Bytes() int {
-	n := len(m.Sender) + len(m.Text) + len(m.Data)
+	n := len(m.Sender) + len(m.Text) + len(m.Type) + len(m.Data)
 	for _, a := range m.Attachments {
 		n += len(a.Uri) + len(a.Name) + len(a.MediaType) + len(a.Data)
 	}
@@ -63,7 +65,7 @@ type ChangedMessage struct {
 func newMessage(room, seq uint64, m *fsmpb.Message, name func(uint64) string) Message {
 	out := Message{
 		Position: cursor.At(m.Index, m.Number), Room: room, Seq: seq, Sender: name(m.Sender),
-		Text: m.Text, TimeMS: m.TimeMs,
+		System: m.Sender == 0, Type: m.Type, Text: m.Text, TimeMS: m.TimeMs,
 		Revision: m.Revision, UpdateTimeMS: m.UpdateTimeMs, DeleteTimeMS: m.DeleteTimeMs,
 		ReplyTo: m.ReplyTo, MentionsEveryone: m.MentionsEveryone,
 		Silent: m.Silent, Attachments: m.Attachments, Data: m.Data, Reactions: m.Reactions, PinTimeMS: m.PinTimeMs,

@@ -55,6 +55,7 @@ type modelAccount struct {
 type modelRoom struct {
 	kind        fsmpb.RoomKind
 	name, topic string
+	key         string
 	skeleton    string
 	rules       *fsmpb.Rules
 	deleted     bool
@@ -106,7 +107,7 @@ func (r *modelRoom) setRole(account uint64, role Role) {
 		r.joins++
 		m.joined = r.joins
 	}
-	r.deleted = r.deleted || r.memberCount() == 0 && r.kind == PrivateRoom
+	r.deleted = r.deleted || r.memberCount() == 0 && r.kind == PrivateRoom && r.key == ""
 	if old != RoleOwner || role == RoleModerator {
 		return
 	}
@@ -141,7 +142,7 @@ func (r *modelRoom) becomesOwner(account uint64) bool {
 			return false
 		}
 	}
-	return r.accounts[account].kind != Guest && (r.members[account] == nil || r.members[account].restrictedBy != roleOperator)
+	return r.key == "" && r.accounts[account].kind != Guest && (r.members[account] == nil || r.members[account].restrictedBy != roleOperator)
 }
 
 // restrict records who has banned an account or made it a reader. It ignores
@@ -164,7 +165,7 @@ func (m *model) endRights() {
 				room.setRole(account, RoleNone)
 			}
 		}
-		room.deleted = room.deleted || isEmpty && room.kind == PrivateRoom
+		room.deleted = room.deleted || isEmpty && room.kind == PrivateRoom && room.key == ""
 		for _, msg := range room.messages {
 			for key, accounts := range msg.reactions {
 				msg.reactions[key] = slices.DeleteFunc(accounts, func(a uint64) bool { return room.role(a) == RoleBanned })
@@ -190,7 +191,7 @@ func (r *modelRoom) isVisible(account uint64) bool {
 
 type modelMessage struct {
 	sender            uint64
-	text, data        string
+	text, data, typ   string
 	sentMS            int64
 	revision          uint32
 	deleted, silent   bool
@@ -236,6 +237,9 @@ func (m *model) newID() uint64 {
 
 // apply returns the result of a command, without its position and time.
 func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *Result {
+	if isHostPayload(payload) && actor != (Actor{}) {
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	}
 	if actor != (Actor{}) && !slices.Contains(m.accounts[actor.Account].sessions, actor.Session) {
 		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
 	}
@@ -264,6 +268,12 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return m.applyAdmin(payload, r)
 	}
 	switch p := payload.(type) {
+	case *EnsureRoom:
+		return m.ensureRoom(p, r)
+	case *RemoveMembers:
+		return m.removeMembers(p, r)
+	case *PostMessage:
+		return m.postMessage(p, r)
 	case *CreateGuest:
 		return m.createGuest(p, r)
 	case *RegisterAccount:
@@ -343,7 +353,11 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 	case *OpenDirectRoom:
 		return m.openDirectRoom(actor.Account, p.Name, r)
 	case *SendMessage:
-		if to, ok := p.Target.(*fsmpb.SendMessage_Name); !ok {
+		if key := p.GetRoomKey(); key != "" {
+			if r.Room = m.roomByKey(key); r.Room == 0 || m.rooms[r.Room].role(actor.Account) < RoleReader {
+				return fsmpb.Reason_REASON_NO_SUCH_ROOM
+			}
+		} else if to, ok := p.Target.(*fsmpb.SendMessage_Name); !ok {
 			r.Room = p.GetRoom()
 		} else if reason := m.openDirectRoom(actor.Account, to.Name, r); reason != 0 {
 			return reason
@@ -659,13 +673,13 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		if m.isBlockedByPeer(room, account) {
 			return fsmpb.Reason_REASON_NOT_ACCEPTED
 		}
-		if p.MentionsEveryone && role < RoleModerator {
+		if p.MentionsEveryone && role < RoleModerator || p.Type != "" && m.accounts[account].kind != Bot {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		if p.ReplyTo > last || p.ReplyTo != 0 && p.ReplyTo < room.first {
 			return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 		}
-		msg := modelMessage{sender: account, sentMS: m.nowMS, replyTo: p.ReplyTo, silent: p.Silent, reactions: map[string][]uint64{}}
+		msg := modelMessage{sender: account, typ: p.Type, sentMS: m.nowMS, replyTo: p.ReplyTo, silent: p.Silent, reactions: map[string][]uint64{}}
 		m.setContent(room, &msg, p)
 		room.messages = append(room.messages, msg)
 		room.addFollowers(last, append([]uint64{account}, msg.mentions...)...)
@@ -741,7 +755,8 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 	switch p := payload.(type) {
 	case *UpdateMessage:
 		switch {
-		case msg.sender != account || role < room.sendRule(), p.MentionsEveryone && !msg.everyone && role < RoleModerator:
+		case msg.sender != account || role < room.sendRule(), msg.typ != "" && m.accounts[account].kind != Bot,
+			p.MentionsEveryone && !msg.everyone && role < RoleModerator:
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		case m.isOlder(msg, m.settings.GetEditWindowMs()):
 			return fsmpb.Reason_REASON_TOO_LATE
@@ -758,7 +773,7 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 		}
 		msg.revision++
 	case *React:
-		if !p.Remove && m.accounts[msg.sender].blocks[account] {
+		if !p.Remove && m.sender(msg).blocks[account] {
 			return fsmpb.Reason_REASON_NOT_ACCEPTED
 		}
 		accounts := msg.reactions[p.Key]
@@ -864,7 +879,7 @@ func (m *model) checkViews(h *harness) {
 				}
 				continue
 			}
-			if err != nil || r.Role != member.role || r.Name != room.name || r.Topic != room.topic || r.LastSeq != uint64(len(room.messages)) {
+			if err != nil || r.Role != member.role || r.Name != room.name || r.Key != room.key || r.Topic != room.topic || r.LastSeq != uint64(len(room.messages)) {
 				h.t.Fatalf("room %d for account %d: %+v, %v, want role %v and %+v", id, account, r, err, member.role, room)
 			}
 			if member.role < RoleReader {
@@ -966,7 +981,7 @@ func (m *model) checkMessages(h *harness, v *View, account, id uint64, last *Mes
 					mentions = append(mentions, name)
 				}
 			}
-			line := fmt.Sprint(i+1, m.accounts[msg.sender].name, msg.text, msg.data, msg.revision, msg.deleted, msg.replyTo, mentions, msg.everyone, msg.silent)
+			line := fmt.Sprint(i+1, m.sender(&msg).name, msg.sender == 0, msg.typ, msg.text, msg.data, msg.revision, msg.deleted, msg.replyTo, mentions, msg.everyone, msg.silent)
 			for _, key := range []string{"key0", "key1", "key2"} {
 				if accounts := msg.reactions[key]; len(accounts) > 0 {
 					line += fmt.Sprint(" ", key, len(accounts), slices.Contains(accounts, account))
@@ -975,7 +990,7 @@ func (m *model) checkMessages(h *harness, v *View, account, id uint64, last *Mes
 			want = append(want, fmt.Sprint(line, " ", msg.thread, m.countReplies(msg.thread)))
 		}
 		if _, err := v.Messages(account, id, 1, uint64(len(room.messages)), filter, false, len(room.messages), func(msg Message) bool {
-			line := fmt.Sprint(msg.Seq, msg.Sender, msg.Text, msg.Data, msg.Revision, msg.DeleteTimeMS != 0, msg.ReplyTo, msg.Mentions, msg.MentionsEveryone, msg.Silent)
+			line := fmt.Sprint(msg.Seq, msg.Sender, msg.System, msg.Type, msg.Text, msg.Data, msg.Revision, msg.DeleteTimeMS != 0, msg.ReplyTo, msg.Mentions, msg.MentionsEveryone, msg.Silent)
 			slices.SortFunc(msg.Reactions, func(a, b *Reaction) int { return strings.Compare(a.Key, b.Key) })
 			for _, r := range msg.Reactions {
 				line += fmt.Sprint(" ", r.Key, r.Count, slices.Contains(msg.OwnReactions, r.Key))

@@ -113,7 +113,7 @@ func (m *model) manageRoom(room *modelRoom, payload proto.Message) fsmpb.Reason 
 	}
 	old := room.role(account)
 	switch {
-	case role == RoleInvited || role > RoleOwner || old == RoleOwner && role >= RoleReader && role != RoleOwner:
+	case role == RoleInvited || role > RoleOwner || role == RoleOwner && room.key != "" || old == RoleOwner && role >= RoleReader && role != RoleOwner:
 		return fsmpb.Reason_REASON_INVALID
 	case role == RoleNone && p.EndBan != (old == RoleBanned):
 		return 0

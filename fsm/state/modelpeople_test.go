@@ -28,7 +28,10 @@ func (r *modelRoom) member(account uint64) *modelMember {
 // addFollowers has no effect on rooms other than threads.
 func (r *modelRoom) addFollowers(read uint64, accounts ...uint64) {
 	for _, a := range accounts {
-		if m := r.member(a); r.role(a) >= RoleReader && m.role == RoleNone {
+		if r.role(a) < RoleReader {
+			continue
+		}
+		if m := r.member(a); m.role == RoleNone {
 			m.role, m.level = RoleMember, 0
 			m.markRead(read)
 		}
@@ -71,7 +74,7 @@ func (m *model) sendToThread(account uint64, p *SendMessage, r *Result) fsmpb.Re
 	r.Room = m.newRoom(Thread)
 	thread := m.rooms[r.Room]
 	thread.parent, thread.rootSeq = room, p.ThreadRoot
-	if !m.accounts[root.sender].blocks[account] {
+	if !m.sender(root).blocks[account] {
 		thread.addFollowers(0, root.sender)
 	}
 	if reason := m.changeRoom(account, p, r); reason != 0 {

@@ -159,8 +159,8 @@ type AdminServiceClient interface {
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
 	// SetRole adds, removes, bans, demotes or promotes a user in a room. Adding a
 	// user needs no invitation. If a user becomes the owner, the former owner
-	// becomes a moderator. A private room is deleted when its last member is
-	// removed.
+	// becomes a moderator. A private room without a key is deleted when its last
+	// member is removed.
 	//
 	// Only an operator can lift a ban or the role READER that an operator has
 	// set. Adding a banned user ends the ban, but NONE does so only with end_ban.
@@ -176,7 +176,8 @@ type AdminServiceClient interface {
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the user is already a member of 1,000
 	//     public and private rooms.
 	//   - INVALID (INVALID_ARGUMENT) if the owner would remain a member with a
-	//     lower role. Name another owner first.
+	//     lower role. Name another owner first. A room with a key has no owner,
+	//     so OWNER is invalid there.
 	//
 	// Retry: safe.
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
@@ -532,8 +533,8 @@ type AdminServiceServer interface {
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
 	// SetRole adds, removes, bans, demotes or promotes a user in a room. Adding a
 	// user needs no invitation. If a user becomes the owner, the former owner
-	// becomes a moderator. A private room is deleted when its last member is
-	// removed.
+	// becomes a moderator. A private room without a key is deleted when its last
+	// member is removed.
 	//
 	// Only an operator can lift a ban or the role READER that an operator has
 	// set. Adding a banned user ends the ban, but NONE does so only with end_ban.
@@ -549,7 +550,8 @@ type AdminServiceServer interface {
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the user is already a member of 1,000
 	//     public and private rooms.
 	//   - INVALID (INVALID_ARGUMENT) if the owner would remain a member with a
-	//     lower role. Name another owner first.
+	//     lower role. Name another owner first. A room with a key has no owner,
+	//     so OWNER is invalid there.
 	//
 	// Retry: safe.
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)

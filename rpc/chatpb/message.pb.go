@@ -137,7 +137,8 @@ type Message struct {
 	// The sequence number of the message in its room. The numbers start at 1,
 	// have no gaps, and are the same on all nodes.
 	Seq uint64 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
-	// The name of the sender. Empty if the account is deleted.
+	// The name of the sender. Empty if the account is deleted, and for a system
+	// message.
 	Sender string `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`
 	Text   string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
 	// The time by the clock of the cluster, which never goes back. Use seq to
@@ -173,8 +174,14 @@ type Message struct {
 	ThreadReplies uint64 `protobuf:"varint,19,opt,name=thread_replies,json=threadReplies,proto3" json:"thread_replies,omitempty"`
 	// The time of the last message in the thread.
 	ThreadReplyTime *timestamppb.Timestamp `protobuf:"bytes,20,opt,name=thread_reply_time,json=threadReplyTime,proto3" json:"thread_reply_time,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// How to show data, such as "order". Only the host program and bots can send
+	// or edit a message with a type, so users cannot forge it. A client that does
+	// not know the type shows the text.
+	Type string `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`
+	// Whether the host program has posted the message without a sender.
+	System        bool `protobuf:"varint,46,opt,name=system,proto3" json:"system,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
@@ -345,6 +352,20 @@ func (x *Message) GetThreadReplyTime() *timestamppb.Timestamp {
 		return x.ThreadReplyTime
 	}
 	return nil
+}
+
+func (x *Message) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *Message) GetSystem() bool {
+	if x != nil {
+		return x.System
+	}
+	return false
 }
 
 // MessageId identifies a message.
@@ -607,6 +628,7 @@ type Target struct {
 	//	*Target_RoomId
 	//	*Target_User
 	//	*Target_ThreadRoot
+	//	*Target_RoomKey
 	To            isTarget_To `protobuf_oneof:"to"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -676,6 +698,15 @@ func (x *Target) GetThreadRoot() *MessageId {
 	return nil
 }
 
+func (x *Target) GetRoomKey() string {
+	if x != nil {
+		if x, ok := x.To.(*Target_RoomKey); ok {
+			return x.RoomKey
+		}
+	}
+	return ""
+}
+
 type isTarget_To interface {
 	isTarget_To()
 }
@@ -697,11 +728,19 @@ type Target_ThreadRoot struct {
 	ThreadRoot *MessageId `protobuf:"bytes,3,opt,name=thread_root,json=threadRoot,proto3,oneof"`
 }
 
+type Target_RoomKey struct {
+	// The room with this Room.key. If the caller is not a member of such a
+	// room, the call fails with NO_SUCH_ROOM.
+	RoomKey string `protobuf:"bytes,45,opt,name=room_key,json=roomKey,proto3,oneof"`
+}
+
 func (*Target_RoomId) isTarget_To() {}
 
 func (*Target_User) isTarget_To() {}
 
 func (*Target_ThreadRoot) isTarget_To() {}
+
+func (*Target_RoomKey) isTarget_To() {}
 
 type SendRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -726,7 +765,11 @@ type SendRequest struct {
 	// At most 10.
 	Attachments []*Attachment `protobuf:"bytes,8,rep,name=attachments,proto3" json:"attachments,omitempty"`
 	// Custom data, at most 4,096 bytes.
-	Data          string `protobuf:"bytes,9,opt,name=data,proto3" json:"data,omitempty"`
+	Data string `protobuf:"bytes,9,opt,name=data,proto3" json:"data,omitempty"`
+	// See Message.type. At most 64 ASCII characters without spaces. A message
+	// with a type needs a text. The call fails with NOT_ALLOWED unless the caller
+	// is a bot, or the host program acts as the caller.
+	Type          string `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -820,6 +863,13 @@ func (x *SendRequest) GetAttachments() []*Attachment {
 func (x *SendRequest) GetData() string {
 	if x != nil {
 		return x.Data
+	}
+	return ""
+}
+
+func (x *SendRequest) GetType() string {
+	if x != nil {
+		return x.Type
 	}
 	return ""
 }
@@ -2587,7 +2637,7 @@ var File_chat_v1_message_proto protoreflect.FileDescriptor
 
 const file_chat_v1_message_proto_rawDesc = "" +
 	"\n" +
-	"\x15chat/v1/message.proto\x12\achat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x93\x06\n" +
+	"\x15chat/v1/message.proto\x12\achat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbf\x06\n" +
 	"\aMessage\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -2612,7 +2662,9 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\rown_reactions\x18\x11 \x03(\tR\fownReactions\x12\x1b\n" +
 	"\tthread_id\x18\x12 \x01(\tR\bthreadId\x12%\n" +
 	"\x0ethread_replies\x18\x13 \x01(\x04R\rthreadReplies\x12F\n" +
-	"\x11thread_reply_time\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\x0fthreadReplyTime\"6\n" +
+	"\x11thread_reply_time\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\x0fthreadReplyTime\x12\x12\n" +
+	"\x04type\x18- \x01(\tR\x04type\x12\x16\n" +
+	"\x06system\x18. \x01(\bR\x06system\"6\n" +
 	"\tMessageId\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\x9c\x01\n" +
@@ -2631,13 +2683,14 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"7\n" +
 	"\rUserReactions\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
-	"\x04keys\x18\x02 \x03(\tR\x04keys\"v\n" +
+	"\x04keys\x18\x02 \x03(\tR\x04keys\"\x93\x01\n" +
 	"\x06Target\x12\x19\n" +
 	"\aroom_id\x18\x01 \x01(\tH\x00R\x06roomId\x12\x14\n" +
 	"\x04user\x18\x02 \x01(\tH\x00R\x04user\x125\n" +
 	"\vthread_root\x18\x03 \x01(\v2\x12.chat.v1.MessageIdH\x00R\n" +
-	"threadRootB\x04\n" +
-	"\x02to\"\xb4\x02\n" +
+	"threadRoot\x12\x1b\n" +
+	"\broom_key\x18- \x01(\tH\x00R\aroomKeyB\x04\n" +
+	"\x02to\"\xc8\x02\n" +
 	"\vSendRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12'\n" +
 	"\x06target\x18\x02 \x01(\v2\x0f.chat.v1.TargetR\x06target\x12\x12\n" +
@@ -2647,7 +2700,8 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x11mentions_everyone\x18\x06 \x01(\bR\x10mentionsEveryone\x12\x16\n" +
 	"\x06silent\x18\a \x01(\bR\x06silent\x125\n" +
 	"\vattachments\x18\b \x03(\v2\x13.chat.v1.AttachmentR\vattachments\x12\x12\n" +
-	"\x04data\x18\t \x01(\tR\x04data\":\n" +
+	"\x04data\x18\t \x01(\tR\x04data\x12\x12\n" +
+	"\x04type\x18- \x01(\tR\x04type\":\n" +
 	"\fSendResponse\x12*\n" +
 	"\areceipt\x18\x01 \x01(\v2\x10.chat.v1.ReceiptR\areceipt\"\x8f\x01\n" +
 	"\aReceipt\x12\x17\n" +
@@ -2920,6 +2974,7 @@ func file_chat_v1_message_proto_init() {
 		(*Target_RoomId)(nil),
 		(*Target_User)(nil),
 		(*Target_ThreadRoot)(nil),
+		(*Target_RoomKey)(nil),
 	}
 	file_chat_v1_message_proto_msgTypes[15].OneofWrappers = []any{}
 	type x struct{}

@@ -310,8 +310,13 @@ type Room struct {
 	// The settings of the caller. Not set or empty for the default settings. Not
 	// set in events.
 	NotificationSettings *NotificationSettings `protobuf:"bytes,20,opt,name=notification_settings,json=notificationSettings,proto3" json:"notification_settings,omitempty"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// The key that the host program has given this private room, such as
+	// "order:4711". Empty for the rooms of users, who cannot set it. A room with
+	// a key has no owner, stays when its members leave, and has the key as its
+	// name.
+	Key           string `protobuf:"bytes,45,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Room) Reset() {
@@ -496,6 +501,13 @@ func (x *Room) GetNotificationSettings() *NotificationSettings {
 		return x.NotificationSettings
 	}
 	return nil
+}
+
+func (x *Room) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
 }
 
 // NotificationSettings determine which messages of a room notify one user. They
@@ -973,8 +985,11 @@ func (x *CreateRoomResponse) GetRoom() *Room {
 }
 
 type GetRoomRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	RoomId        string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// The Room.key of a room, in place of room_id. If the caller is not a member
+	// of such a room, the call fails with NO_SUCH_ROOM.
+	RoomKey       string `protobuf:"bytes,45,opt,name=room_key,json=roomKey,proto3" json:"room_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1012,6 +1027,13 @@ func (*GetRoomRequest) Descriptor() ([]byte, []int) {
 func (x *GetRoomRequest) GetRoomId() string {
 	if x != nil {
 		return x.RoomId
+	}
+	return ""
+}
+
+func (x *GetRoomRequest) GetRoomKey() string {
+	if x != nil {
+		return x.RoomKey
 	}
 	return ""
 }
@@ -2289,7 +2311,7 @@ var File_chat_v1_room_proto protoreflect.FileDescriptor
 
 const file_chat_v1_room_proto_rawDesc = "" +
 	"\n" +
-	"\x12chat/v1/room.proto\x12\achat.v1\x1a\x15chat/v1/message.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa0\x06\n" +
+	"\x12chat/v1/room.proto\x12\achat.v1\x1a\x15chat/v1/message.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb2\x06\n" +
 	"\x04Room\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12%\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x11.chat.v1.RoomKindR\x04kind\x12\x12\n" +
@@ -2317,7 +2339,8 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"\ainviter\x18\x17 \x01(\tR\ainviter\x123\n" +
 	"\vthread_root\x18\x10 \x01(\v2\x12.chat.v1.MessageIdR\n" +
 	"threadRoot\x12R\n" +
-	"\x15notification_settings\x18\x14 \x01(\v2\x1d.chat.v1.NotificationSettingsR\x14notificationSettings\"\xc9\x01\n" +
+	"\x15notification_settings\x18\x14 \x01(\v2\x1d.chat.v1.NotificationSettingsR\x14notificationSettings\x12\x10\n" +
+	"\x03key\x18- \x01(\tR\x03key\"\xc9\x01\n" +
 	"\x14NotificationSettings\x120\n" +
 	"\x05level\x18\x01 \x01(\x0e2\x1a.chat.v1.NotificationLevelR\x05level\x12>\n" +
 	"\rmute_end_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vmuteEndTime\x12#\n" +
@@ -2352,9 +2375,10 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"\x05rules\x18\a \x01(\v2\x0e.chat.v1.RulesR\x05rules\x12!\n" +
 	"\fdisplay_name\x18\b \x01(\tR\vdisplayName\"7\n" +
 	"\x12CreateRoomResponse\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\")\n" +
+	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"D\n" +
 	"\x0eGetRoomRequest\x12\x17\n" +
-	"\aroom_id\x18\x01 \x01(\tR\x06roomId\"4\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x19\n" +
+	"\broom_key\x18- \x01(\tR\aroomKey\"4\n" +
 	"\x0fGetRoomResponse\x12!\n" +
 	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"\xca\x02\n" +
 	"\x11UpdateRoomRequest\x12!\n" +

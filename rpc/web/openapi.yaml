@@ -2124,6 +2124,11 @@ definitions:
     properties:
       roomId:
         type: string
+      roomKey:
+        type: string
+        description: |-
+          The Room.key of a room, in place of room_id. If the caller is not a member
+          of such a room, the call fails with NO_SUCH_ROOM.
   GetRoomResponse:
     type: object
     properties:
@@ -2549,7 +2554,9 @@ definitions:
           have no gaps, and are the same on all nodes.
       sender:
         type: string
-        description: The name of the sender. Empty if the account is deleted.
+        description: |-
+          The name of the sender. Empty if the account is deleted, and for a system
+          message.
       text:
         type: string
       createTime:
@@ -2621,6 +2628,15 @@ definitions:
         type: string
         format: date-time
         description: The time of the last message in the thread.
+      type:
+        type: string
+        description: |-
+          How to show data, such as "order". Only the host program and bots can send
+          or edit a message with a type, so users cannot forge it. A client that does
+          not know the type shows the text.
+      system:
+        type: boolean
+        description: Whether the host program has posted the message without a sender.
     description: Message is a message in a room.
   MessageFilter:
     type: string
@@ -3008,6 +3024,13 @@ definitions:
         description: |-
           The settings of the caller. Not set or empty for the default settings. Not
           set in events.
+      key:
+        type: string
+        description: |-
+          The key that the host program has given this private room, such as
+          "order:4711". Empty for the rooms of users, who cannot set it. A room with
+          a key has no owner, stays when its members leave, and has the key as its
+          name.
     description: Room is a conversation.
   RoomKind:
     type: string
@@ -3253,6 +3276,12 @@ definitions:
       data:
         type: string
         description: Custom data, at most 4,096 bytes.
+      type:
+        type: string
+        description: |-
+          See Message.type. At most 64 ASCII characters without spaces. A message
+          with a type needs a text. The call fails with NOT_ALLOWED unless the caller
+          is a bot, or the host program acts as the caller.
   SendResponse:
     type: object
     properties:
@@ -3397,6 +3426,11 @@ definitions:
           fails with NO_SUCH_MESSAGE if the message is deleted or has expired, and
           has no thread. A message in a thread cannot have a thread of its own, so
           a send then fails with INVALID.
+      roomKey:
+        type: string
+        description: |-
+          The room with this Room.key. If the caller is not a member of such a
+          room, the call fails with NO_SUCH_ROOM.
     description: |-
       Target is the destination of a message: a room, the direct room with a user,
       or a thread.

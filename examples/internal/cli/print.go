@@ -200,7 +200,7 @@ func (p printer) printMessage(m client.Message, r client.Room, user string, v vi
 	if v == viewAll && m.Sender == user && r.Peer != "" {
 		to = " to " + placeName(r)
 	}
-	from := trustedText(sanitize(cmp.Or(m.Sender, "(deleted user)")))
+	from := trustedText(sanitize(senderName(m)))
 	head := trustedText(sanitize(fmt.Sprintf("%s%2s %s", mark, v.messageID(m, r), formatTime(m.Time))))
 	if p.colour {
 		from, head = colourName(string(from)), "\x1b[2m"+head+"\x1b[0m"
@@ -214,6 +214,14 @@ func (p printer) printMessage(m client.Message, r client.Room, user string, v vi
 	p.print(o, "%s %s%s: %s", head, from, to, text)
 }
 
+// senderName returns the name of the sender of a message, or a substitute.
+func senderName(m client.Message) string {
+	if m.System {
+		return "(system)"
+	}
+	return cmp.Or(m.Sender, "(deleted user)")
+}
+
 // messageText returns the text of a message, with short forms of its quotation,
 // its attachments and its reactions.
 func messageText(m client.Message) string {
@@ -222,7 +230,7 @@ func messageText(m client.Message) string {
 	}
 	text := m.Text
 	if q := m.Quoted; q != nil {
-		sender := cmp.Or(q.Sender, "(deleted user)")
+		sender := senderName(*q)
 		text = fmt.Sprintf("[re %d %s: %s] %s", q.Seq, sender, shorten(messageText(*q), 20), text)
 	} else if m.ReplyTo > 0 {
 		text = fmt.Sprintf("[re %d] %s", m.ReplyTo, text)
@@ -262,6 +270,12 @@ func messageObject(m client.Message, r client.Room) map[string]any {
 	}
 	if !m.DeleteTime.IsZero() {
 		o["deleted"] = true
+	}
+	if m.System {
+		o["system"] = true
+	}
+	if m.Type != "" {
+		o["type"], o["data"] = m.Type, m.Data
 	}
 	if m.Revision > 0 {
 		o["edited"] = true

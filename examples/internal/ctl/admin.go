@@ -32,9 +32,9 @@ const adminHelp = `standalone admin COMMAND
 
 Commands:
 %s
-ROOM is an ID such as r7, or a name such as '#lobby'. MESSAGE is a room and a
-number, such as r7:5. PATTERN is a part of a name or display name, in which *
-matches any text.
+ROOM is an ID such as r7, a name such as '#lobby', or a key such as
+key=order:4711. MESSAGE is a room and a number, such as r7:5. PATTERN is a part
+of a name or display name, in which * matches any text.
 ROLE is banned, none, reader, member, moderator or owner.
 
 Flags and arguments: standalone admin COMMAND --help
@@ -67,6 +67,11 @@ var adminCommands = []adminCommand{
 	{"end-ban", "ROOM NAME", "let a banned user join a room again", endBan},
 	{"delete-room", "ROOM [--yes]", "delete a room with its messages", deleteRoom},
 	{"delete-messages", "MESSAGE... [--erase] [--yes]", "delete messages of one room for everybody", deleteMessages},
+	{"ensure-room", "KEY [NAME]... [--title TEXT] [--data TEXT] [--unread N]",
+		"create or update the room with a key, and add members", ensureRoom},
+	{"remove-members", "ROOM NAME... [--yes]", "remove members of a room", removeMembers},
+	{"post", "ROOM TEXT [--sender NAME] [--type TYPE] [--data TEXT]", "send a message to any room", post},
+	{"read-messages", "ROOM", "show the last 100 messages of any room", readMessages},
 	{"list-reports", "[--resolved]", "list the open reports of the last 30 days", listReports},
 	{"resolve-report", "REPORT [--resolution TEXT]", "mark a report as resolved", resolveReport},
 	{"get-settings", "", "show the settings of the cluster", getSettings},
@@ -118,6 +123,8 @@ type adminFlags struct {
 	kind                                   chatpb.AccountKind
 	role                                   chatpb.MemberRole
 	user, label, resolution                string
+	title, data, sender, messageType       string
+	unread                                 uint64
 	password, endSessions, erase, resolved bool
 	operator, disabled                     *bool
 	settings                               adminpb.UpdateSettingsRequest
@@ -151,6 +158,11 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 	s.StringVar(&f.user, "user", "", "list the rooms of the user with this `name`, also direct ones")
 	s.StringVar(&f.label, "label", "", "a `text` that describes the token")
 	s.StringVar(&f.resolution, "resolution", "", "a `text` for other operators")
+	s.StringVar(&f.title, "title", "", "the `text` that members see as the name of the room")
+	s.StringVar(&f.data, "data", "", "a `text` with custom data, such as JSON")
+	s.StringVar(&f.sender, "sender", "", "the `name` of the sender; without it, the message has none")
+	s.StringVar(&f.messageType, "type", "", "the `type` by which clients show the data, such as order")
+	s.Uint64Var(&f.unread, "unread", 0, "the `number` of messages that are unread for the added members")
 	s.BoolVar(&f.password, "password", false, "ask for a new password, or read it from the standard input")
 	s.BoolVar(&f.endSessions, "end-sessions", false,
 		"end all sessions of the account, which revokes the tokens of a bot")

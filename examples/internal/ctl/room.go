@@ -17,6 +17,9 @@ import (
 // deletedUser replaces the name of a user whose account is deleted.
 const deletedUser = "(deleted user)"
 
+// keyMark precedes the key of a room in arguments and lists.
+const keyMark = "key="
+
 func listRooms(ctx context.Context, c *call) error {
 	req := &adminpb.ListRoomsRequest{Pattern: strings.TrimPrefix(c.pattern(), "#"), User: c.user}
 	rooms, err := requestRooms(ctx, c, req)
@@ -39,12 +42,19 @@ func describeRoom(r *chatpb.Room) string {
 	if r.Kind == chatpb.RoomKind_ROOM_KIND_DIRECT {
 		return cmp.Or(r.Peer, "a direct room")
 	}
+	if r.Key != "" {
+		return keyMark + r.Key
+	}
 	return "#" + r.Name
 }
 
 // findRoomID returns the ID for an argument ROOM. A name must begin with #,
 // because a user could give a room a name that is the ID of another room.
 func findRoomID(ctx context.Context, c *call, room string) (string, error) {
+	if key, isKey := strings.CutPrefix(room, keyMark); isKey {
+		r, err := c.cluster.RoomByKey(ctx, key)
+		return r.ID, err
+	}
 	name, isName := strings.CutPrefix(room, "#")
 	if !isName {
 		if strings.TrimRight(room, "0123456789") != "r" {
@@ -113,7 +123,7 @@ func confirmLastMember(ctx context.Context, c *call, room, user string) error {
 	rooms, err := requestRooms(ctx, c, &adminpb.ListRoomsRequest{User: user})
 	for _, r := range rooms {
 		isLastMember := r.Members == 1 && r.Role >= chatpb.MemberRole_MEMBER_ROLE_READER
-		if r.Id == room && r.Kind == chatpb.RoomKind_ROOM_KIND_PRIVATE && isLastMember {
+		if r.Id == room && r.Kind == chatpb.RoomKind_ROOM_KIND_PRIVATE && r.Key == "" && isLastMember {
 			return c.confirm("remove the last member of " + describeRoom(r) + ", which deletes this private room")
 		}
 	}

@@ -77,7 +77,7 @@ function createCopy(m, isReported) {
   return h(
     "blockquote",
     { className: isReported ? "reported" : "" },
-    h("p", {}, userName(m.sender), h("small", {}, ` ${formatTime(m.createTime)}`)),
+    h("p", {}, m.system ? "system" : userName(m.sender), h("small", {}, ` ${formatTime(m.createTime)}`)),
     userText(m.text),
     ...other.flatMap(([label, text]) => [h("small", {}, label), userText(text)]),
   );

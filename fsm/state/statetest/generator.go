@@ -80,6 +80,13 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	if g.IntN(20) == 0 {
 		return 0, 0, g.sinkPayload()
 	}
+	if g.IntN(12) == 0 {
+		s := session{} // the host program
+		if g.IntN(10) == 0 {
+			s = pick(g, g.sessions)
+		}
+		return s.account, s.id, g.hostPayload()
+	}
 	if g.IntN(10) == 0 {
 		s := session{} // the host program
 		if g.IntN(4) == 0 {
@@ -152,6 +159,31 @@ func (g *Generator) adminPayload() proto.Message {
 		return &fsmpb.AdminSetRole{Room: room, Name: name, Role: role, EndBan: endBan}
 	}
 }
+
+// hostPayload returns the payload of a command that only the host program has.
+func (g *Generator) hostPayload() proto.Message {
+	room := pick(g, [][]uint64{g.rooms[pick(g, g.Accounts)], g.publicRooms, g.threads}[g.IntN(3)])
+	members, text := []string{g.userName(), g.userName()}[:g.IntN(3)], fmt.Sprint(g.Uint32())
+	switch n := g.IntN(10); {
+	case n < 4:
+		c := &fsmpb.EnsureRoom{Key: g.roomKey(), Members: members, Unread: g.Uint64N(3)}
+		if n == 0 {
+			c.DisplayName, c.Rules = text, &fsmpb.Rules{Invite: fsmpb.Role_ROLE_MEMBER * fsmpb.Role(g.IntN(2))}
+		}
+		return c
+	case n < 5:
+		return &fsmpb.RemoveMembers{Room: room, Members: members}
+	default:
+		m := &fsmpb.SendMessage{Target: &fsmpb.SendMessage_Room{Room: room}, Text: text}
+		m.Mentions = members[len(members)/2:] // at most one
+		if n < 7 {
+			m.Target, m.Type = &fsmpb.SendMessage_RoomKey{RoomKey: g.roomKey()}, "card"
+		}
+		return &fsmpb.PostMessage{Message: m, Sender: pick(g, []string{"", g.userName()})}
+	}
+}
+
+func (g *Generator) roomKey() string { return fmt.Sprint("key", g.IntN(2)) }
 
 // role returns the fields of a command that sets a role, which is sometimes
 // invalid.
@@ -318,6 +350,10 @@ func (g *Generator) payload(account uint64) proto.Message {
 		return &fsmpb.ReportMessage{Room: room, Seq: seq(), Reason: text}
 	case 70:
 		return &fsmpb.RenewSession{}
+	case 71:
+		return &fsmpb.SendMessage{
+			Target: &fsmpb.SendMessage_RoomKey{RoomKey: g.roomKey()}, Text: text, Type: pick(g, []string{"", "card"}),
+		}
 	default:
 		return &fsmpb.SendMessage{Target: &fsmpb.SendMessage_Room{Room: room}, Text: text}
 	}
@@ -370,6 +406,11 @@ func (g *Generator) learn(c *fsmpb.Command, r *fsmpb.Result) {
 		g.Accounts = slices.DeleteFunc(g.Accounts, func(a uint64) bool { return a == r.Account })
 	case fsmpb.Kind_KIND_CREATE_ROOM:
 		g.publicRooms = append(g.publicRooms, r.Room)
+	case fsmpb.Kind_KIND_ENSURE_ROOM:
+		account := pick(g, g.Accounts) // which may be a member
+		g.rooms[account] = append(g.rooms[account], r.Room)
+	case fsmpb.Kind_KIND_POST_MESSAGE:
+		g.messages[r.Room] = r.Seq
 	case fsmpb.Kind_KIND_SEND_MESSAGE:
 		g.messages[r.Room] = r.Seq
 		if p := new(fsmpb.SendMessage); proto.Unmarshal(c.Payload, p) == nil && p.ThreadRoot != 0 {

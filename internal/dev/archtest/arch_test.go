@@ -60,7 +60,7 @@ var allowedImports = map[string][]string{
 		"internal/clusterconv", "internal/files", "internal/grpcerr", "internal/guard", "internal/metrics", "internal/node",
 	},
 	"internal/clusterconv": {"rpc/chatpb", "rpc/adminpb"},
-	"rpc/admin":            {"rpc/chatpb", "rpc/adminpb", "internal/clusterconv", "internal/peer", "internal/grpcerr", "internal/node"},
+	"rpc/admin":            {"rpc/chatpb", "rpc/adminpb", "rpc/client", "internal/clusterconv", "internal/peer", "internal/grpcerr", "internal/node"},
 	"internal/auth":        {},
 	"internal/testenv":     {"internal/auth", "internal/memdisk"},
 	"internal/chaterr":     {},

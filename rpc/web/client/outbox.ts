@@ -167,8 +167,8 @@ export class Outbox {
 }
 
 function toMessage(request: SendRequest, { roomId, seq, createTime }: Receipt, sender: string): Message {
-  const { text, replyTo, mentions, mentionsEveryone, silent, attachments, data } = request;
-  const content = { text, replyTo, mentions, mentionsEveryone, silent, attachments, data };
+  const { text, replyTo, mentions, mentionsEveryone, silent, attachments, data, type } = request;
+  const content = { text, replyTo, mentions, mentionsEveryone, silent, attachments, data, type };
   return create(MessageSchema, { ...content, roomId, seq, createTime, sender });
 }
 

@@ -1240,8 +1240,8 @@ export const AdminService: GenService<{
   /**
    * SetRole adds, removes, bans, demotes or promotes a user in a room. Adding a
    * user needs no invitation. If a user becomes the owner, the former owner
-   * becomes a moderator. A private room is deleted when its last member is
-   * removed.
+   * becomes a moderator. A private room without a key is deleted when its last
+   * member is removed.
    *
    * Only an operator can lift a ban or the role READER that an operator has
    * set. Adding a banned user ends the ban, but NONE does so only with end_ban.
@@ -1257,7 +1257,8 @@ export const AdminService: GenService<{
    *   - LIMIT (RESOURCE_EXHAUSTED) if the user is already a member of 1,000
    *     public and private rooms.
    *   - INVALID (INVALID_ARGUMENT) if the owner would remain a member with a
-   *     lower role. Name another owner first.
+   *     lower role. Name another owner first. A room with a key has no owner,
+   *     so OWNER is invalid there.
    *
    * Retry: safe.
    *

@@ -1,0 +1,185 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"example.com/chat"
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// hostHistory returns the messages of a room as the host program reads them.
+func hostHistory(t *testing.T, host *admin.Client, target client.Target) string {
+	t.Helper()
+	var lines []string
+	for m, err := range host.History(t.Context(), target, client.Query{OldestFirst: true}) {
+		must(err)
+		lines = append(lines, fmt.Sprintf("%s/%t/%s/%s", m.Sender, m.System, m.Type, m.Text))
+	}
+	return strings.Join(lines, " ")
+}
+
+// TestHostRoom follows the conversation of an order from its first card to the
+// erasure of a sender who was never a member.
+func TestHostRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newHostCluster(t, 1)
+		ctx, host, order := t.Context(), c.Nodes[0].Admin(), client.ToKey("Order:1")
+		room := mustGet(host.EnsureRoom(ctx, admin.Room{Key: "Order:1", Title: "Order", Members: []string{"buyer"}}))
+		buyer, eve := c.Client("buyer"), c.Client("eve")
+		events := mustGet(buyer.Subscribe(ctx, client.SubscribeOptions{}))
+		card := client.Draft{Type: "order", Text: "placed", Data: "{}"}
+		mustGet(host.Post(ctx, room.ID, card))
+		if m := mustGet(events.Next(ctx)).Message; !m.System || m.Type != "order" || m.Data != "{}" {
+			t.Errorf("got %+v, want the card", m)
+		}
+		if r := mustGet(buyer.RoomByKey(ctx, "Order:1")); r.ID != room.ID || r.Unread != 1 || r.Role != client.RoleMember {
+			t.Errorf("got %+v, want a member with one unread message", r)
+		}
+
+		// Nobody forges a card, also not by editing one that has their name.
+		expectError(t, errorOf(buyer.Send(ctx, order, card)), client.ErrNotAllowed)
+		own := mustGet(host.PostAs(ctx, "buyer", room.ID, card))
+		expectError(t, errorOf(buyer.Edit(ctx, room.ID, own.Seq, client.Draft{Text: "paid"})), client.ErrNotAllowed)
+		mustGet(buyer.Send(ctx, order, client.Draft{Text: "thanks"}))
+
+		expectError(t, errorOf(buyer.RoomByKey(ctx, "order:1")), client.ErrNoSuchRoom)
+		expectError(t, errorOf(eve.RoomByKey(ctx, "Order:1")), client.ErrNoSuchRoom)
+		expectError(t, errorOf(eve.Send(ctx, order, client.Draft{Text: "x"})), client.ErrNoSuchRoom)
+
+		mustGet(host.PostAs(ctx, "courier", room.ID, client.Draft{Text: "late"}))
+		mustGet(host.EnsureRoom(ctx, admin.Room{Key: "Order:1", Members: []string{"eve"}, Unread: 2}))
+		if r := mustGet(eve.RoomByKey(ctx, "Order:1")); r.Unread != 2 || r.DisplayName != "Order" || r.Members != 2 {
+			t.Errorf("got %+v, want two unread messages and two members", r)
+		}
+
+		must(host.RemoveMembers(ctx, room.ID, "buyer", "eve"))
+		expectError(t, errorOf(buyer.RoomByKey(ctx, "Order:1")), client.ErrNoSuchRoom)
+		mustGet(host.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "courier", Erase: true}))
+		time.Sleep(3 * time.Minute) // the leader erases in the background
+		const want = "/true/order/placed buyer/false/order/placed buyer/false//thanks /false//"
+		if got := hostHistory(t, host, order); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+// TestHostRoom_Concurrent lets all nodes ensure one key, with users who have no
+// account yet, and post one card while the leader fails.
+func TestHostRoom_Concurrent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newHostCluster(t, 3)
+		ctx, leader := t.Context(), c.Leader()
+		var wg sync.WaitGroup
+		rooms := make([]client.Room, len(c.Nodes))
+		for i, n := range c.Nodes {
+			order := admin.Room{Key: "order:1", Members: []string{"seller", fmt.Sprint("buyer", i)}}
+			wg.Go(func() { rooms[i] = mustGet(n.Admin().EnsureRoom(ctx, order)) })
+		}
+		wg.Wait()
+		card := client.Draft{Type: "order", Text: "placed", OperationID: c.Client("seller").NewOperationID()}
+		for _, n := range c.Others(leader) {
+			wg.Go(func() {
+				// An election can take longer than the retries of one call.
+				for errorOf(n.Admin().Post(ctx, rooms[0].ID, card)) != nil && ctx.Err() == nil {
+					time.Sleep(time.Second)
+				}
+			})
+		}
+		leader.Kill()
+		wg.Wait()
+		host := c.Leader().Admin()
+		room := mustGet(host.RoomByKey(ctx, "order:1"))
+		if room.Members != 4 || room.LastSeq != 1 || room.ID != rooms[0].ID || room.ID != rooms[1].ID || room.ID != rooms[2].ID {
+			t.Errorf("got %+v after %+v, want one room with four members and one message", room, rooms)
+		}
+	})
+}
+
+// TestHostRoom_Authorizer expects that a key evades no Authorizer, and that its
+// refusal does not tell a stranger that the key exists.
+func TestHostRoom_Authorizer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newHostCluster(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Authorizer = func(_ context.Context, a chat.Action) error {
+				if a.RoomKey == "closed" && a.RoomID != "" {
+					return errors.New("the order is closed")
+				}
+				return nil
+			}
+		}))
+		ctx, buyer, eve := t.Context(), c.Client("buyer"), c.Client("eve")
+		for key, want := range map[string]error{"open": nil, "closed": client.ErrNotAllowed} {
+			mustGet(c.Nodes[0].Admin().EnsureRoom(ctx, admin.Room{Key: key, Members: []string{"buyer"}}))
+			for user, want := range map[*client.Client]error{buyer: want, eve: client.ErrNoSuchRoom} {
+				expectError(t, errorOf(user.Send(ctx, client.ToKey(key), client.Draft{Text: "x"})), want)
+				expectError(t, errorOf(user.RoomByKey(ctx, key)), want)
+			}
+		}
+	})
+}
+
+// TestHostRoom_NotForOperators expects that the server for operators lacks all
+// methods of HostService.
+func TestHostRoom_NotForOperators(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, withAdmin)
+		ctx := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer "+c.Client("olga").Token())
+		mustGet(c.Nodes[0].Admin().UpdateAccount(t.Context(), &adminpb.UpdateAccountRequest{User: "olga", Operator: new(true)}))
+		conn := mustGet(grpc.NewClient("passthrough:"+c.Nodes[0].Addr,
+			grpc.WithContextDialer(c.Dialer("operator")), grpc.WithTransportCredentials(insecure.NewCredentials())))
+		defer conn.Close()
+		for _, m := range adminpb.HostService_ServiceDesc.Methods {
+			err := conn.Invoke(ctx, "/chat.admin.v1.HostService/"+m.MethodName, &emptypb.Empty{}, &emptypb.Empty{})
+			if status.Code(err) != codes.Unimplemented {
+				t.Errorf("%s: got %v", m.MethodName, err)
+			}
+		}
+	})
+}
+
+// TestHostRoom_BadInput expects errors that name the field, and no room.
+func TestHostRoom_BadInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		ctx, host := t.Context(), c.Nodes[0].Admin()
+		room := mustGet(host.EnsureRoom(ctx, admin.Room{Key: strings.Repeat("k", 255)})).ID
+		ensure := func(r admin.Room) error { return errorOf(host.EnsureRoom(ctx, r)) }
+		post := func(d client.Draft) error { return errorOf(host.Post(ctx, room, d)) }
+		for want, err := range map[string]error{
+			"key is empty":          ensure(admin.Room{}),
+			"key has 256 bytes":     ensure(admin.Room{Key: strings.Repeat("k", 256)}),
+			"key has a control":     ensure(admin.Room{Key: "k\n"}),
+			"key is not UTF-8":      ensure(admin.Room{Key: "k\xff"}),
+			"members has 101":       ensure(admin.Room{Key: "k", Members: make([]string, 101)}),
+			"members[0] is empty":   ensure(admin.Room{Key: "k", Members: []string{""}}),
+			`no such user: "ghost"`: ensure(admin.Room{Key: "k", Members: []string{"ghost"}}),
+			"data has 4097":         ensure(admin.Room{Key: "k", Data: strings.Repeat("d", 4097)}),
+			"text is empty; add":    post(client.Draft{Type: "order", Data: "{}"}),
+			"type has a space":      post(client.Draft{Type: "a b", Text: "x"}),
+			"type has 65":           post(client.Draft{Type: strings.Repeat("t", 65), Text: "x"}),
+			"no such message":       post(client.Draft{Text: "x", ReplyTo: 1}),
+		} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %s", err, want)
+			}
+		}
+		expectError(t, errorOf(host.RoomByKey(ctx, "k")), client.ErrNoSuchRoom)
+	})
+}

@@ -1,0 +1,119 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"iter"
+
+	"github.com/oklog/ulid/v2"
+
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/client"
+)
+
+// Room describes a room of the host program for [Client.EnsureRoom]. Only Key
+// is required, and an empty field keeps what an existing room has.
+type Room struct {
+	// Key identifies the room, such as "order:4711". It has 1 to 255 bytes of
+	// UTF-8 without control characters, and is compared byte for byte. Members
+	// see the key, and can address the room with [client.ToKey].
+	Key string
+
+	// Title becomes the [client.Room.DisplayName]. It has at most 256 bytes.
+	Title string
+
+	// Data is custom data of up to 4,096 bytes, which members can read.
+	Data string
+
+	// Rules replaces all rules. Here, the default of [client.Rules.Invite] is
+	// RoleNobody, so that only the host program adds members.
+	Rules *client.Rules
+
+	// Members has up to 100 users, who become members without an invitation.
+	// Banned users are skipped, and other members stay.
+	Members []string
+
+	// Unread is the number of the last messages that are unread for the members
+	// whom this call adds, for example when a person takes over from a bot.
+	// They can read these messages even with [client.Rules.HideHistory].
+	Unread uint64
+}
+
+// EnsureRoom creates the private room with a key, or updates it and adds
+// members, in one step. It may be repeated at any time and on several nodes at
+// once: all calls return the same room, and a call that changes nothing causes
+// no event. The result lacks the fields that belong to a user.
+//
+// The room has no owner, and stays when its members leave. DeleteRoom deletes
+// it, and frees the key for a new room.
+//
+// Errors: [client.ErrNoSuchUser] names the unknown member. If the host program
+// authenticates the users, a member needs no account yet.
+func (c *Client) EnsureRoom(ctx context.Context, r Room) (client.Room, error) {
+	resp, err := c.host.EnsureRoom(ctx, &adminpb.EnsureRoomRequest{
+		Key: r.Key, DisplayName: r.Title, Data: r.Data, Rules: r.Rules.Proto(), Members: r.Members, Unread: r.Unread,
+	})
+	return client.RoomFromProto(resp.GetRoom()), describe("ensure room", err)
+}
+
+// RoomByKey returns the room with a key, without the fields that belong to a
+// user.
+//
+// Errors: [client.ErrNoSuchRoom].
+func (c *Client) RoomByKey(ctx context.Context, key string) (client.Room, error) {
+	resp, err := c.host.FindRoom(ctx, &adminpb.FindRoomRequest{Key: key})
+	return client.RoomFromProto(resp.GetRoom()), describe("find room", err)
+}
+
+// RemoveMembers ends the memberships and invitations of up to 100 users in a
+// public or private room. It ignores users who have neither, and never ends a
+// ban. A private room without a key is deleted with its last member.
+//
+// Errors: [client.ErrNoSuchRoom], [client.ErrDirectRoom].
+func (c *Client) RemoveMembers(ctx context.Context, roomID string, users ...string) error {
+	_, err := c.host.RemoveMembers(ctx, &adminpb.RemoveMembersRequest{RoomId: roomID, Members: users})
+	return describe("remove members", err)
+}
+
+// Post sends a message without a sender to any room or thread; see
+// [client.Message.System]. The rules of the room and the hooks of the host
+// program do not apply.
+//
+// After [client.ErrUnknownOutcome], the message may have been sent. Set
+// [client.Draft.OperationID] to the OperationID of the returned receipt, and
+// call Post again: the message still appears once.
+//
+// Other errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] for ReplyTo.
+func (c *Client) Post(ctx context.Context, roomID string, d client.Draft) (client.Receipt, error) {
+	return c.PostAs(ctx, "", roomID, d)
+}
+
+// PostAs is [Client.Post] in the name of a user, who has then read the room.
+// The user need not be a member, and does not become one. The message counts
+// towards the user's quota, and belongs to the user's export and erasure.
+//
+// Errors: those of Post, and [client.ErrNoSuchUser].
+func (c *Client) PostAs(ctx context.Context, sender, roomID string, d client.Draft) (client.Receipt, error) {
+	d.OperationID = cmp.Or(d.OperationID, ulid.Make().String())
+	resp, err := c.host.Post(ctx, &adminpb.PostRequest{Message: d.Proto(client.ToRoom(roomID)), Sender: sender})
+	if err != nil {
+		return client.Receipt{OperationID: d.OperationID}, describe("post", err)
+	}
+	r := resp.Receipt
+	return client.Receipt{
+		RoomID: r.RoomId, Seq: r.Seq, Time: r.CreateTime.AsTime(), Duplicate: r.Duplicate, OperationID: d.OperationID,
+	}, nil
+}
+
+// History lists the messages of any room or thread, as
+// [client.Client.History] does for a member. The target cannot be a user. An
+// error ends the sequence.
+//
+// Errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] for a thread.
+func (c *Client) History(ctx context.Context, target client.Target, q client.Query) iter.Seq2[client.Message, error] {
+	return q.Run(target, func(req *chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error) {
+		resp, err := c.host.ReadMessages(ctx, &adminpb.ReadMessagesRequest{Query: req})
+		return resp.GetPage(), describe("read messages", err)
+	})
+}

@@ -1,0 +1,212 @@
+package rpc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+)
+
+// hostService implements chat.admin.v1.HostService. Only RegisterTrustedAdmin
+// registers it, so no account can call it, not even that of an operator.
+type hostService struct {
+	adminpb.UnsafeHostServiceServer
+	*Service
+}
+
+var _ adminpb.HostServiceServer = hostService{}
+
+func (s hostService) EnsureRoom(
+	ctx context.Context, r *adminpb.EnsureRoomRequest,
+) (*adminpb.EnsureRoomResponse, error) {
+	command := &state.EnsureRoom{
+		Key: r.Key, DisplayName: r.DisplayName, Data: r.Data, Rules: toStateRules(r.Rules), Unread: r.Unread,
+	}
+	var err error
+	command.Members, err = s.memberNames(r.Members)
+	err = cmp.Or(checkRoomKey("key", r.Key), checkRoomFields(command.Rules, r.DisplayName, "", "", r.Data), err)
+	if err != nil {
+		return nil, err
+	}
+	result, err := s.proposeWithAccounts(ctx, r.OperationId, command, command.Members...)
+	if err != nil {
+		return nil, err
+	}
+	resp := &adminpb.EnsureRoomResponse{}
+	return resp, errorAfterChange(s.withView(func(v *state.View) error {
+		room, err := v.HostRoom(result.Room)
+		resp.Room = toRoom(room)
+		return err
+	}))
+}
+
+// memberNames returns the names of the accounts in the field members.
+func (s hostService) memberNames(members []string) (names []string, err error) {
+	if len(members) > state.MaxNamedMembers {
+		return nil, grpcerr.Invalid("members",
+			"has %d users, at most %d are allowed; make several calls", len(members), state.MaxNamedMembers)
+	}
+	names = make([]string, len(members))
+	for i, member := range members {
+		if names[i], err = s.accountName(fmt.Sprintf("members[%d]", i), member); err != nil {
+			return nil, err
+		}
+	}
+	return names, nil
+}
+
+// proposeWithAccounts proposes a command that needs the accounts of users. It
+// first creates those of the host's users who have never made a call.
+//
+// An unknown user does not prevent the proposal, because a retry must get its
+// first result.
+func (s hostService) proposeWithAccounts(
+	ctx context.Context, operationID string, payload proto.Message, names ...string,
+) (*state.Result, error) {
+	var unknown string
+	for _, name := range names {
+		a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.AccountByName(name) })
+		if err == nil && a.ID == 0 && (s.options.Authenticator != nil || s.options.LookupUser != nil) {
+			a, err = s.ensureHostAccount(ctx, name, false)
+		}
+		if err != nil && !errors.Is(err, chaterr.ErrNoSuchUser) {
+			return nil, err
+		}
+		if a.ID == 0 {
+			unknown = name
+			break
+		}
+	}
+	result, err := s.proposeCommand(ctx, operationID, payload)
+	if errors.Is(err, chaterr.ErrNoSuchUser) && unknown != "" {
+		err = fmt.Errorf("%w: %q; correct the name, or create the user first", err, unknown)
+	}
+	return result, err
+}
+
+func (s hostService) FindRoom(ctx context.Context, r *adminpb.FindRoomRequest) (*adminpb.FindRoomResponse, error) {
+	if err := checkRoomKey("key", r.Key); err != nil {
+		return nil, err
+	}
+	resp := &adminpb.FindRoomResponse{}
+	return resp, s.withView(func(v *state.View) error {
+		id, _ := v.RoomByKey(state.Host, r.Key) // HostRoom returns the same errors
+		room, err := v.HostRoom(id)
+		resp.Room = toRoom(room)
+		return err
+	})
+}
+
+func (s hostService) RemoveMembers(
+	ctx context.Context, r *adminpb.RemoveMembersRequest,
+) (*adminpb.RemoveMembersResponse, error) {
+	room, roomErr := parseRoomID(r.RoomId)
+	names, err := s.memberNames(r.Members)
+	if err = cmp.Or(roomErr, err); err == nil {
+		_, err = s.proposeCommand(ctx, r.OperationId, &state.RemoveMembers{Room: room, Members: names})
+	}
+	return &adminpb.RemoveMembersResponse{}, err
+}
+
+func (s hostService) Post(ctx context.Context, r *adminpb.PostRequest) (*adminpb.PostResponse, error) {
+	if target := r.Message.GetTarget(); target.GetRoomId() == "" && target.GetRoomKey() == "" {
+		return nil, grpcerr.Invalid("message.target", "has neither a room_id nor a room_key")
+	}
+	message, err := s.newSendPayload(r.Message)
+	if err != nil {
+		return nil, err
+	}
+	command := &state.PostMessage{Message: message}
+	var senders []string
+	if r.Sender != "" {
+		if command.Sender, err = s.accountName("sender", r.Sender); err != nil {
+			return nil, err
+		}
+		senders = append(senders, command.Sender)
+	}
+	result, err := s.proposeWithAccounts(ctx, r.Message.OperationId, command, senders...)
+	if err != nil {
+		return nil, err
+	}
+	return &adminpb.PostResponse{Receipt: toReceipt(result)}, nil
+}
+
+func (s hostService) ReadMessages(
+	ctx context.Context, r *adminpb.ReadMessagesRequest,
+) (*adminpb.ReadMessagesResponse, error) {
+	if r.Query == nil || r.Query.Target.GetUser() != "" {
+		return nil, grpcerr.Invalid("query.target", "is neither a room nor a thread")
+	}
+	page, err := messageService{Service: s.Service}.ListMessages(ctx, r.Query)
+	return &adminpb.ReadMessagesResponse{Page: page}, err
+}
+
+// readerOf returns the account as which a call reads messages. It is state.Host
+// for the callers of HostService.
+func readerOf(ctx context.Context) uint64 {
+	if caller, _ := ctx.Value(adminCallerKey{}).(adminCaller); caller.isTrusted {
+		return state.Host
+	}
+	return callerFromContext(ctx).Account
+}
+
+// checkRoomKey validates a field with the key of a room.
+func checkRoomKey(field, key string) error {
+	switch {
+	case key == "":
+		return grpcerr.Invalid(field, "is empty; use a key such as order:4711")
+	case strings.ContainsFunc(key, unicode.IsControl):
+		return grpcerr.Invalid(field, "has a control character; encode or hash such a key")
+	}
+	return checkSize(field, key, state.MaxRoomKey)
+}
+
+// checkMessageType validates the type of a new message with a text.
+func checkMessageType(messageType, text string) error {
+	switch {
+	case strings.ContainsFunc(messageType, func(r rune) bool { return r <= ' ' || r > '~' }):
+		return grpcerr.Invalid("type", "has a space or a character that is not ASCII; use a name such as order")
+	case messageType != "" && text == "":
+		return grpcerr.Invalid("text", "is empty; add a text for the clients that do not know the type")
+	}
+	return checkSize("type", messageType, state.MaxMessageType)
+}
+
+// requestedKey returns the key by which a request names a room, if any.
+func requestedKey(req any) string {
+	switch r := req.(type) {
+	case interface{ GetTarget() *chatpb.Target }:
+		return r.GetTarget().GetRoomKey()
+	case interface{ GetRoomKey() string }:
+		return r.GetRoomKey()
+	default:
+		return ""
+	}
+}
+
+// findRoomByKey returns the caller's room with a key, or ErrNoSuchRoom.
+func (s *Service) findRoomByKey(ctx context.Context, key string) (room uint64, err error) {
+	read := func(v *state.View) (err error) {
+		room, err = v.RoomByKey(callerFromContext(ctx).Account, key)
+		return err
+	}
+	if err := s.withView(read); !errors.Is(err, chaterr.ErrNoSuchRoom) {
+		return room, err
+	}
+	// The membership may be newer than the state of this node.
+	if err := s.waitLinearizable(ctx); err != nil {
+		return 0, err
+	}
+	err = s.withView(read)
+	return room, err
+}
