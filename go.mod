@@ -30,6 +30,7 @@ require (
 	connectrpc.com/connect v1.21.1
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/clipperhouse/uax29/v2 v2.7.0
+	github.com/golang-jwt/jwt/v5 v5.4.0
 	github.com/golang/snappy v0.0.5-0.20231225225746-43d5d4cd4e0e
 	github.com/prometheus/client_golang v1.24.1
 	github.com/prometheus/client_model v0.6.3

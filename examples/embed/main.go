@@ -1,26 +1,21 @@
 // Command embed shows how to add chat to a program that already has a gRPC
 // server, a web site and users.
 //
-// The program is a shop. Its users chat in the browser and with gRPC clients
-// without a second password, because chat accepts the sessions of the shop. The
-// shop confirms each order with a chat message.
+// The program is a shop whose users have JWTs. Each order has a conversation of
+// its buyer and its seller, which begins with a card that no user can forge.
+// Users chat in the browser and with gRPC clients, without a second password.
 //
 //	go run ./examples/embed
 //
-// The program prints a link. Log in there with any name, and order a book.
-// Safari cannot log in, because it needs HTTPS for the cookie of the shop.
+// The program prints a link. Log in there as Alice, and order a book. Then log
+// in as the seller, and answer. Safari cannot log in, because it needs HTTPS
+// for the cookie of the shop.
 //
 // Read the files in this order:
 //
 //   - main.go starts the chat node and the servers, and shuts them down.
-//   - sessions.go authenticates the users of the shop, in its own services and
-//     in chat.
-//   - site.go contains the pages of the shop, the chat for browsers, and the
-//     logout.
-//   - orders.go sends chat messages from a service of the shop.
-//   - feed.go indexes and moderates all messages, and notifies users who are
-//     not online.
-//   - moderation.go deletes messages of the users of the shop.
+//   - chat.go has all other code for chat, in less than 40 lines.
+//   - users.go, orders.go and site.go are the shop as it would be without chat.
 //   - tls.go creates a certificate for this example.
 //
 // host_test.go checks this setup with chattest.TestHost. Write the same test
@@ -34,11 +29,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"os/signal"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -82,14 +77,12 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	secret := make([]byte, 32)
-	if _, err := rand.Read(secret); err != nil {
-		return err
-	}
+	secret, tokenKey := make([]byte, 32), make([]byte, 32)
+	_, _ = rand.Read(secret) // never fails
+	_, _ = rand.Read(tokenKey)
+	s := &shop{tokenKey: tokenKey, lastOrder: new(atomic.Uint64)}
 
 	// Step 1: create the chat node. It does not use the network before Start.
-	sessions := newSessionStore()
-	feed := &feed{index: searchIndex{}, log: slog.Default()}
 	node, err := chat.New(chat.Options{
 		NodeID:          "shop1",
 		DataDir:         dir,
@@ -97,30 +90,26 @@ func run(ctx context.Context, out io.Writer) (err error) {
 		BootstrapExpect: 1,                        // the number of nodes that form the cluster
 		ClusterSecret:   secret,
 		PeerTLS:         &tls.Config{RootCAs: roots}, // for connections to other nodes
-		Authenticator:   authenticate,                // the users of the shop are the users of chat
-		// Users of the shop can receive messages before they have used chat.
-		LookupUser:    sessions.lookUpUser,
-		ReservedNames: []string{"orders"}, // the shop writes as this user
-		Sinks:         map[string]chat.Sink{"shop": {Deliver: feed.deliver}},
+
+		Authenticator:           s.authenticate, // see chat.go
+		HostStartsConversations: true,           // users talk only about their orders
 	})
 	if err != nil {
 		return err
 	}
-	feed.node = node
+	s.node = node
 
 	// Step 2: register the node on the gRPC server of the shop, before Serve.
-	orders := &orderService{node: node}
-	server := newServer(sessions, orders, node, grpc.Creds(credentials.NewServerTLSFromCert(&cert)))
+	server := s.newServer(grpc.Creds(credentials.NewServerTLSFromCert(&cert)))
 	node.Register(server)
 	go func() { _ = server.Serve(chat.LimitListener(listener)) }() // returns after shutdown
 
 	// Step 3: add chat to the web site of the shop, see site.go. Like most
 	// programs, the shop has different ports for gRPC and HTTP. If yours has
 	// only one port, use web.Split.
-	site := &site{node: node, sessions: sessions, orders: orders}
-	siteServer := web.NewServer(site.newHandler())
+	siteServer := web.NewServer(s.newHandler())
 	go func() { _ = siteServer.Serve(chat.LimitListener(siteListener)) }() // returns after shutdown
-	defer func() { err = errors.Join(err, shutdown(node, orders, siteServer, server)) }()
+	defer func() { err = errors.Join(err, shutdown(node, siteServer, server)) }()
 
 	// Step 4: start the node, and wait until it can serve clients.
 	if err := node.Start(ctx); err != nil {
@@ -139,20 +128,16 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	}
 }
 
-// newServer creates the gRPC server of the shop. Three parts of the server are
+// newServer creates the gRPC server of the shop. Two parts of the server are
 // there for chat:
 //
 //   - The limits of [chat.ServerOptions] protect the program from strangers.
-//   - The stream interceptor lets the calls of other chat nodes pass; see
-//     streamInterceptor.
 //   - The health service reports chat under the name "chat", so the shop itself
 //     stays available while chat is not ready.
-func newServer(sessions *sessionStore, orders *orderService, node *chat.Node, opts ...grpc.ServerOption) *grpc.Server {
-	server := grpc.NewServer(append(append(chat.ServerOptions(), opts...),
-		grpc.UnaryInterceptor(sessions.unaryInterceptor),
-		grpc.StreamInterceptor(sessions.streamInterceptor))...)
-	server.RegisterService(&orderServiceDesc, orders)
-	healthpb.RegisterHealthServer(server, node.Health())
+func (s *shop) newServer(opts ...grpc.ServerOption) *grpc.Server {
+	server := grpc.NewServer(append(chat.ServerOptions(), opts...)...)
+	server.RegisterService(&orderServiceDesc, s)
+	healthpb.RegisterHealthServer(server, s.node.Health())
 	return server
 }
 
@@ -160,8 +145,8 @@ func newServer(sessions *sessionStore, orders *orderService, node *chat.Node, op
 // to finish. The servers would wait for the event streams, which never end by
 // themselves. So [chat.Node.Drain] comes first: it ends these streams, and
 // makes clients continue on another node.
-func shutdown(node *chat.Node, orders *orderService, site *http.Server, server *grpc.Server) error {
+func shutdown(node *chat.Node, site *http.Server, server *grpc.Server) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	return errors.Join(node.Drain(ctx), site.Shutdown(ctx), orders.close(), node.Shutdown(ctx, server))
+	return errors.Join(node.Drain(ctx), site.Shutdown(ctx), node.Shutdown(ctx, server))
 }

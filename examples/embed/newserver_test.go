@@ -5,8 +5,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"google.golang.org/grpc"
-
 	"example.com/chat"
 	"example.com/chat/rpc/chattest"
 )
@@ -15,10 +13,8 @@ import (
 // does not delay the shutdown.
 func TestNewServer_SilentConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sessions := newSessionStore()
-		c := chattest.New(t, 1,
-			chattest.WithOptions(func(_ int, o *chat.Options) { o.Seeds = nil }),
-			chattest.WithServer(func(n *chat.Node) *grpc.Server { return newServer(sessions, &orderService{node: n}, n) }))
+		c := chattest.New(t, 1, append(newTestShop().options(),
+			chattest.WithOptions(func(_ int, o *chat.Options) { o.Seeds = nil }))...)
 		conn, err := c.Dialer("silent")(t.Context(), c.Nodes[0].Addr)
 		if err != nil {
 			t.Fatal(err)

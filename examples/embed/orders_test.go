@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 
@@ -9,69 +10,49 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"example.com/chat"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
 
-// TestOrders_LeaderDies checks that a customer receives one message for each
-// order, also if the leader of the chat cluster fails between two orders.
+// TestOrders_LeaderDies checks that the seller receives one card for each
+// order, also if the leader of the chat cluster fails between two orders. Only
+// the buyer and the seller can talk about an order.
 func TestOrders_LeaderDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sessions := newSessionStore()
-		services := map[*chat.Node]*orderService{}
-		defer func() {
-			for _, s := range services {
-				if err := s.close(); err != nil {
-					t.Error(err)
-				}
-			}
-		}()
-		c := chattest.New(t, 3,
-			chattest.WithOptions(func(_ int, o *chat.Options) { o.Authenticator, o.LookupUser = authenticate, sessions.lookUpUser }),
-			chattest.WithLogin(func(user string) client.Option { return client.WithToken(sessions.signIn(user)) }),
-			chattest.WithServer(func(n *chat.Node) *grpc.Server {
-				services[n] = &orderService{node: n}
-				return newServer(sessions, services[n], n)
-			}))
-		events, err := c.Client("alice").Subscribe(t.Context(), client.SubscribeOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		s, ctx := newTestShop(), t.Context()
+		c := chattest.New(t, 3, s.options()...)
+		events := must(c.Client(seller.ID).Subscribe(ctx, client.SubscribeOptions{}))
 		leader := c.Leader()
-		shop, err := grpc.NewClient("passthrough:///"+c.Others(leader)[0].Addr, grpc.WithContextDialer(c.Dialer("shop")),
-			grpc.WithTransportCredentials(insecure.NewCredentials()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() { _ = shop.Close() }()
-		ctx := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer "+sessions.signIn("alice"))
+		conn := must(grpc.NewClient("passthrough:///"+c.Others(leader)[0].Addr, grpc.WithContextDialer(c.Dialer("shop")),
+			grpc.WithTransportCredentials(insecure.NewCredentials())))
+		defer func() { _ = conn.Close() }()
+		asAlice := metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+must(s.token(alice.ID)))
 		placeOrder := func(item string) {
 			t.Helper()
-			if err := shop.Invoke(ctx, "/shop.v1.OrderService/Place", wrapperspb.String(item), new(wrapperspb.StringValue)); err != nil {
+			if err := conn.Invoke(asAlice, "/shop.v1.OrderService/Place", wrapperspb.String(item), new(wrapperspb.StringValue)); err != nil {
 				t.Fatal(err)
 			}
 		}
 		placeOrder("a book")
-		if a, err := services[c.Others(leader)[0].Node].sender.OwnAccount(t.Context()); err != nil || !a.Bot {
-			t.Errorf("the sender is %+v, %v; want a bot", a, err)
-		}
 		leader.Kill()
 		placeOrder("a pen")
-		var texts []string
-		for e, err := range events.All(t.Context()) {
-			if err != nil {
-				t.Fatal(err)
+		must(c.Client(alice.ID).Send(ctx, client.ToKey("order:2"), client.Draft{Text: "a blue one"}))
+		for _, want := range []string{"order/Order 1 is placed: a book", "order/Order 2 is placed: a pen", "/a blue one"} {
+			e := must(events.Next(ctx))
+			for e.Kind != client.MessageSent {
+				e = must(events.Next(ctx))
 			}
-			if e.Kind == client.MessageSent {
-				texts = append(texts, e.Message.Text)
-			}
-			if len(texts) == 2 {
-				break
+			if got := e.Message.Type + "/" + e.Message.Text; got != want {
+				t.Errorf("got %q, want %q", got, want)
 			}
 		}
-		if texts[0] != "a book is on its way" || texts[1] != "a pen is on its way" {
-			t.Errorf("received messages %q", texts)
+
+		stranger := c.Client(bob.ID) // whose ID differs from that of Alice only in case
+		if _, err := stranger.Send(ctx, client.ToKey("order:2"), client.Draft{Text: "x"}); !errors.Is(err, client.ErrNoSuchRoom) {
+			t.Errorf("a message about the order of another user: got %v", err)
+		}
+		if _, err := stranger.OpenDirect(ctx, alice.ID); !errors.Is(err, client.ErrNotAllowed) {
+			t.Errorf("a conversation without an order: got %v", err)
 		}
 	})
 }

@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc"
-
 	"example.com/chat"
 	"example.com/chat/rpc/chattest"
 )
@@ -21,23 +19,12 @@ import (
 // TestSite: a browser uses the shop and chat with one cookie, until the user
 // logs out. Pages of other origins cannot use the cookie.
 func TestSite(t *testing.T) {
-	sessions := newSessionStore()
-	orders := &orderService{}
-	c := chattest.Start(t, 1,
-		chattest.WithOptions(func(_ int, o *chat.Options) {
-			o.Seeds, o.Authenticator, o.LookupUser = nil, authenticate, sessions.lookUpUser
-		}),
-		chattest.WithServer(func(n *chat.Node) *grpc.Server { return newServer(sessions, orders, n) }))
-	orders.node = c.Nodes[0].Node
-	defer func() {
-		if err := orders.close(); err != nil {
-			t.Error(err)
-		}
-	}()
-	if err := orders.node.Ready(t.Context()); err != nil {
+	s := newTestShop()
+	c := chattest.Start(t, 1, append(s.options(), chattest.WithOptions(func(_ int, o *chat.Options) { o.Seeds = nil }))...)
+	if err := c.Nodes[0].Ready(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	server := httptest.NewTLSServer((&site{node: orders.node, sessions: sessions, orders: orders}).newHandler())
+	server := httptest.NewTLSServer(s.processes[c.Nodes[0].Node].newHandler())
 	defer server.Close()
 	browser := server.Client()
 	browser.Jar, _ = cookiejar.New(nil)
@@ -72,13 +59,13 @@ func TestSite(t *testing.T) {
 	}
 
 	expectStatus(call("/chat/events", server.URL, nil), http.StatusUnauthorized)
-	login := call("/login", server.URL, url.Values{"user": {"Alice"}})
+	login := call("/login", server.URL, url.Values{"user": {alice.ID}})
 	expectStatus(login, http.StatusOK)
 	if c := login.Request.Response.Cookies()[0]; !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteLaxMode {
 		t.Errorf("the cookie %s is not protected", c)
 	}
 	user, _ := io.ReadAll(call("/messages/session.json", server.URL, nil).Body)
-	if want := `{"user":"alice"}`; strings.TrimSpace(string(user)) != want {
+	if want := `{"user":"` + alice.ID + `"}`; strings.TrimSpace(string(user)) != want {
 		t.Errorf("session.json is %s, want %s", user, want)
 	}
 
@@ -91,16 +78,11 @@ func TestSite(t *testing.T) {
 	expectStatus(call("/orders", server.URL, url.Values{"item": {"a book"}}), http.StatusNoContent)
 	for lines.Scan() && !strings.Contains(lines.Text(), `"text":`) {
 	}
-	if !strings.Contains(lines.Text(), "a book is on its way") {
+	if !strings.Contains(lines.Text(), "Order 1 is placed: a book") {
 		t.Errorf("the first message is %q, %v", lines.Text(), lines.Err())
 	}
 
 	expectStatus(call("/logout", server.URL, url.Values{}), http.StatusOK)
-	for lines.Scan() { // until the stream ends
-	}
-	if lines.Err() != nil {
-		t.Error(lines.Err())
-	}
 	expectStatus(call("/chat/events", server.URL, nil), http.StatusUnauthorized)
 	if at := call("/messages/", server.URL, nil).Request.URL.Path; at != "/" {
 		t.Errorf("a visitor who is not logged in sees %s", at)

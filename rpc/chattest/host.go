@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
 
@@ -88,23 +89,24 @@ func checkMessaging(c *Cluster) {
 		}
 		clients = append(clients, cl)
 	}
-	first := clients[0]
-	room, err := first.CreateRoom(c.t.Context(), "chattest")
-	if err != nil {
-		c.t.Fatalf("chattest: create a room: %v", err)
-	}
+	var members []string
 	var subscriptions []*client.Subscription
 	for _, cl := range clients {
-		if cl != first {
-			if _, err := cl.JoinRoom(c.t.Context(), "chattest"); err != nil {
-				c.t.Fatalf("chattest: join a room: %v", err)
-			}
+		account, err := cl.OwnAccount(c.t.Context())
+		if err != nil {
+			c.t.Fatalf("chattest: read the own account: %v", err)
 		}
+		members = append(members, account.Name)
 		sub, err := cl.Subscribe(c.t.Context(), client.SubscribeOptions{})
 		if err != nil {
 			c.t.Fatalf("chattest: subscribe: %v", err)
 		}
 		subscriptions = append(subscriptions, sub)
+	}
+	// The host program may forbid its users to create rooms.
+	room, err := c.Leader().Admin().EnsureRoom(c.t.Context(), admin.Room{Key: "chattest", Members: members})
+	if err != nil {
+		c.t.Fatalf("chattest: create a room: %v", err)
 	}
 	var want []string
 	sendFromAll := func(round string) {

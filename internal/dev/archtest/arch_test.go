@@ -96,7 +96,7 @@ var allowedImports = map[string][]string{
 	"examples/webhook":          {"", "rpc/client", "rpc/chatpb"},
 	"examples/webpush":          {"", "rpc/client"},
 	"examples/cli":              {"examples/internal/cli"},
-	"examples/embed":            {"", "rpc/client", "rpc/chatpb", "rpc/adminpb", "rpc/web", "examples/page"},
+	"examples/embed":            {"", "rpc/client", "rpc/admin", "rpc/web", "examples/page"},
 	"examples/internal/cli":     {"rpc/client", "examples/internal/config", "examples/internal/nearest"},
 	"examples/internal/config":  {"examples/internal/nearest"},
 	"examples/internal/nearest": {},
@@ -119,7 +119,7 @@ var allowedImports = map[string][]string{
 	"fsm/state/statetest":     {"fsm/fsmpb"},
 	"internal/dev/simtest":    {},
 	// for the tests of host programs
-	"rpc/chattest": {"", "rpc/client", "internal/testenv", "internal/memdisk", "internal/dev/simnet"},
+	"rpc/chattest": {"", "rpc/client", "rpc/admin", "internal/testenv", "internal/memdisk", "internal/dev/simnet"},
 }
 
 const (
