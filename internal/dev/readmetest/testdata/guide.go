@@ -18,6 +18,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/examples/page"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
@@ -41,5 +42,5 @@ var (
 	userOf          func(context.Context) (chat.Identity, error)
 	findCustomer    func(id string) chat.Identity
 	isCustomer      func(user string) bool
-	sendMail        func(user, text, key string) error
+	sendMail        func(user string, e chat.Event) error
 )
