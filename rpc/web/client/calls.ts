@@ -1,3 +1,4 @@
+import { throwIfAborted } from "./abort.ts";
 import type { Client } from "./client.ts";
 import { retryable } from "./errors.ts";
 import type { Message } from "./gen/chat/v1/message_pb.ts";
@@ -16,7 +17,7 @@ export async function repeat<T>(signal: AbortSignal, call: () => Promise<T>): Pr
     try {
       return await call();
     } catch (err) {
-      signal.throwIfAborted();
+      throwIfAborted(signal);
       if (!retryable(err)) throw err;
     }
   }

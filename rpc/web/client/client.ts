@@ -16,6 +16,7 @@ import { MessageService, type Message, type SearchMessagesRequestSchema } from "
 import { RoomService } from "./gen/chat/v1/room_pb.ts";
 import { createOperationId } from "./operation.ts";
 import { isExposed, tlsRequired } from "./plaintext.ts";
+import { TokenSource, type TokenFunction } from "./renewal.ts";
 import { Session } from "./session.ts";
 import { canShare, SharedStream, subscribeShared } from "./sharedstream.ts";
 import { maxPresenceUsers, SignalRequest } from "./signals.ts";
@@ -36,11 +37,24 @@ export interface Options {
   /**
    * The token of an earlier login, or a token of the host program. Without a
    * token, the cookies of the page authenticate the calls.
+   *
+   * For tokens that expire, pass a function. The client calls it for the first
+   * token, and again when a node, a middleware or a proxy answers
+   * UNAUTHENTICATED or 401: once for all waiting calls, and at most once a
+   * second. It must then return a new token, and not the refused one from a
+   * cache. Calls, subscriptions and mirrors continue with the new token, and
+   * fail only if it is refused, too. After a logout or a login, the client no
+   * longer calls the function.
+   *
+   * If the function returns no token, calls and subscriptions end with
+   * UNAUTHENTICATED. If it throws or has not returned after 10 seconds, the
+   * waiting calls fail with NO_TOKEN. Subscriptions and the unsent messages of
+   * a mirror then keep trying, and nothing is lost.
    */
-  token?: string;
+  token?: string | TokenFunction;
 
   /**
-   * The name of the user whom the cookies authenticate.
+   * The name of the user whom the cookies or the token function authenticate.
    *
    * All tabs share the cookies, so a login in another tab can change the user
    * of this page. If the name is set, calls then fail with UNAUTHENTICATED. The
@@ -54,6 +68,13 @@ export interface Options {
    * Otherwise such calls fail with TLS_REQUIRED before anything is sent.
    */
   trustedNetwork?: boolean;
+
+  /**
+   * The function that makes all requests. The default is the global fetch. If
+   * its responses are not streamed, as in React Native, the client polls for
+   * events once a second.
+   */
+  fetch?: typeof fetch;
 }
 
 /** EventOptions configures {@link Client.events}. */
@@ -74,6 +95,13 @@ export interface EventOptions {
    * connection is lost. They follow after the next call with true.
    */
   onLive?: (live: boolean) => void;
+
+  /**
+   * onError receives the reason whenever the connection is lost or an attempt
+   * to connect fails, for example with NO_TOKEN. The subscription keeps trying.
+   * If tabs share a connection, only the tab that has it learns the reason.
+   */
+  onError?: (err: unknown) => void;
 
   /**
    * onSignal receives short-lived notices: the signals of other members, such
@@ -151,11 +179,12 @@ export class Client {
   constructor(o: Options = {}) {
     this.#endpoints = (o.endpoints ?? ["/chat"]).map(toAbsoluteURL);
     if (!this.#endpoints.length) throw new TypeError("endpoints is empty; it needs the URL of at least one node");
-    this.#session.token = o.token ?? "";
+    if (typeof o.token === "function") this.#session.source = new TokenSource(o.token);
+    else this.#session.token = o.token ?? "";
     this.#session.user = o.user ?? "";
     const exposed = o.trustedNetwork ? undefined : this.#endpoints.find(isExposed);
     if (exposed && o.token) throw tlsRequired(exposed);
-    this.#transport = new FailoverTransport(new EndpointList(this.#endpoints), this.#session, exposed);
+    this.#transport = new FailoverTransport(new EndpointList(this.#endpoints), this.#session, exposed, o.fetch);
     this.accounts = createClient(AccountService, this.#transport);
     this.rooms = createClient(RoomService, this.#transport);
     this.messages = createClient(MessageService, this.#transport);
@@ -282,10 +311,14 @@ export class Client {
     );
     request.update({ roomSignals: !!o.onSignal });
     const watchPresence = (users: Iterable<string>) => request.update({ presenceUsers: toPresenceUsers(users) });
-    return Object.assign(this.#readEvents(o, this.token, request), { watchPresence });
+    return Object.assign(this.#readEvents(o, this.#session.source ?? this.token, request), { watchPresence });
   }
 
-  async *#readEvents(o: EventOptions, token: string, request: SignalRequest): AsyncGenerator<Event, void, undefined> {
+  async *#readEvents(
+    o: EventOptions,
+    token: string | TokenSource,
+    request: SignalRequest,
+  ): AsyncGenerator<Event, void, undefined> {
     const updateAway = () => request.update({ away: !!globalThis.document?.hidden }); // Node.js has no document
     updateAway();
     let live = false;
@@ -303,7 +336,7 @@ export class Client {
     try {
       for (let cursor = o.cursor ?? ""; ; ) {
         try {
-          for await (const frame of this.#readFrames(token, { ...options, cursor })) {
+          for await (const frame of this.#readFrames(token, { ...options, cursor }, o.onError)) {
             setLive(true);
             // A newer node may send kinds of events that this client does not
             // know.
@@ -312,7 +345,7 @@ export class Client {
           }
           return;
         } catch (err) {
-          if (!(token = await this.#session.successor(token, err))) throw err;
+          if (typeof token !== "string" || !(token = await this.#session.successor(token, err))) throw err;
         }
       }
     } finally {
@@ -320,13 +353,26 @@ export class Client {
     }
   }
 
-  #readFrames(token: string, options: SubscriptionOptions): AsyncGenerator<SubscribeResponse> {
-    const open = (options: SubscriptionOptions) => subscribe(this.#transport, token, options);
-    if (!canShare() || !(token || this.#session.user)) return open(options);
+  #readFrames(
+    token: string | TokenSource,
+    options: SubscriptionOptions,
+    onError: EventOptions["onError"],
+  ): AsyncGenerator<SubscribeResponse> {
+    const open = (options: SubscriptionOptions) =>
+      subscribe(this.#transport, token, {
+        ...options,
+        onLost(cause) {
+          queueMicrotask(() => onError?.(cause)); // as the callbacks in events
+          options.onLost();
+        },
+      });
+    // The tokens of a function differ between the tabs.
+    const owner = (typeof token === "string" && token) || this.#session.user;
+    if (!canShare() || !owner) return open(options);
     // An open tab may run another version of this client. The number in the
     // name keeps such tabs apart: raise it when the protocol between the tabs
     // changes.
-    const name = JSON.stringify(["chat", 2, token || this.#session.user, ...this.#endpoints.toSorted()]);
+    const name = JSON.stringify(["chat", 2, owner, ...this.#endpoints.toSorted()]);
     const stream = new SharedStream(name, open, options, (frame) => this.#session.updateFromFrame(frame));
     return subscribeShared(stream, open, options);
   }
@@ -342,7 +388,9 @@ function toPresenceUsers(users: Iterable<string>): string[] {
 
 function toAbsoluteURL(url: string): string {
   const base = globalThis.location?.href; // Node.js has no location
-  if (!URL.canParse(url, base))
+  try {
+    return new URL(url, base).href.replace(/\/$/, "");
+  } catch {
     throw new TypeError(`endpoint "${url}" is not a URL such as "https://node1.example/chat"`);
-  return new URL(url, base).href.replace(/\/$/, "");
+  }
 }

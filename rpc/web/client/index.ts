@@ -19,6 +19,7 @@ export { findMentions, findRoomMentions, type Mentions } from "./mention.ts";
 export { Mirror, type MirrorOptions } from "./mirror.ts";
 export { isFollowed, threadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
 export type { Draft, DraftMentions } from "./outbox.ts";
+export type { TokenFunction } from "./renewal.ts";
 export { toKey, toRoom, toThread, toUser } from "./target.ts";
 
 export { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";

@@ -1,5 +1,6 @@
 // rpc/client/mention.go has the same rule. rpc/client/testdata/mentions.json
 // tests both.
+import { timeoutSignal } from "./abort.ts";
 import type { Client } from "./client.ts";
 
 const maxMentions = 50; // the limit of the cluster
@@ -81,7 +82,7 @@ export async function findRoomMentions(client: Client, roomId: string, text: str
     possible.push(...possibleNames(rest));
     return 0;
   });
-  const signal = AbortSignal.timeout(timeoutMs);
+  const signal = timeoutSignal(timeoutMs);
   const found = new Set<string>();
   try {
     for await (const name of matchingMembers(client, roomId, patterns)) found.add(name);
@@ -92,7 +93,7 @@ export async function findRoomMentions(client: Client, roomId: string, text: str
 }
 
 async function* matchingMembers(client: Client, roomId: string, patterns: Set<string>): AsyncGenerator<string> {
-  const options = { signal: AbortSignal.timeout(searchTimeoutMs) };
+  const options = { signal: timeoutSignal(searchTimeoutMs) };
   for (const pattern of patterns) {
     let pageToken = "";
     do {

@@ -94,7 +94,11 @@ export class Mirror {
    */
   state: "loading" | "live" | "lost" | "ended" = "loading";
 
-  /** The reason why the mirror has ended, such as the end of the session. */
+  /**
+   * The reason why the mirror has ended, such as the end of the session. While
+   * the mirror is loading or lost, it is the last error of the subscription, if
+   * there is one; see {@link EventOptions.onError}.
+   */
   error?: unknown;
 
   /** The names of the users whom this user blocks, sorted. */
@@ -141,6 +145,7 @@ export class Mirror {
     this.#events = client.events({
       signal,
       onLive: (live) => this.#setLive(live),
+      onError: (err) => this.#setError(err),
       onSignal: (s) => this.#applySignal(s),
       onStream: () => this.#loadReadMarkers(this.#store.watched),
     });
@@ -367,10 +372,17 @@ export class Mirror {
   }
 
   #setLive(live: boolean) {
+    if (live && this.state !== "ended") this.error = undefined;
     // The rooms are read after the subscription has started, so that no change
     // is missing.
     if (live) this.#loading ??= this.#exclusive(() => this.#loadAll()).catch((err) => this.#end(err));
     if (this.state !== "loading") this.#setState(live ? "live" : "lost");
+  }
+
+  #setError(err: unknown) {
+    if (this.#closed.signal.aborted) return;
+    this.error = err;
+    this.#notify();
   }
 
   #end(err: unknown) {

@@ -1,4 +1,5 @@
 import { create, fromJsonString, toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
+import { throwIfAborted } from "./abort.ts";
 import { repeat } from "./calls.ts";
 import type { Client } from "./client.ts";
 import {
@@ -130,7 +131,7 @@ export class Outbox {
       this.#sending.set(key, request);
       try {
         if (this.#lookups.has(request)) await this.#lookups.get(request);
-        signal.throwIfAborted();
+        throwIfAborted(signal);
         const { receipt } = await repeat(signal, () => this.#client.messages.send(request));
         this.#sending.delete(key);
         this.#set(key, this.#getOthers(key, request), toMessage(request, receipt!, user));

@@ -9,8 +9,7 @@ import { ChatError } from "./errors.ts";
  * Contexts" count as this machine.
  */
 export function isExposed(url: string): boolean {
-  const { protocol, hostname } = new URL(url);
-  return protocol === "http:" && !/^(127(\.\d+){3}|\[::1\]|(.+\.)?localhost\.?)$/.test(hostname);
+  return /^http:/i.test(url) && !/^(127(\.\d+){3}|\[::1\]|(.+\.)?localhost\.?)$/.test(new URL(url).hostname);
 }
 
 /**

@@ -2,13 +2,17 @@ import { timestampMs, type Timestamp } from "@bufbuild/protobuf/wkt";
 import { indexOf } from "./cursor.ts";
 import { reason } from "./errors.ts";
 import type { SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
+import type { TokenSource } from "./renewal.ts";
 
 /** Session is the state that all calls of a client share. */
 export class Session {
-  token = "";
+  /** The source of the tokens, while the client uses a token function. */
+  source?: TokenSource;
 
-  /** The name of the user whom the cookies must authenticate, or "". */
+  /** The name of the user whom the host program must identify, or "". */
   user = "";
+
+  #token = "";
 
   /** The results of trackReplacement, by the old token. */
   #successors = new Map<string, Promise<string>>();
@@ -18,6 +22,17 @@ export class Session {
 
   /** The time of the cluster minus the time of this device, in milliseconds. */
   #clockOffset = 0;
+
+  /** The current token. Setting it ends the use of the token function. */
+  get token(): string {
+    return this.source?.token ?? this.#token;
+  }
+
+  set token(token: string) {
+    if (this.source) this.source.closed = true;
+    this.source = undefined;
+    this.#token = token;
+  }
 
   /**
    * The time of the cluster in milliseconds. The cluster checks the time in
@@ -49,14 +64,14 @@ export class Session {
   }
 
   /**
-   * headers returns the headers of a call, with the token or the expected user.
-   * It also adds the newest log index, so that a read includes everything that
-   * this client has seen, whichever node answers.
+   * headers returns the headers of a call, with the token and the expected
+   * user. It also adds the newest log index, so that a read includes everything
+   * that this client has seen, whichever node answers.
    */
   headers(token: string, init?: HeadersInit): Headers {
     const h = new Headers(init);
     if (token) h.set("Authorization", `Bearer ${token}`);
-    else if (this.user) h.set("Chat-User", encodeURIComponent(this.user));
+    if (this.user && (!token || this.source)) h.set("Chat-User", encodeURIComponent(this.user));
     if (this.#lastIndex && !h.has("Chat-Consistency")) h.set("Chat-Index", String(this.#lastIndex));
     return h;
   }

@@ -1,3 +1,4 @@
+import { anySignal } from "./abort.ts";
 import type { Signal } from "./gen/chat/v1/event_pb.ts";
 import { maxPresenceUsers, SignalRequest, type SignalFields } from "./signals.ts";
 
@@ -65,7 +66,7 @@ export class SharedSignals {
    */
   async publishRequest(signal: AbortSignal) {
     while (!signal.aborted) {
-      const outdated = AbortSignal.any([signal, this.#own.changed]);
+      const outdated = anySignal(signal, this.#own.changed);
       await navigator.locks.request(this.#prefix + JSON.stringify(this.#own.fields), { mode: "shared" }, async () => {
         if (outdated.aborted) return;
         this.#channel.postMessage(changed);

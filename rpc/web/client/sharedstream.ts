@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { anySignal } from "./abort.ts";
 import { isAfter } from "./cursor.ts";
 import { SubscribeResponseSchema, type SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
 import { SharedSignals } from "./sharedsignals.ts";
@@ -124,7 +125,7 @@ export class SharedStream {
   constructor(name: string, subscribe: Subscribe, o: SubscriptionOptions, onFrame: (frame: SubscribeResponse) => void) {
     this.#name = name;
     this.#subscribe = subscribe;
-    this.#signal = AbortSignal.any([o.signal, this.#closed.signal]);
+    this.#signal = anySignal(o.signal, this.#closed.signal);
     this.#received = o.cursor ?? "";
     this.#signals = new SharedSignals(name, o.request);
     this.#channel = new BroadcastChannel(name);
@@ -177,16 +178,18 @@ export class SharedStream {
   async #waitForPost(ms: number): Promise<boolean> {
     const arrived = new AbortController();
     this.#notify = () => arrived.abort();
-    return sleep(ms, AbortSignal.any([this.#signal, arrived.signal])).then(
+    const hasArrived = await sleep(ms, anySignal(this.#signal, arrived.signal)).then(
       () => false,
       () => true,
     );
+    arrived.abort(); // see anySignal
+    return hasArrived;
   }
 
   #start() {
     this.#left = new AbortController();
     this.#channel.postMessage(ping);
-    const signal = AbortSignal.any([this.#signal, this.#left.signal]);
+    const signal = anySignal(this.#signal, this.#left.signal);
     this.#signals.publishRequest(signal).catch((err) => this.#fail(err));
     void this.#holdLock(signal);
   }
@@ -199,9 +202,9 @@ export class SharedStream {
     for (let steal = false; !signal.aborted && !this.#error;) {
       this.#lockRequest = new AbortController();
       const lost = new AbortController();
-      const options = steal ? { steal } : { signal: AbortSignal.any([signal, this.#lockRequest.signal]) };
+      const options = steal ? { steal } : { signal: anySignal(signal, this.#lockRequest.signal) };
       await navigator.locks
-        .request(this.#name, options, () => this.#connect(AbortSignal.any([signal, lost.signal])))
+        .request(this.#name, options, () => this.#connect(anySignal(signal, lost.signal)))
         // An AbortError means that the request was aborted, or that another tab
         // has taken the lock.
         .catch((err) => err.name === "AbortError" || this.#fail(err));

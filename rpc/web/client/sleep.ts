@@ -1,21 +1,23 @@
+import { untilAborted } from "./abort.ts";
+
 /**
  * sleep waits for ms milliseconds, and returns false. If the network or the
  * page returns before that, sleep returns true at once. If signal aborts, sleep
  * rejects with the reason of the signal.
  */
-export function sleep(ms: number, signal?: AbortSignal): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    signal?.throwIfAborted();
-    const listeners = new AbortController();
-    const finish = (settle: () => void) => {
-      clearTimeout(timer);
-      listeners.abort();
-      settle();
-    };
-    const timer = setTimeout(() => finish(() => resolve(false)), ms);
-    onReturn(() => finish(() => resolve(true)), listeners.signal);
-    signal?.addEventListener("abort", () => finish(() => reject(signal.reason)), { signal: listeners.signal });
+export async function sleep(ms: number, signal?: AbortSignal): Promise<boolean> {
+  const listeners = new AbortController();
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const ended = new Promise<boolean>((resolve) => {
+    timer = setTimeout(() => resolve(false), ms);
+    onReturn(() => resolve(true), listeners.signal);
   });
+  try {
+    return await untilAborted(ended, signal);
+  } finally {
+    clearTimeout(timer);
+    listeners.abort();
+  }
 }
 
 /**

@@ -1,9 +1,11 @@
-import { createClient } from "@connectrpc/connect";
-import { EventService, type SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
-import { createTransport, type Endpoint } from "./endpoints.ts";
-import { maxDeniedTime, Streak, toFailure } from "./errors.ts";
+import { anySignal, throwIfAborted } from "./abort.ts";
+import type { SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
+import type { Endpoint } from "./endpoints.ts";
+import { ChatError, maxDeniedTime, retryable, Streak, toFailure } from "./errors.ts";
+import { AttemptTokens, type TokenSource } from "./renewal.ts";
 import type { SignalRequest } from "./signals.ts";
 import { onReturn } from "./sleep.ts";
+import { readStream } from "./stream.ts";
 import { answerTimeout, maxAnswerTimeout, type FailoverTransport } from "./transport.ts";
 import { Watchdog } from "./watchdog.ts";
 
@@ -14,11 +16,11 @@ import { Watchdog } from "./watchdog.ts";
 export const heartbeatTimeout = 7_000;
 
 /**
- * Some proxies hold a response back until it is complete, so the frames of an
- * endless stream never arrive. After a stream without any frame, the client
- * therefore asks the node to end the next stream after this many milliseconds.
- * The client continues to poll in this way as long as the frames arrive only at
- * the end of a stream.
+ * Some proxies, and the fetch of React Native, hold a response back until it is
+ * complete, so the frames of an endless stream never arrive. After a stream
+ * without any frame, the client therefore asks the node to end the next stream
+ * after this many milliseconds. The client continues to poll in this way as
+ * long as the frames arrive only at the end of a stream.
  */
 const pollTime = 1_000;
 
@@ -35,13 +37,21 @@ const returnTimeout = 6_000;
  */
 const maxLimitedTime = 60_000;
 
+/**
+ * The milliseconds for which a running subscription continues while its streams
+ * are denied without a reason. The denial may be a fault of a proxy, which
+ * passes. But a middleware of the host program refuses in the same way, and
+ * must be able to end the subscription.
+ */
+const maxStreamDeniedTime = 30_000;
+
 export interface SubscriptionOptions {
   cursor?: string;
   signal: AbortSignal;
   request: SignalRequest;
 
-  /** onLost is called when the connection is lost. */
-  onLost: () => void;
+  /** onLost is called when the connection is lost, or an attempt has failed. */
+  onLost: (cause?: unknown) => void;
 
   /** onProgress is called when bytes arrive, also within a large frame. */
   onProgress?: () => void;
@@ -52,44 +62,55 @@ export interface SubscriptionOptions {
  * If a node fails, it continues on another node. It ends when o.signal aborts.
  *
  * subscribe throws a ChatError only if a node refuses the subscription with a
- * reason, or if a proxy denies access from the start.
+ * reason, if the user has logged out, or if a denial of access lasts.
  */
 export async function* subscribe(
   t: FailoverTransport,
-  token: string,
+  credentials: string | TokenSource,
   o: SubscriptionOptions,
 ): AsyncGenerator<SubscribeResponse> {
   let cursor = o.cursor ?? "";
   let accepted = false; // by any node
   // This is the time that the next stream has for its first frame.
   let timeout = answerTimeout;
-  let polls = false; // see pollTime
+  let polls = !("body" in (globalThis.Response?.prototype ?? {})); // see pollTime
   // This is the node that has ended the last working stream with NO_LEADER,
   // until the client tries that node again.
   let leaderless: Endpoint | undefined;
   const limited = new Streak();
   const denied = new Streak();
+  const tokens = typeof credentials === "string" ? undefined : new AttemptTokens(credentials);
   while (!o.signal.aborted) {
+    let token: string;
+    try {
+      token = tokens ? await tokens.next(o.signal) : (credentials as string);
+    } catch (err) {
+      if (o.signal.aborted) return;
+      if (!retryable(err)) throw err;
+      o.onLost(err);
+      continue; // TokenSource pauses between the calls of its function.
+    }
     const endpoint = t.endpoints.pick();
     if (endpoint === leaderless) leaderless = undefined;
-    const watchdog = new Watchdog(timeout, o.onProgress);
+    const watchdog = new Watchdog(timeout + (polls ? pollTime : 0), t.fetch, o.onProgress);
     onReturn(() => watchdog.cancelAfter(returnTimeout), watchdog.signal);
     endpoint.watchdogs.add(watchdog);
     const { fields, changed } = o.request;
     const headers = t.session.headers(token, polls ? { "Connect-Timeout-Ms": String(pollTime) } : undefined);
+    const startTime = Date.now();
     let firstFrameTime = 0;
+    let cause: unknown;
     try {
-      const options = { signal: AbortSignal.any([o.signal, watchdog.signal, changed]), headers };
-      for await (const frame of createClient(EventService, createTransport(endpoint, watchdog)).subscribe(
-        { cursor, ...fields },
-        options,
-      )) {
+      const options = { signal: anySignal(o.signal, watchdog.signal, changed), headers };
+      for await (const frame of readStream(endpoint.baseUrl, { cursor, ...fields }, options, watchdog)) {
         t.endpoints.markWorking(endpoint);
         t.session.updateFromFrame(frame);
         accepted = true;
         leaderless = undefined;
         timeout = answerTimeout;
         limited.update(false);
+        denied.update(false);
+        tokens?.markAccepted();
         cursor = frame.cursor;
         if (!firstFrameTime || frame.signals.length) o.request.deliver(frame.signals, !firstFrameTime);
         firstFrameTime ||= Date.now();
@@ -97,25 +118,28 @@ export async function* subscribe(
         watchdog.pause();
         yield frame;
         watchdog.resume();
+        throwIfAborted(options.signal); // More frames may have arrived already.
       }
-      // A healthy node ends a stream only with an error.
-      t.endpoints.markFailed(endpoint, false);
     } catch (err) {
       if (o.signal.aborted) return;
       if (changed.aborted) continue;
       const failure = toFailure(err);
       const { error, errorClass } = failure;
+      cause = watchdog.timedOut ? new ChatError("NO_LEADER", `${endpoint.baseUrl} has not answered`) : error;
+      if (tokens?.markFailed(failure)) continue;
       if (polls && error.reason === "DEADLINE_EXCEEDED" && !watchdog.timedOut) {
         // Polling continues if the frames have arrived only at the end. It also
         // stops if no frame has arrived, because the node needs more time.
-        polls = Date.now() - firstFrameTime < pollTime / 2;
+        polls = firstFrameTime - startTime > 0.9 * pollTime;
         if (firstFrameTime) continue;
       }
       // After a failure, a node may count the former streams of the session
       // until it notices their broken connections. So LIMIT can be temporary.
       const isLimited = error.reason === "LIMIT";
       const limitIsTemporary = limited.update(isLimited) < maxLimitedTime && isLimited && accepted;
-      const isDenied = denied.update(failure.denied) >= maxDeniedTime && !accepted;
+      // Other errors do not end the streak, because one node that is down would
+      // then hide the denials of all other nodes.
+      const isDenied = failure.denied && denied.update(true) >= (accepted ? maxStreamDeniedTime : maxDeniedTime);
       if ((errorClass === "refused" && !limitIsTemporary) || isDenied) throw error;
       if (firstFrameTime && error.reason === "NO_LEADER") leaderless = endpoint;
       if (!firstFrameTime && watchdog.timedOut) {
@@ -130,7 +154,7 @@ export async function* subscribe(
     // A node without a leader still answers, so the subscription remains live
     // while it tries each other node once.
     if (leaderless) t.endpoints.moveToBack(endpoint);
-    else o.onLost();
+    else o.onLost(cause);
     await t.endpoints.waitForRetry(o.signal, 20).catch(() => {}); // aborted
   }
 }

@@ -1,3 +1,5 @@
+import { untilAborted } from "./abort.ts";
+
 /**
  * Watchdog aborts a call or a stream that makes no progress.
  *
@@ -9,6 +11,7 @@ export class Watchdog {
   /** Whether the watchdog has aborted the call because of its silence. */
   timedOut = false;
 
+  #fetch?: typeof fetch;
   #call = new AbortController();
   #lastProgress = Date.now();
   #paused = false;
@@ -16,12 +19,14 @@ export class Watchdog {
 
   /**
    * timeout is the longest allowed silence, and can be changed later.
-   * onProgress is called when bytes arrive.
+   * fetch replaces the global function. onProgress is called when bytes arrive.
    */
   constructor(
     public timeout: number,
+    fetch?: typeof globalThis.fetch,
     readonly onProgress?: () => void,
   ) {
+    this.#fetch = fetch;
     this.#timer = setInterval(() => this.cancelAfter(this.timeout), 250);
   }
 
@@ -29,20 +34,45 @@ export class Watchdog {
     return this.#call.signal;
   }
 
+  /** request works like fetch, and counts the header as progress. */
+  async request(input: RequestInfo | URL, init?: RequestInit): Promise<Response> {
+    const fetch = this.#fetch ?? globalThis.fetch; // In a browser, it fails as a method of another object.
+    const response = await untilAborted(fetch(input, init), init?.signal);
+    this.#lastProgress = Date.now();
+    return response;
+  }
+
   /**
-   * fetch works like the global function of this name, and reports the progress
-   * of the response to the watchdog.
+   * read yields the body of a response, and counts each part as progress.
+   * Without streamed responses, the body has only one part.
+   */
+  async *read(response: Response, signal?: AbortSignal | null): AsyncGenerator<Uint8Array> {
+    const reader = response.body?.getReader?.();
+    if (!reader) return yield new Uint8Array(await untilAborted(response.arrayBuffer(), signal));
+    try {
+      for (let part; !(part = await untilAborted(reader.read(), signal)).done; ) {
+        this.#lastProgress = Date.now();
+        this.onProgress?.();
+        yield part.value;
+      }
+    } finally {
+      reader.cancel().catch(() => {}); // The fetch of a program may ignore the signal.
+    }
+  }
+
+  /**
+   * fetch is for the unary calls of the library connect. React Native cannot
+   * create a Response from a stream, so the result has only what connect uses.
    */
   readonly fetch: typeof fetch = async (input, init) => {
-    const response = await fetch(input, init);
-    this.#lastProgress = Date.now();
-    if (!response.ok || !response.body) return response;
-    const transform = (bytes: Uint8Array, next: TransformStreamDefaultController) => {
-      this.#lastProgress = Date.now();
-      this.onProgress?.();
-      next.enqueue(bytes);
+    const response = await this.request(input, init);
+    const arrayBuffer = async () => {
+      const parts: Uint8Array[] = [];
+      for await (const part of this.read(response, init?.signal)) parts.push(part);
+      return concat(parts).buffer;
     };
-    return new Response(response.body.pipeThrough(new TransformStream({ transform })), response);
+    const json = () => untilAborted(response.json(), init?.signal);
+    return { status: response.status, headers: response.headers, arrayBuffer, json } as Response;
   };
 
   /**
@@ -51,7 +81,7 @@ export class Watchdog {
   cancelAfter(silence: number) {
     if (this.#paused || Date.now() - this.#lastProgress < silence) return;
     this.timedOut = true;
-    this.#call.abort(new DOMException("the node has not answered", "TimeoutError"));
+    this.#call.abort(new Error("the node has not answered"));
   }
 
   /** pause stops the timeout while the program processes a frame. */
@@ -69,4 +99,15 @@ export class Watchdog {
     clearInterval(this.#timer);
     this.#call.abort();
   }
+}
+
+/** concat returns a copy of the parts, in a buffer of exactly their size. */
+export function concat(parts: Uint8Array[]): Uint8Array<ArrayBuffer> {
+  const all = new Uint8Array(parts.reduce((size, part) => size + part.length, 0));
+  let offset = 0;
+  for (const part of parts) {
+    all.set(part, offset);
+    offset += part.length;
+  }
+  return all;
 }

@@ -1,0 +1,77 @@
+package web_test
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/web"
+)
+
+var tokenTime = flag.Duration("token-time", 0, "makes TestScript also talk for seven times this lifetime of a token")
+
+// TestScript runs client.js in Node.js, with tokens that expire: once as it is,
+// and once without the functions that React Native lacks. The node refuses old
+// tokens under /chat, and a middleware under /guarded.
+//
+//	go test -tags heavy ./rpc/web -run TestScript -token-time 10s
+func TestScript(t *testing.T) {
+	heavy.Only(t)
+	if _, err := exec.LookPath("node"); err != nil {
+		t.Skip("no Node.js; install it with: apt-get install nodejs")
+	}
+	c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
+			md, _ := metadata.FromIncomingContext(ctx)
+			user, err := checkExpiringToken(fmt.Sprint(md.Get("authorization")))
+			return chat.Identity{ID: user}, err
+		}
+	}))
+	handler, mux := web.NewHandler(c.Nodes[0], web.Options{}), http.NewServeMux()
+	mux.Handle("/chat/", http.StripPrefix("/chat", handler))
+	mux.HandleFunc("/guarded/", func(w http.ResponseWriter, r *http.Request) {
+		if _, err := checkExpiringToken(fmt.Sprint(r.Header.Values("Authorization"))); err != nil {
+			http.Error(w, err.Error(), http.StatusUnauthorized)
+			return
+		}
+		http.StripPrefix("/guarded", handler).ServeHTTP(w, r)
+	})
+	server := httptest.NewServer(mux)
+	t.Cleanup(server.Close)
+	for _, platform := range []string{"full", "reduced"} {
+		t.Run(platform, func(t *testing.T) {
+			t.Parallel()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute+7**tokenTime)
+			defer cancel()
+			out, err := exec.CommandContext(ctx, "node", "testdata/tokens.mjs", server.URL, platform,
+				fmt.Sprint(tokenTime.Milliseconds())).CombinedOutput()
+			if t.Logf("%s", out); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// checkExpiringToken returns the user of a list with one header, whose token
+// has the user and the expiry in milliseconds since 1970.
+func checkExpiringToken(headers string) (user string, err error) {
+	var expiry int64
+	if _, err := fmt.Sscanf(headers, "[Bearer %s %d]", &user, &expiry); err != nil {
+		return "", err
+	}
+	if time.Now().UnixMilli() >= expiry {
+		return "", errors.New("the token has expired")
+	}
+	return user, nil
+}
