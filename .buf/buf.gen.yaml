@@ -22,6 +22,7 @@ plugins:
       - chat.fsm.v1.Attachment
       - chat.fsm.v1.Reaction
       - chat.fsm.v1.Operation
+      - chat.fsm.v1.Imported
       - chat.fsm.v1.SinkEvents
       - chat.fsm.v1.SinkEvent
       - chat.fsm.v1.Effect

@@ -40,6 +40,8 @@ func cleanRequest(req any) {
 		cleanLabels(r.Label)
 	case *adminpb.EnsureRoomRequest:
 		cleanLabels(&r.DisplayName)
+	case *adminpb.ImportMessagesRequest: // the handler cleans the messages, because it reports each change
+		cleanLabels(&r.DisplayName, &r.Topic)
 	case *adminpb.PostRequest:
 		cleanRequest(r.Message)
 	case *adminpb.CreateTokenRequest:

@@ -49,6 +49,7 @@ import (
 	"example.com/chat/internal/limit"
 	"example.com/chat/internal/search"
 	"example.com/chat/internal/signals"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -511,6 +512,9 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 		}
 		return desc.Handler(srv, ctx, func(req any) error {
 			defer guard.UntrackSmallRequest(ctx, req)
+			if _, ok := req.(*adminpb.ImportMessagesRequest); ok { // only trusted servers have this method
+				return decode(req)
+			}
 			return guard.ReceiveRequest(decode, req)
 		}, chain)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -30,6 +31,9 @@ func (t *adminTest) want(line, pattern string) string {
 	t.Helper()
 	var out strings.Builder
 	args := append(strings.Fields("admin "+line), "--servers", t.addr, "--secret-file", filepath.Join(t.dir, config.SecretName))
+	if args[1] == "import" { // a tool of its own
+		args = args[1:]
+	}
 	switch err := run(t.Context(), args, strings.NewReader(t.input), &out, io.Discard); {
 	case errors.As(err, new(config.UsageError)):
 		fmt.Fprint(&out, "wrong usage: ", err)
@@ -77,6 +81,7 @@ func TestAdmin(t *testing.T) {
 	a.want("remove-members key=order:1 alice", "^done")
 	a.want("read-messages key=order:1", `\(system\) +order +placed\n.* alice +- +thanks`)
 	a.want("read-messages key=order:2", "error: .*no such room")
+	a.checkImport()
 	a.checkSettings()
 	a.want("update-account echo --end-sessions", "echo +bot")
 	if _, err := bot.OwnAccount(t.Context()); !errors.Is(err, client.ErrUnauthenticated) {
@@ -189,4 +194,17 @@ func (t *adminTest) checkSettings() {
 	t.want("update-settings --retention 0", "retention +no limit")
 	t.want("update-settings --edit-window 0 --delete-window 5m --guests-allowed --registration-closed", "(?s)no limit.*5m.*true.*true")
 	t.want("update-settings --guests-allowed=false --json", `"guests_allowed":false,"registration_closed":true`)
+}
+
+// checkImport checks that a file with an error is imported only on request.
+func (t *adminTest) checkImport() {
+	file := filepath.Join(t.dir, "old.jsonl")
+	t.must(nil, os.WriteFile(file, []byte(`{"room_key":"old","sender":"ada","time":"2016-03-01T10:00:00Z","text":"first"}
+{"room_key":"old","sender":"ada","time":"2016-03-01T09:00:00Z","text":"too early"}`), 0o600))
+	t.want("import "+file, "error: time is before .*\n  line 2\ndry run: 1 valid.*\nerror: nothing was imported.*--skip-errors")
+	t.want("import "+file+" --skip-errors --dry-run --json", `"lines":\["line 2"\].*"dry_run":true`)
+	t.want("read-messages key=old", "error: .*no such room")
+	t.want("import "+file+" --skip-errors", "1 imported, 0 already there.* 1 with errors; .*\n$")
+	t.want("import "+file+" --skip-errors", "0 imported, 1 already there")
+	t.want("read-messages key=old", "ada .*first\n$")
 }

@@ -91,6 +91,7 @@ const (
 	Kind_KIND_ENSURE_ROOM                  Kind = 75
 	Kind_KIND_REMOVE_MEMBERS               Kind = 76
 	Kind_KIND_POST_MESSAGE                 Kind = 77
+	Kind_KIND_IMPORT_MESSAGES              Kind = 85
 )
 
 // Enum value maps for Kind.
@@ -158,6 +159,7 @@ var (
 		75: "KIND_ENSURE_ROOM",
 		76: "KIND_REMOVE_MEMBERS",
 		77: "KIND_POST_MESSAGE",
+		85: "KIND_IMPORT_MESSAGES",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -222,6 +224,7 @@ var (
 		"KIND_ENSURE_ROOM":                  75,
 		"KIND_REMOVE_MEMBERS":               76,
 		"KIND_POST_MESSAGE":                 77,
+		"KIND_IMPORT_MESSAGES":              85,
 	}
 )
 
@@ -250,6 +253,75 @@ func (x Kind) Number() protoreflect.EnumNumber {
 // Deprecated: Use Kind.Descriptor instead.
 func (Kind) EnumDescriptor() ([]byte, []int) {
 	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{0}
+}
+
+// ImportOutcome says what ImportMessages has done with a message.
+type ImportOutcome int32
+
+const (
+	// The message was added as it is.
+	ImportOutcome_IMPORT_OUTCOME_UNSPECIFIED ImportOutcome = 0
+	// It was added without its reply_to, which its conversation does not have.
+	ImportOutcome_IMPORT_OUTCOME_WITHOUT_REPLY ImportOutcome = 1
+	// It was added to the room itself, which does not have its thread_root.
+	ImportOutcome_IMPORT_OUTCOME_WITHOUT_THREAD ImportOutcome = 2
+	// The room has a message with its key.
+	ImportOutcome_IMPORT_OUTCOME_EXISTS ImportOutcome = 3
+	// It is older than the last message of its conversation, or than its root.
+	ImportOutcome_IMPORT_OUTCOME_OUT_OF_ORDER ImportOutcome = 4
+	// Its time or that of its edit is after log time.
+	ImportOutcome_IMPORT_OUTCOME_FROM_FUTURE ImportOutcome = 5
+	// Its room or its thread has a message that was not imported.
+	ImportOutcome_IMPORT_OUTCOME_LIVE ImportOutcome = 6
+)
+
+// Enum value maps for ImportOutcome.
+var (
+	ImportOutcome_name = map[int32]string{
+		0: "IMPORT_OUTCOME_UNSPECIFIED",
+		1: "IMPORT_OUTCOME_WITHOUT_REPLY",
+		2: "IMPORT_OUTCOME_WITHOUT_THREAD",
+		3: "IMPORT_OUTCOME_EXISTS",
+		4: "IMPORT_OUTCOME_OUT_OF_ORDER",
+		5: "IMPORT_OUTCOME_FROM_FUTURE",
+		6: "IMPORT_OUTCOME_LIVE",
+	}
+	ImportOutcome_value = map[string]int32{
+		"IMPORT_OUTCOME_UNSPECIFIED":    0,
+		"IMPORT_OUTCOME_WITHOUT_REPLY":  1,
+		"IMPORT_OUTCOME_WITHOUT_THREAD": 2,
+		"IMPORT_OUTCOME_EXISTS":         3,
+		"IMPORT_OUTCOME_OUT_OF_ORDER":   4,
+		"IMPORT_OUTCOME_FROM_FUTURE":    5,
+		"IMPORT_OUTCOME_LIVE":           6,
+	}
+)
+
+func (x ImportOutcome) Enum() *ImportOutcome {
+	p := new(ImportOutcome)
+	*p = x
+	return p
+}
+
+func (x ImportOutcome) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ImportOutcome) Descriptor() protoreflect.EnumDescriptor {
+	return file_chat_fsm_v1_entry_proto_enumTypes[1].Descriptor()
+}
+
+func (ImportOutcome) Type() protoreflect.EnumType {
+	return &file_chat_fsm_v1_entry_proto_enumTypes[1]
+}
+
+func (x ImportOutcome) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ImportOutcome.Descriptor instead.
+func (ImportOutcome) EnumDescriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{1}
 }
 
 // NotificationLevel selects the messages that notify an account.
@@ -290,11 +362,11 @@ func (x NotificationLevel) String() string {
 }
 
 func (NotificationLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[1].Descriptor()
+	return file_chat_fsm_v1_entry_proto_enumTypes[2].Descriptor()
 }
 
 func (NotificationLevel) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[1]
+	return &file_chat_fsm_v1_entry_proto_enumTypes[2]
 }
 
 func (x NotificationLevel) Number() protoreflect.EnumNumber {
@@ -303,7 +375,7 @@ func (x NotificationLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotificationLevel.Descriptor instead.
 func (NotificationLevel) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{1}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
 }
 
 // RoomKind is the kind of a room.
@@ -351,11 +423,11 @@ func (x RoomKind) String() string {
 }
 
 func (RoomKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[2].Descriptor()
+	return file_chat_fsm_v1_entry_proto_enumTypes[3].Descriptor()
 }
 
 func (RoomKind) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[2]
+	return &file_chat_fsm_v1_entry_proto_enumTypes[3]
 }
 
 func (x RoomKind) Number() protoreflect.EnumNumber {
@@ -364,7 +436,7 @@ func (x RoomKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RoomKind.Descriptor instead.
 func (RoomKind) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
 }
 
 // Role is the role of an account in a room. Each role includes the permissions
@@ -423,11 +495,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[3].Descriptor()
+	return file_chat_fsm_v1_entry_proto_enumTypes[4].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[3]
+	return &file_chat_fsm_v1_entry_proto_enumTypes[4]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -436,7 +508,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
 }
 
 // AccountKind is the kind of an account.
@@ -477,11 +549,11 @@ func (x AccountKind) String() string {
 }
 
 func (AccountKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[4].Descriptor()
+	return file_chat_fsm_v1_entry_proto_enumTypes[5].Descriptor()
 }
 
 func (AccountKind) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[4]
+	return &file_chat_fsm_v1_entry_proto_enumTypes[5]
 }
 
 func (x AccountKind) Number() protoreflect.EnumNumber {
@@ -490,7 +562,7 @@ func (x AccountKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AccountKind.Descriptor instead.
 func (AccountKind) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
 }
 
 // Reason is the reason why a command was refused. A refused command changes
@@ -595,11 +667,11 @@ func (x Reason) String() string {
 }
 
 func (Reason) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[5].Descriptor()
+	return file_chat_fsm_v1_entry_proto_enumTypes[6].Descriptor()
 }
 
 func (Reason) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[5]
+	return &file_chat_fsm_v1_entry_proto_enumTypes[6]
 }
 
 func (x Reason) Number() protoreflect.EnumNumber {
@@ -608,7 +680,7 @@ func (x Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Reason.Descriptor instead.
 func (Reason) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{6}
 }
 
 // Entry is the data of one raft log entry.
@@ -790,6 +862,131 @@ func (x *Command) GetPool() uint64 {
 	return 0
 }
 
+// ImportMessages adds old messages to a room. Only the host program can propose
+// it. The command needs no operation ID, because it recognizes each message by
+// its key. Result.import_outcomes says what has become of each message.
+type ImportMessages struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// An existing room. If it is 0, room_key, name or direct selects the room,
+	// and the command creates a missing room.
+	Room    uint64 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	RoomKey string `protobuf:"bytes,10,opt,name=room_key,json=roomKey,proto3" json:"room_key,omitempty"`
+	// Canonical name and skeleton of a public room, and its texts if it is new.
+	Name        string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Skeleton    string `protobuf:"bytes,3,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
+	DisplayName string `protobuf:"bytes,4,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	Topic       string `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The two users of a direct room.
+	Direct []uint32 `protobuf:"varint,6,rep,packed,name=direct,proto3" json:"direct,omitempty"`
+	// Users who join the room, if it has no messages and they never had a role.
+	Members  []uint32                  `protobuf:"varint,7,rep,packed,name=members,proto3" json:"members,omitempty"`
+	Messages []*ImportMessages_Message `protobuf:"bytes,8,rep,name=messages,proto3" json:"messages,omitempty"`
+	// All other fields name a user by the index in this list.
+	Users         []*ImportMessages_User `protobuf:"bytes,9,rep,name=users,proto3" json:"users,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportMessages) Reset() {
+	*x = ImportMessages{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportMessages) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportMessages) ProtoMessage() {}
+
+func (x *ImportMessages) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportMessages.ProtoReflect.Descriptor instead.
+func (*ImportMessages) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ImportMessages) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *ImportMessages) GetRoomKey() string {
+	if x != nil {
+		return x.RoomKey
+	}
+	return ""
+}
+
+func (x *ImportMessages) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ImportMessages) GetSkeleton() string {
+	if x != nil {
+		return x.Skeleton
+	}
+	return ""
+}
+
+func (x *ImportMessages) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+func (x *ImportMessages) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *ImportMessages) GetDirect() []uint32 {
+	if x != nil {
+		return x.Direct
+	}
+	return nil
+}
+
+func (x *ImportMessages) GetMembers() []uint32 {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *ImportMessages) GetMessages() []*ImportMessages_Message {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+func (x *ImportMessages) GetUsers() []*ImportMessages_User {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
 // FormCluster sets the ID of a new cluster.
 type FormCluster struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -800,7 +997,7 @@ type FormCluster struct {
 
 func (x *FormCluster) Reset() {
 	*x = FormCluster{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[2]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -812,7 +1009,7 @@ func (x *FormCluster) String() string {
 func (*FormCluster) ProtoMessage() {}
 
 func (x *FormCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[2]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -825,7 +1022,7 @@ func (x *FormCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormCluster.ProtoReflect.Descriptor instead.
 func (*FormCluster) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *FormCluster) GetClusterId() string {
@@ -856,7 +1053,7 @@ type RegisterAccount struct {
 
 func (x *RegisterAccount) Reset() {
 	*x = RegisterAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[3]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -868,7 +1065,7 @@ func (x *RegisterAccount) String() string {
 func (*RegisterAccount) ProtoMessage() {}
 
 func (x *RegisterAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[3]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -881,7 +1078,7 @@ func (x *RegisterAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterAccount.ProtoReflect.Descriptor instead.
 func (*RegisterAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RegisterAccount) GetName() string {
@@ -930,7 +1127,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[4]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -942,7 +1139,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[4]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -955,7 +1152,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ChangePassword) GetPasswordHash() string {
@@ -1000,7 +1197,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[5]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1012,7 +1209,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[5]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1025,7 +1222,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DeleteAccount) GetPasswordVersion() uint64 {
@@ -1058,7 +1255,7 @@ type UpdateAccount struct {
 
 func (x *UpdateAccount) Reset() {
 	*x = UpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[6]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1070,7 +1267,7 @@ func (x *UpdateAccount) String() string {
 func (*UpdateAccount) ProtoMessage() {}
 
 func (x *UpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[6]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1083,7 +1280,7 @@ func (x *UpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccount.ProtoReflect.Descriptor instead.
 func (*UpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{6}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *UpdateAccount) GetDisplayName() string {
@@ -1140,7 +1337,7 @@ type BlockAccount struct {
 
 func (x *BlockAccount) Reset() {
 	*x = BlockAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[7]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1152,7 +1349,7 @@ func (x *BlockAccount) String() string {
 func (*BlockAccount) ProtoMessage() {}
 
 func (x *BlockAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[7]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1165,7 +1362,7 @@ func (x *BlockAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockAccount.ProtoReflect.Descriptor instead.
 func (*BlockAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{7}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BlockAccount) GetName() string {
@@ -1202,7 +1399,7 @@ type CreateSession struct {
 
 func (x *CreateSession) Reset() {
 	*x = CreateSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[8]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1214,7 +1411,7 @@ func (x *CreateSession) String() string {
 func (*CreateSession) ProtoMessage() {}
 
 func (x *CreateSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[8]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1227,7 +1424,7 @@ func (x *CreateSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSession.ProtoReflect.Descriptor instead.
 func (*CreateSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{8}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CreateSession) GetAccount() uint64 {
@@ -1284,7 +1481,7 @@ type RevokeSession struct {
 
 func (x *RevokeSession) Reset() {
 	*x = RevokeSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[9]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1296,7 +1493,7 @@ func (x *RevokeSession) String() string {
 func (*RevokeSession) ProtoMessage() {}
 
 func (x *RevokeSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[9]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1309,7 +1506,7 @@ func (x *RevokeSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeSession.ProtoReflect.Descriptor instead.
 func (*RevokeSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{9}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RevokeSession) GetAll() bool {
@@ -1338,7 +1535,7 @@ type UpdateSession struct {
 
 func (x *UpdateSession) Reset() {
 	*x = UpdateSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[10]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1350,7 +1547,7 @@ func (x *UpdateSession) String() string {
 func (*UpdateSession) ProtoMessage() {}
 
 func (x *UpdateSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[10]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1363,7 +1560,7 @@ func (x *UpdateSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSession.ProtoReflect.Descriptor instead.
 func (*UpdateSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{10}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *UpdateSession) GetLabel() string {
@@ -1393,7 +1590,7 @@ type RemovePushToken struct {
 
 func (x *RemovePushToken) Reset() {
 	*x = RemovePushToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1405,7 +1602,7 @@ func (x *RemovePushToken) String() string {
 func (*RemovePushToken) ProtoMessage() {}
 
 func (x *RemovePushToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1418,7 +1615,7 @@ func (x *RemovePushToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePushToken.ProtoReflect.Descriptor instead.
 func (*RemovePushToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{11}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemovePushToken) GetName() string {
@@ -1447,7 +1644,7 @@ type OpenDirectRoom struct {
 
 func (x *OpenDirectRoom) Reset() {
 	*x = OpenDirectRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1656,7 @@ func (x *OpenDirectRoom) String() string {
 func (*OpenDirectRoom) ProtoMessage() {}
 
 func (x *OpenDirectRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1669,7 @@ func (x *OpenDirectRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDirectRoom.ProtoReflect.Descriptor instead.
 func (*OpenDirectRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{12}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *OpenDirectRoom) GetName() string {
@@ -1502,7 +1699,7 @@ type CreateRoom struct {
 
 func (x *CreateRoom) Reset() {
 	*x = CreateRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1514,7 +1711,7 @@ func (x *CreateRoom) String() string {
 func (*CreateRoom) ProtoMessage() {}
 
 func (x *CreateRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1527,7 +1724,7 @@ func (x *CreateRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoom.ProtoReflect.Descriptor instead.
 func (*CreateRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{13}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CreateRoom) GetName() string {
@@ -1597,7 +1794,7 @@ type JoinRoom struct {
 
 func (x *JoinRoom) Reset() {
 	*x = JoinRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1609,7 +1806,7 @@ func (x *JoinRoom) String() string {
 func (*JoinRoom) ProtoMessage() {}
 
 func (x *JoinRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1819,7 @@ func (x *JoinRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRoom.ProtoReflect.Descriptor instead.
 func (*JoinRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{14}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *JoinRoom) GetRoom() uint64 {
@@ -1643,7 +1840,7 @@ type LeaveRoom struct {
 
 func (x *LeaveRoom) Reset() {
 	*x = LeaveRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1655,7 +1852,7 @@ func (x *LeaveRoom) String() string {
 func (*LeaveRoom) ProtoMessage() {}
 
 func (x *LeaveRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1668,7 +1865,7 @@ func (x *LeaveRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRoom.ProtoReflect.Descriptor instead.
 func (*LeaveRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{15}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LeaveRoom) GetRoom() uint64 {
@@ -1697,7 +1894,7 @@ type UpdateRoom struct {
 
 func (x *UpdateRoom) Reset() {
 	*x = UpdateRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1709,7 +1906,7 @@ func (x *UpdateRoom) String() string {
 func (*UpdateRoom) ProtoMessage() {}
 
 func (x *UpdateRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1722,7 +1919,7 @@ func (x *UpdateRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoom.ProtoReflect.Descriptor instead.
 func (*UpdateRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{16}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *UpdateRoom) GetRoom() uint64 {
@@ -1797,7 +1994,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1809,7 +2006,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1822,7 +2019,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{17}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetRole) GetRoom() uint64 {
@@ -1865,7 +2062,7 @@ type UpdateNotificationSettings struct {
 
 func (x *UpdateNotificationSettings) Reset() {
 	*x = UpdateNotificationSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +2074,7 @@ func (x *UpdateNotificationSettings) String() string {
 func (*UpdateNotificationSettings) ProtoMessage() {}
 
 func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +2087,7 @@ func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNotificationSettings.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{18}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UpdateNotificationSettings) GetRoom() uint64 {
@@ -1920,7 +2117,7 @@ type NotificationSettings struct {
 
 func (x *NotificationSettings) Reset() {
 	*x = NotificationSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1932,7 +2129,7 @@ func (x *NotificationSettings) String() string {
 func (*NotificationSettings) ProtoMessage() {}
 
 func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1945,7 +2142,7 @@ func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotificationSettings.ProtoReflect.Descriptor instead.
 func (*NotificationSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{19}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *NotificationSettings) GetLevel() NotificationLevel {
@@ -1986,7 +2183,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1998,7 +2195,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2011,7 +2208,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{20}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -2034,7 +2231,7 @@ type TrimRoom struct {
 
 func (x *TrimRoom) Reset() {
 	*x = TrimRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2046,7 +2243,7 @@ func (x *TrimRoom) String() string {
 func (*TrimRoom) ProtoMessage() {}
 
 func (x *TrimRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2059,7 +2256,7 @@ func (x *TrimRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimRoom.ProtoReflect.Descriptor instead.
 func (*TrimRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{21}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TrimRoom) GetRoom() uint64 {
@@ -2087,7 +2284,7 @@ type CleanRoom struct {
 
 func (x *CleanRoom) Reset() {
 	*x = CleanRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2099,7 +2296,7 @@ func (x *CleanRoom) String() string {
 func (*CleanRoom) ProtoMessage() {}
 
 func (x *CleanRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2112,7 +2309,7 @@ func (x *CleanRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRoom.ProtoReflect.Descriptor instead.
 func (*CleanRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{22}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CleanRoom) GetRoom() uint64 {
@@ -2135,7 +2332,7 @@ type EraseMessages struct {
 
 func (x *EraseMessages) Reset() {
 	*x = EraseMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2147,7 +2344,7 @@ func (x *EraseMessages) String() string {
 func (*EraseMessages) ProtoMessage() {}
 
 func (x *EraseMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2160,7 +2357,7 @@ func (x *EraseMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseMessages.ProtoReflect.Descriptor instead.
 func (*EraseMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *EraseMessages) GetAccount() uint64 {
@@ -2195,7 +2392,7 @@ type CleanAccount struct {
 
 func (x *CleanAccount) Reset() {
 	*x = CleanAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2207,7 +2404,7 @@ func (x *CleanAccount) String() string {
 func (*CleanAccount) ProtoMessage() {}
 
 func (x *CleanAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2220,7 +2417,7 @@ func (x *CleanAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanAccount.ProtoReflect.Descriptor instead.
 func (*CleanAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CleanAccount) GetAccount() uint64 {
@@ -2244,7 +2441,7 @@ type CleanRevocation struct {
 
 func (x *CleanRevocation) Reset() {
 	*x = CleanRevocation{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2256,7 +2453,7 @@ func (x *CleanRevocation) String() string {
 func (*CleanRevocation) ProtoMessage() {}
 
 func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2269,7 +2466,7 @@ func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRevocation.ProtoReflect.Descriptor instead.
 func (*CleanRevocation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CleanRevocation) GetRoom() uint64 {
@@ -2303,7 +2500,7 @@ type CleanReactions struct {
 
 func (x *CleanReactions) Reset() {
 	*x = CleanReactions{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2512,7 @@ func (x *CleanReactions) String() string {
 func (*CleanReactions) ProtoMessage() {}
 
 func (x *CleanReactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2525,7 @@ func (x *CleanReactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanReactions.ProtoReflect.Descriptor instead.
 func (*CleanReactions) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CleanReactions) GetRoom() uint64 {
@@ -2376,7 +2573,7 @@ type ExpireOperations struct {
 
 func (x *ExpireOperations) Reset() {
 	*x = ExpireOperations{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2388,7 +2585,7 @@ func (x *ExpireOperations) String() string {
 func (*ExpireOperations) ProtoMessage() {}
 
 func (x *ExpireOperations) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2401,7 +2598,7 @@ func (x *ExpireOperations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireOperations.ProtoReflect.Descriptor instead.
 func (*ExpireOperations) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
 }
 
 // Rules contains the lowest role that each action in a room needs. An
@@ -2438,7 +2635,7 @@ type Rules struct {
 
 func (x *Rules) Reset() {
 	*x = Rules{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2450,7 +2647,7 @@ func (x *Rules) String() string {
 func (*Rules) ProtoMessage() {}
 
 func (x *Rules) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2463,7 +2660,7 @@ func (x *Rules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rules.ProtoReflect.Descriptor instead.
 func (*Rules) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Rules) GetSend() Role {
@@ -2573,7 +2770,7 @@ type SendMessage struct {
 
 func (x *SendMessage) Reset() {
 	*x = SendMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2585,7 +2782,7 @@ func (x *SendMessage) String() string {
 func (*SendMessage) ProtoMessage() {}
 
 func (x *SendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2598,7 +2795,7 @@ func (x *SendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessage.ProtoReflect.Descriptor instead.
 func (*SendMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SendMessage) GetTarget() isSendMessage_Target {
@@ -2738,7 +2935,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2750,7 +2947,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2763,7 +2960,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Attachment) GetUri() string {
@@ -2827,7 +3024,7 @@ type UpdateMessage struct {
 
 func (x *UpdateMessage) Reset() {
 	*x = UpdateMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2839,7 +3036,7 @@ func (x *UpdateMessage) String() string {
 func (*UpdateMessage) ProtoMessage() {}
 
 func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2852,7 +3049,7 @@ func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessage.ProtoReflect.Descriptor instead.
 func (*UpdateMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UpdateMessage) GetRoom() uint64 {
@@ -2925,7 +3122,7 @@ type DeleteMessages struct {
 
 func (x *DeleteMessages) Reset() {
 	*x = DeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2937,7 +3134,7 @@ func (x *DeleteMessages) String() string {
 func (*DeleteMessages) ProtoMessage() {}
 
 func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2950,7 +3147,7 @@ func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessages.ProtoReflect.Descriptor instead.
 func (*DeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *DeleteMessages) GetRoom() uint64 {
@@ -2990,7 +3187,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3002,7 +3199,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3015,7 +3212,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *React) GetRoom() uint64 {
@@ -3065,7 +3262,7 @@ type PinMessage struct {
 
 func (x *PinMessage) Reset() {
 	*x = PinMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3077,7 +3274,7 @@ func (x *PinMessage) String() string {
 func (*PinMessage) ProtoMessage() {}
 
 func (x *PinMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3090,7 +3287,7 @@ func (x *PinMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessage.ProtoReflect.Descriptor instead.
 func (*PinMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PinMessage) GetRoom() uint64 {
@@ -3127,7 +3324,7 @@ type SaveMessage struct {
 
 func (x *SaveMessage) Reset() {
 	*x = SaveMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3139,7 +3336,7 @@ func (x *SaveMessage) String() string {
 func (*SaveMessage) ProtoMessage() {}
 
 func (x *SaveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3152,7 +3349,7 @@ func (x *SaveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessage.ProtoReflect.Descriptor instead.
 func (*SaveMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SaveMessage) GetRoom() uint64 {
@@ -3188,7 +3385,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3200,7 +3397,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3213,7 +3410,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReportMessage) GetRoom() uint64 {
@@ -3247,7 +3444,7 @@ type DeleteReports struct {
 
 func (x *DeleteReports) Reset() {
 	*x = DeleteReports{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3259,7 +3456,7 @@ func (x *DeleteReports) String() string {
 func (*DeleteReports) ProtoMessage() {}
 
 func (x *DeleteReports) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3272,7 +3469,7 @@ func (x *DeleteReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReports.ProtoReflect.Descriptor instead.
 func (*DeleteReports) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DeleteReports) GetReports() []uint64 {
@@ -3295,7 +3492,7 @@ type RegisterSink struct {
 
 func (x *RegisterSink) Reset() {
 	*x = RegisterSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3307,7 +3504,7 @@ func (x *RegisterSink) String() string {
 func (*RegisterSink) ProtoMessage() {}
 
 func (x *RegisterSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3320,7 +3517,7 @@ func (x *RegisterSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSink.ProtoReflect.Descriptor instead.
 func (*RegisterSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RegisterSink) GetName() string {
@@ -3350,7 +3547,7 @@ type AdvanceSink struct {
 
 func (x *AdvanceSink) Reset() {
 	*x = AdvanceSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3362,7 +3559,7 @@ func (x *AdvanceSink) String() string {
 func (*AdvanceSink) ProtoMessage() {}
 
 func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3375,7 +3572,7 @@ func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceSink.ProtoReflect.Descriptor instead.
 func (*AdvanceSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AdvanceSink) GetName() string {
@@ -3415,7 +3612,7 @@ type SkipSinkEvents struct {
 
 func (x *SkipSinkEvents) Reset() {
 	*x = SkipSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3427,7 +3624,7 @@ func (x *SkipSinkEvents) String() string {
 func (*SkipSinkEvents) ProtoMessage() {}
 
 func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3440,7 +3637,7 @@ func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipSinkEvents.ProtoReflect.Descriptor instead.
 func (*SkipSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SkipSinkEvents) GetName() string {
@@ -3480,7 +3677,7 @@ type TrimSinkEvents struct {
 
 func (x *TrimSinkEvents) Reset() {
 	*x = TrimSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3492,7 +3689,7 @@ func (x *TrimSinkEvents) String() string {
 func (*TrimSinkEvents) ProtoMessage() {}
 
 func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3505,7 +3702,7 @@ func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimSinkEvents.ProtoReflect.Descriptor instead.
 func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
 }
 
 // RecordRefusal ends an operation that the host program has refused. An earlier
@@ -3520,7 +3717,7 @@ type RecordRefusal struct {
 
 func (x *RecordRefusal) Reset() {
 	*x = RecordRefusal{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3532,7 +3729,7 @@ func (x *RecordRefusal) String() string {
 func (*RecordRefusal) ProtoMessage() {}
 
 func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3545,7 +3742,7 @@ func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRefusal.ProtoReflect.Descriptor instead.
 func (*RecordRefusal) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
 }
 
 // HideMessages hides messages from the caller. Other members still see them.
@@ -3560,7 +3757,7 @@ type HideMessages struct {
 
 func (x *HideMessages) Reset() {
 	*x = HideMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3572,7 +3769,7 @@ func (x *HideMessages) String() string {
 func (*HideMessages) ProtoMessage() {}
 
 func (x *HideMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3585,7 +3782,7 @@ func (x *HideMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessages.ProtoReflect.Descriptor instead.
 func (*HideMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *HideMessages) GetRoom() uint64 {
@@ -3614,7 +3811,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3626,7 +3823,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3639,7 +3836,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *MarkRead) GetRoom() uint64 {
@@ -3667,7 +3864,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3679,7 +3876,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3692,7 +3889,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -3711,7 +3908,7 @@ type MarkState struct {
 
 func (x *MarkState) Reset() {
 	*x = MarkState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3723,7 +3920,7 @@ func (x *MarkState) String() string {
 func (*MarkState) ProtoMessage() {}
 
 func (x *MarkState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3736,7 +3933,7 @@ func (x *MarkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkState.ProtoReflect.Descriptor instead.
 func (*MarkState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
 }
 
 // VerifyState contains the hash that most voters recorded at the last mark. A
@@ -3752,7 +3949,7 @@ type VerifyState struct {
 
 func (x *VerifyState) Reset() {
 	*x = VerifyState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3764,7 +3961,7 @@ func (x *VerifyState) String() string {
 func (*VerifyState) ProtoMessage() {}
 
 func (x *VerifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3777,7 +3974,7 @@ func (x *VerifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyState.ProtoReflect.Descriptor instead.
 func (*VerifyState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *VerifyState) GetIndex() uint64 {
@@ -3809,7 +4006,7 @@ type RemoveServers struct {
 
 func (x *RemoveServers) Reset() {
 	*x = RemoveServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3821,7 +4018,7 @@ func (x *RemoveServers) String() string {
 func (*RemoveServers) ProtoMessage() {}
 
 func (x *RemoveServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3834,7 +4031,7 @@ func (x *RemoveServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServers.ProtoReflect.Descriptor instead.
 func (*RemoveServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RemoveServers) GetServerIds() []string {
@@ -3862,7 +4059,7 @@ type KeepServers struct {
 
 func (x *KeepServers) Reset() {
 	*x = KeepServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3874,7 +4071,7 @@ func (x *KeepServers) String() string {
 func (*KeepServers) ProtoMessage() {}
 
 func (x *KeepServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3887,7 +4084,7 @@ func (x *KeepServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServers.ProtoReflect.Descriptor instead.
 func (*KeepServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *KeepServers) GetServerIds() []string {
@@ -3914,7 +4111,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3926,7 +4123,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3939,7 +4136,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -3987,7 +4184,7 @@ type RenewSession struct {
 
 func (x *RenewSession) Reset() {
 	*x = RenewSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3999,7 +4196,7 @@ func (x *RenewSession) String() string {
 func (*RenewSession) ProtoMessage() {}
 
 func (x *RenewSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4012,7 +4209,7 @@ func (x *RenewSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
 func (*RenewSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -4026,7 +4223,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4038,7 +4235,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4051,7 +4248,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -4073,7 +4270,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4085,7 +4282,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4098,7 +4295,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -4133,7 +4330,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4145,7 +4342,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4158,7 +4355,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -4243,7 +4440,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4255,7 +4452,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4268,7 +4465,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -4303,7 +4500,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4315,7 +4512,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4328,7 +4525,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -4357,7 +4554,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4369,7 +4566,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4382,7 +4579,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -4405,7 +4602,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4417,7 +4614,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4430,7 +4627,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -4471,7 +4668,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4483,7 +4680,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4496,7 +4693,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -4519,7 +4716,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4531,7 +4728,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4544,7 +4741,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -4579,7 +4776,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4591,7 +4788,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4604,7 +4801,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -4631,7 +4828,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4643,7 +4840,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4656,7 +4853,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -4685,7 +4882,7 @@ type EnsureRoom struct {
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4697,7 +4894,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4710,7 +4907,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -4767,7 +4964,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4779,7 +4976,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4792,7 +4989,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -4822,7 +5019,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4834,7 +5031,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4847,7 +5044,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -4884,7 +5081,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4896,7 +5093,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4909,7 +5106,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -4990,15 +5187,17 @@ type Result struct {
 	// Whether the command has lowered the usage of accounts or, if it has not,
 	// whether the caller is above its quota. Like extra_bytes, both fields are
 	// for the rates, and are never stored.
-	FreedSpace    bool `protobuf:"varint,12,opt,name=freed_space,json=freedSpace,proto3" json:"freed_space,omitempty"`
-	OverQuota     bool `protobuf:"varint,13,opt,name=over_quota,json=overQuota,proto3" json:"over_quota,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	FreedSpace bool `protobuf:"varint,12,opt,name=freed_space,json=freedSpace,proto3" json:"freed_space,omitempty"`
+	OverQuota  bool `protobuf:"varint,13,opt,name=over_quota,json=overQuota,proto3" json:"over_quota,omitempty"`
+	// One outcome for each message of ImportMessages.
+	ImportOutcomes []ImportOutcome `protobuf:"varint,55,rep,packed,name=import_outcomes,json=importOutcomes,proto3,enum=chat.fsm.v1.ImportOutcome" json:"import_outcomes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5010,7 +5209,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5023,7 +5222,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Result) GetReason() Reason {
@@ -5117,6 +5316,272 @@ func (x *Result) GetOverQuota() bool {
 	return false
 }
 
+func (x *Result) GetImportOutcomes() []ImportOutcome {
+	if x != nil {
+		return x.ImportOutcomes
+	}
+	return nil
+}
+
+// User is an account, which is created if it is needed and missing.
+type ImportMessages_User struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Skeleton      string                 `protobuf:"bytes,2,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
+	DisplayName   string                 `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportMessages_User) Reset() {
+	*x = ImportMessages_User{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportMessages_User) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportMessages_User) ProtoMessage() {}
+
+func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportMessages_User.ProtoReflect.Descriptor instead.
+func (*ImportMessages_User) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 0}
+}
+
+func (x *ImportMessages_User) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ImportMessages_User) GetSkeleton() string {
+	if x != nil {
+		return x.Skeleton
+	}
+	return ""
+}
+
+func (x *ImportMessages_User) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+// Message is an old message.
+type ImportMessages_Message struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Hash of the ID that the message has in its source. It is not 0.
+	Key    uint64 `protobuf:"fixed64,1,opt,name=key,proto3" json:"key,omitempty"`
+	Sender uint32 `protobuf:"varint,2,opt,name=sender,proto3" json:"sender,omitempty"`
+	TimeMs int64  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	// Time of the last edit, or 0.
+	UpdateTimeMs int64 `protobuf:"varint,4,opt,name=update_time_ms,json=updateTimeMs,proto3" json:"update_time_ms,omitempty"`
+	// Keys of earlier messages, or 0.
+	ReplyTo    uint64                     `protobuf:"fixed64,5,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	ThreadRoot uint64                     `protobuf:"fixed64,6,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
+	Reactions  []*ImportMessages_Reaction `protobuf:"bytes,7,rep,name=reactions,proto3" json:"reactions,omitempty"`
+	// The fields below are those of SendMessage.
+	Text             string        `protobuf:"bytes,8,opt,name=text,proto3" json:"text,omitempty"`
+	Mentions         []string      `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	MentionsEveryone bool          `protobuf:"varint,10,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
+	Attachments      []*Attachment `protobuf:"bytes,11,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	Data             string        `protobuf:"bytes,12,opt,name=data,proto3" json:"data,omitempty"`
+	Type             string        `protobuf:"bytes,13,opt,name=type,proto3" json:"type,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *ImportMessages_Message) Reset() {
+	*x = ImportMessages_Message{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportMessages_Message) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportMessages_Message) ProtoMessage() {}
+
+func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportMessages_Message.ProtoReflect.Descriptor instead.
+func (*ImportMessages_Message) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 1}
+}
+
+func (x *ImportMessages_Message) GetKey() uint64 {
+	if x != nil {
+		return x.Key
+	}
+	return 0
+}
+
+func (x *ImportMessages_Message) GetSender() uint32 {
+	if x != nil {
+		return x.Sender
+	}
+	return 0
+}
+
+func (x *ImportMessages_Message) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *ImportMessages_Message) GetUpdateTimeMs() int64 {
+	if x != nil {
+		return x.UpdateTimeMs
+	}
+	return 0
+}
+
+func (x *ImportMessages_Message) GetReplyTo() uint64 {
+	if x != nil {
+		return x.ReplyTo
+	}
+	return 0
+}
+
+func (x *ImportMessages_Message) GetThreadRoot() uint64 {
+	if x != nil {
+		return x.ThreadRoot
+	}
+	return 0
+}
+
+func (x *ImportMessages_Message) GetReactions() []*ImportMessages_Reaction {
+	if x != nil {
+		return x.Reactions
+	}
+	return nil
+}
+
+func (x *ImportMessages_Message) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *ImportMessages_Message) GetMentions() []string {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
+}
+
+func (x *ImportMessages_Message) GetMentionsEveryone() bool {
+	if x != nil {
+		return x.MentionsEveryone
+	}
+	return false
+}
+
+func (x *ImportMessages_Message) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
+func (x *ImportMessages_Message) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *ImportMessages_Message) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+// Reaction lists the users who have the same reaction to a message.
+type ImportMessages_Reaction struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Users         []uint32               `protobuf:"varint,2,rep,packed,name=users,proto3" json:"users,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportMessages_Reaction) Reset() {
+	*x = ImportMessages_Reaction{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportMessages_Reaction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportMessages_Reaction) ProtoMessage() {}
+
+func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportMessages_Reaction.ProtoReflect.Descriptor instead.
+func (*ImportMessages_Reaction) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 2}
+}
+
+func (x *ImportMessages_Reaction) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ImportMessages_Reaction) GetUsers() []uint32 {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
 var File_chat_fsm_v1_entry_proto protoreflect.FileDescriptor
 
 const file_chat_fsm_v1_entry_proto_rawDesc = "" +
@@ -5134,7 +5599,42 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\apayload\x18\x05 \x01(\fR\apayload\x12\x16\n" +
 	"\x06intent\x18\x06 \x01(\fR\x06intent\x12\x16\n" +
 	"\x06exempt\x18\a \x01(\bR\x06exempt\x12\x12\n" +
-	"\x04pool\x18\b \x01(\x04R\x04pool\",\n" +
+	"\x04pool\x18\b \x01(\x04R\x04pool\"\x97\a\n" +
+	"\x0eImportMessages\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
+	"\broom_key\x18\n" +
+	" \x01(\tR\aroomKey\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
+	"\bskeleton\x18\x03 \x01(\tR\bskeleton\x12!\n" +
+	"\fdisplay_name\x18\x04 \x01(\tR\vdisplayName\x12\x14\n" +
+	"\x05topic\x18\x05 \x01(\tR\x05topic\x12\x16\n" +
+	"\x06direct\x18\x06 \x03(\rR\x06direct\x12\x18\n" +
+	"\amembers\x18\a \x03(\rR\amembers\x12?\n" +
+	"\bmessages\x18\b \x03(\v2#.chat.fsm.v1.ImportMessages.MessageR\bmessages\x126\n" +
+	"\x05users\x18\t \x03(\v2 .chat.fsm.v1.ImportMessages.UserR\x05users\x1aY\n" +
+	"\x04User\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\bskeleton\x18\x02 \x01(\tR\bskeleton\x12!\n" +
+	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x1a\xb2\x03\n" +
+	"\aMessage\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\x06R\x03key\x12\x16\n" +
+	"\x06sender\x18\x02 \x01(\rR\x06sender\x12\x17\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\x12$\n" +
+	"\x0eupdate_time_ms\x18\x04 \x01(\x03R\fupdateTimeMs\x12\x19\n" +
+	"\breply_to\x18\x05 \x01(\x06R\areplyTo\x12\x1f\n" +
+	"\vthread_root\x18\x06 \x01(\x06R\n" +
+	"threadRoot\x12B\n" +
+	"\treactions\x18\a \x03(\v2$.chat.fsm.v1.ImportMessages.ReactionR\treactions\x12\x12\n" +
+	"\x04text\x18\b \x01(\tR\x04text\x12\x1a\n" +
+	"\bmentions\x18\t \x03(\tR\bmentions\x12+\n" +
+	"\x11mentions_everyone\x18\n" +
+	" \x01(\bR\x10mentionsEveryone\x129\n" +
+	"\vattachments\x18\v \x03(\v2\x17.chat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
+	"\x04data\x18\f \x01(\tR\x04data\x12\x12\n" +
+	"\x04type\x18\r \x01(\tR\x04type\x1a2\n" +
+	"\bReaction\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05users\x18\x02 \x03(\rR\x05users\",\n" +
 	"\vFormCluster\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x80\x01\n" +
@@ -5458,7 +5958,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0f_guests_allowedB\x16\n" +
 	"\x14_registration_closedB\x1b\n" +
 	"\x19_longer_retention_allowedB\x0e\n" +
-	"\f_quota_bytes\"\xfb\x02\n" +
+	"\f_quota_bytes\"\xc0\x03\n" +
 	"\x06Result\x12+\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x13.chat.fsm.v1.ReasonR\x06reason\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -5476,7 +5976,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\vfreed_space\x18\f \x01(\bR\n" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
-	"over_quota\x18\r \x01(\bR\toverQuota*\x88\f\n" +
+	"over_quota\x18\r \x01(\bR\toverQuota\x12C\n" +
+	"\x0fimport_outcomes\x187 \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xa2\f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -5541,7 +6042,16 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x16KIND_REMOVE_PUSH_TOKEN\x10<\x12\x14\n" +
 	"\x10KIND_ENSURE_ROOM\x10K\x12\x17\n" +
 	"\x13KIND_REMOVE_MEMBERS\x10L\x12\x15\n" +
-	"\x11KIND_POST_MESSAGE\x10M*\x91\x01\n" +
+	"\x11KIND_POST_MESSAGE\x10M\x12\x18\n" +
+	"\x14KIND_IMPORT_MESSAGES\x10U*\xe9\x01\n" +
+	"\rImportOutcome\x12\x1e\n" +
+	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
+	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
+	"\x1dIMPORT_OUTCOME_WITHOUT_THREAD\x10\x02\x12\x19\n" +
+	"\x15IMPORT_OUTCOME_EXISTS\x10\x03\x12\x1f\n" +
+	"\x1bIMPORT_OUTCOME_OUT_OF_ORDER\x10\x04\x12\x1e\n" +
+	"\x1aIMPORT_OUTCOME_FROM_FUTURE\x10\x05\x12\x17\n" +
+	"\x13IMPORT_OUTCOME_LIVE\x10\x06*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +
@@ -5609,113 +6119,123 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 	return file_chat_fsm_v1_entry_proto_rawDescData
 }
 
-var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
-	(NotificationLevel)(0),             // 1: chat.fsm.v1.NotificationLevel
-	(RoomKind)(0),                      // 2: chat.fsm.v1.RoomKind
-	(Role)(0),                          // 3: chat.fsm.v1.Role
-	(AccountKind)(0),                   // 4: chat.fsm.v1.AccountKind
-	(Reason)(0),                        // 5: chat.fsm.v1.Reason
-	(*Entry)(nil),                      // 6: chat.fsm.v1.Entry
-	(*Command)(nil),                    // 7: chat.fsm.v1.Command
-	(*FormCluster)(nil),                // 8: chat.fsm.v1.FormCluster
-	(*RegisterAccount)(nil),            // 9: chat.fsm.v1.RegisterAccount
-	(*ChangePassword)(nil),             // 10: chat.fsm.v1.ChangePassword
-	(*DeleteAccount)(nil),              // 11: chat.fsm.v1.DeleteAccount
-	(*UpdateAccount)(nil),              // 12: chat.fsm.v1.UpdateAccount
-	(*BlockAccount)(nil),               // 13: chat.fsm.v1.BlockAccount
-	(*CreateSession)(nil),              // 14: chat.fsm.v1.CreateSession
-	(*RevokeSession)(nil),              // 15: chat.fsm.v1.RevokeSession
-	(*UpdateSession)(nil),              // 16: chat.fsm.v1.UpdateSession
-	(*RemovePushToken)(nil),            // 17: chat.fsm.v1.RemovePushToken
-	(*OpenDirectRoom)(nil),             // 18: chat.fsm.v1.OpenDirectRoom
-	(*CreateRoom)(nil),                 // 19: chat.fsm.v1.CreateRoom
-	(*JoinRoom)(nil),                   // 20: chat.fsm.v1.JoinRoom
-	(*LeaveRoom)(nil),                  // 21: chat.fsm.v1.LeaveRoom
-	(*UpdateRoom)(nil),                 // 22: chat.fsm.v1.UpdateRoom
-	(*SetRole)(nil),                    // 23: chat.fsm.v1.SetRole
-	(*UpdateNotificationSettings)(nil), // 24: chat.fsm.v1.UpdateNotificationSettings
-	(*NotificationSettings)(nil),       // 25: chat.fsm.v1.NotificationSettings
-	(*DeleteRoom)(nil),                 // 26: chat.fsm.v1.DeleteRoom
-	(*TrimRoom)(nil),                   // 27: chat.fsm.v1.TrimRoom
-	(*CleanRoom)(nil),                  // 28: chat.fsm.v1.CleanRoom
-	(*EraseMessages)(nil),              // 29: chat.fsm.v1.EraseMessages
-	(*CleanAccount)(nil),               // 30: chat.fsm.v1.CleanAccount
-	(*CleanRevocation)(nil),            // 31: chat.fsm.v1.CleanRevocation
-	(*CleanReactions)(nil),             // 32: chat.fsm.v1.CleanReactions
-	(*ExpireOperations)(nil),           // 33: chat.fsm.v1.ExpireOperations
-	(*Rules)(nil),                      // 34: chat.fsm.v1.Rules
-	(*SendMessage)(nil),                // 35: chat.fsm.v1.SendMessage
-	(*Attachment)(nil),                 // 36: chat.fsm.v1.Attachment
-	(*UpdateMessage)(nil),              // 37: chat.fsm.v1.UpdateMessage
-	(*DeleteMessages)(nil),             // 38: chat.fsm.v1.DeleteMessages
-	(*React)(nil),                      // 39: chat.fsm.v1.React
-	(*PinMessage)(nil),                 // 40: chat.fsm.v1.PinMessage
-	(*SaveMessage)(nil),                // 41: chat.fsm.v1.SaveMessage
-	(*ReportMessage)(nil),              // 42: chat.fsm.v1.ReportMessage
-	(*DeleteReports)(nil),              // 43: chat.fsm.v1.DeleteReports
-	(*RegisterSink)(nil),               // 44: chat.fsm.v1.RegisterSink
-	(*AdvanceSink)(nil),                // 45: chat.fsm.v1.AdvanceSink
-	(*SkipSinkEvents)(nil),             // 46: chat.fsm.v1.SkipSinkEvents
-	(*TrimSinkEvents)(nil),             // 47: chat.fsm.v1.TrimSinkEvents
-	(*RecordRefusal)(nil),              // 48: chat.fsm.v1.RecordRefusal
-	(*HideMessages)(nil),               // 49: chat.fsm.v1.HideMessages
-	(*MarkRead)(nil),                   // 50: chat.fsm.v1.MarkRead
-	(*RaiseLevel)(nil),                 // 51: chat.fsm.v1.RaiseLevel
-	(*MarkState)(nil),                  // 52: chat.fsm.v1.MarkState
-	(*VerifyState)(nil),                // 53: chat.fsm.v1.VerifyState
-	(*RemoveServers)(nil),              // 54: chat.fsm.v1.RemoveServers
-	(*KeepServers)(nil),                // 55: chat.fsm.v1.KeepServers
-	(*CreateGuest)(nil),                // 56: chat.fsm.v1.CreateGuest
-	(*RenewSession)(nil),               // 57: chat.fsm.v1.RenewSession
-	(*ExpireGuest)(nil),                // 58: chat.fsm.v1.ExpireGuest
-	(*ExpireNames)(nil),                // 59: chat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 60: chat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 61: chat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 62: chat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 63: chat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 64: chat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 65: chat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 66: chat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 67: chat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 68: chat.fsm.v1.AdminUpdateSettings
-	(*EnsureRoom)(nil),                 // 69: chat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 70: chat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 71: chat.fsm.v1.PostMessage
-	(*Settings)(nil),                   // 72: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 73: chat.fsm.v1.Result
+	(ImportOutcome)(0),                 // 1: chat.fsm.v1.ImportOutcome
+	(NotificationLevel)(0),             // 2: chat.fsm.v1.NotificationLevel
+	(RoomKind)(0),                      // 3: chat.fsm.v1.RoomKind
+	(Role)(0),                          // 4: chat.fsm.v1.Role
+	(AccountKind)(0),                   // 5: chat.fsm.v1.AccountKind
+	(Reason)(0),                        // 6: chat.fsm.v1.Reason
+	(*Entry)(nil),                      // 7: chat.fsm.v1.Entry
+	(*Command)(nil),                    // 8: chat.fsm.v1.Command
+	(*ImportMessages)(nil),             // 9: chat.fsm.v1.ImportMessages
+	(*FormCluster)(nil),                // 10: chat.fsm.v1.FormCluster
+	(*RegisterAccount)(nil),            // 11: chat.fsm.v1.RegisterAccount
+	(*ChangePassword)(nil),             // 12: chat.fsm.v1.ChangePassword
+	(*DeleteAccount)(nil),              // 13: chat.fsm.v1.DeleteAccount
+	(*UpdateAccount)(nil),              // 14: chat.fsm.v1.UpdateAccount
+	(*BlockAccount)(nil),               // 15: chat.fsm.v1.BlockAccount
+	(*CreateSession)(nil),              // 16: chat.fsm.v1.CreateSession
+	(*RevokeSession)(nil),              // 17: chat.fsm.v1.RevokeSession
+	(*UpdateSession)(nil),              // 18: chat.fsm.v1.UpdateSession
+	(*RemovePushToken)(nil),            // 19: chat.fsm.v1.RemovePushToken
+	(*OpenDirectRoom)(nil),             // 20: chat.fsm.v1.OpenDirectRoom
+	(*CreateRoom)(nil),                 // 21: chat.fsm.v1.CreateRoom
+	(*JoinRoom)(nil),                   // 22: chat.fsm.v1.JoinRoom
+	(*LeaveRoom)(nil),                  // 23: chat.fsm.v1.LeaveRoom
+	(*UpdateRoom)(nil),                 // 24: chat.fsm.v1.UpdateRoom
+	(*SetRole)(nil),                    // 25: chat.fsm.v1.SetRole
+	(*UpdateNotificationSettings)(nil), // 26: chat.fsm.v1.UpdateNotificationSettings
+	(*NotificationSettings)(nil),       // 27: chat.fsm.v1.NotificationSettings
+	(*DeleteRoom)(nil),                 // 28: chat.fsm.v1.DeleteRoom
+	(*TrimRoom)(nil),                   // 29: chat.fsm.v1.TrimRoom
+	(*CleanRoom)(nil),                  // 30: chat.fsm.v1.CleanRoom
+	(*EraseMessages)(nil),              // 31: chat.fsm.v1.EraseMessages
+	(*CleanAccount)(nil),               // 32: chat.fsm.v1.CleanAccount
+	(*CleanRevocation)(nil),            // 33: chat.fsm.v1.CleanRevocation
+	(*CleanReactions)(nil),             // 34: chat.fsm.v1.CleanReactions
+	(*ExpireOperations)(nil),           // 35: chat.fsm.v1.ExpireOperations
+	(*Rules)(nil),                      // 36: chat.fsm.v1.Rules
+	(*SendMessage)(nil),                // 37: chat.fsm.v1.SendMessage
+	(*Attachment)(nil),                 // 38: chat.fsm.v1.Attachment
+	(*UpdateMessage)(nil),              // 39: chat.fsm.v1.UpdateMessage
+	(*DeleteMessages)(nil),             // 40: chat.fsm.v1.DeleteMessages
+	(*React)(nil),                      // 41: chat.fsm.v1.React
+	(*PinMessage)(nil),                 // 42: chat.fsm.v1.PinMessage
+	(*SaveMessage)(nil),                // 43: chat.fsm.v1.SaveMessage
+	(*ReportMessage)(nil),              // 44: chat.fsm.v1.ReportMessage
+	(*DeleteReports)(nil),              // 45: chat.fsm.v1.DeleteReports
+	(*RegisterSink)(nil),               // 46: chat.fsm.v1.RegisterSink
+	(*AdvanceSink)(nil),                // 47: chat.fsm.v1.AdvanceSink
+	(*SkipSinkEvents)(nil),             // 48: chat.fsm.v1.SkipSinkEvents
+	(*TrimSinkEvents)(nil),             // 49: chat.fsm.v1.TrimSinkEvents
+	(*RecordRefusal)(nil),              // 50: chat.fsm.v1.RecordRefusal
+	(*HideMessages)(nil),               // 51: chat.fsm.v1.HideMessages
+	(*MarkRead)(nil),                   // 52: chat.fsm.v1.MarkRead
+	(*RaiseLevel)(nil),                 // 53: chat.fsm.v1.RaiseLevel
+	(*MarkState)(nil),                  // 54: chat.fsm.v1.MarkState
+	(*VerifyState)(nil),                // 55: chat.fsm.v1.VerifyState
+	(*RemoveServers)(nil),              // 56: chat.fsm.v1.RemoveServers
+	(*KeepServers)(nil),                // 57: chat.fsm.v1.KeepServers
+	(*CreateGuest)(nil),                // 58: chat.fsm.v1.CreateGuest
+	(*RenewSession)(nil),               // 59: chat.fsm.v1.RenewSession
+	(*ExpireGuest)(nil),                // 60: chat.fsm.v1.ExpireGuest
+	(*ExpireNames)(nil),                // 61: chat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 62: chat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 63: chat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 64: chat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 65: chat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 66: chat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 67: chat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 68: chat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 69: chat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 70: chat.fsm.v1.AdminUpdateSettings
+	(*EnsureRoom)(nil),                 // 71: chat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 72: chat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 73: chat.fsm.v1.PostMessage
+	(*Settings)(nil),                   // 74: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 75: chat.fsm.v1.Result
+	(*ImportMessages_User)(nil),        // 76: chat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 77: chat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Reaction)(nil),    // 78: chat.fsm.v1.ImportMessages.Reaction
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
-	7,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
+	8,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
 	0,  // 1: chat.fsm.v1.Command.kind:type_name -> chat.fsm.v1.Kind
-	2,  // 2: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
-	34, // 3: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
-	34, // 4: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
-	3,  // 5: chat.fsm.v1.SetRole.role:type_name -> chat.fsm.v1.Role
-	25, // 6: chat.fsm.v1.UpdateNotificationSettings.settings:type_name -> chat.fsm.v1.NotificationSettings
-	1,  // 7: chat.fsm.v1.NotificationSettings.level:type_name -> chat.fsm.v1.NotificationLevel
-	3,  // 8: chat.fsm.v1.Rules.send:type_name -> chat.fsm.v1.Role
-	3,  // 9: chat.fsm.v1.Rules.invite:type_name -> chat.fsm.v1.Role
-	3,  // 10: chat.fsm.v1.Rules.update:type_name -> chat.fsm.v1.Role
-	3,  // 11: chat.fsm.v1.Rules.react:type_name -> chat.fsm.v1.Role
-	3,  // 12: chat.fsm.v1.Rules.mention_everyone:type_name -> chat.fsm.v1.Role
-	3,  // 13: chat.fsm.v1.Rules.pin:type_name -> chat.fsm.v1.Role
-	3,  // 14: chat.fsm.v1.Rules.thread_reply:type_name -> chat.fsm.v1.Role
-	36, // 15: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
-	36, // 16: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
-	4,  // 17: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
-	3,  // 18: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	72, // 19: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
-	34, // 20: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
-	35, // 21: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
-	5,  // 22: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
-	23, // [23:23] is the sub-list for method output_type
-	23, // [23:23] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	77, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
+	76, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
+	3,  // 4: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
+	36, // 5: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
+	36, // 6: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
+	4,  // 7: chat.fsm.v1.SetRole.role:type_name -> chat.fsm.v1.Role
+	27, // 8: chat.fsm.v1.UpdateNotificationSettings.settings:type_name -> chat.fsm.v1.NotificationSettings
+	2,  // 9: chat.fsm.v1.NotificationSettings.level:type_name -> chat.fsm.v1.NotificationLevel
+	4,  // 10: chat.fsm.v1.Rules.send:type_name -> chat.fsm.v1.Role
+	4,  // 11: chat.fsm.v1.Rules.invite:type_name -> chat.fsm.v1.Role
+	4,  // 12: chat.fsm.v1.Rules.update:type_name -> chat.fsm.v1.Role
+	4,  // 13: chat.fsm.v1.Rules.react:type_name -> chat.fsm.v1.Role
+	4,  // 14: chat.fsm.v1.Rules.mention_everyone:type_name -> chat.fsm.v1.Role
+	4,  // 15: chat.fsm.v1.Rules.pin:type_name -> chat.fsm.v1.Role
+	4,  // 16: chat.fsm.v1.Rules.thread_reply:type_name -> chat.fsm.v1.Role
+	38, // 17: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	38, // 18: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	5,  // 19: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
+	4,  // 20: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
+	74, // 21: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	36, // 22: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
+	37, // 23: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
+	6,  // 24: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
+	1,  // 25: chat.fsm.v1.Result.import_outcomes:type_name -> chat.fsm.v1.ImportOutcome
+	78, // 26: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
+	38, // 27: chat.fsm.v1.ImportMessages.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	28, // [28:28] is the sub-list for method output_type
+	28, // [28:28] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_chat_fsm_v1_entry_proto_init() }
@@ -5723,25 +6243,25 @@ func file_chat_fsm_v1_entry_proto_init() {
 	if File_chat_fsm_v1_entry_proto != nil {
 		return
 	}
-	file_chat_fsm_v1_entry_proto_msgTypes[6].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[10].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[16].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[28].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[29].OneofWrappers = []any{
+	file_chat_fsm_v1_entry_proto_msgTypes[7].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[11].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[17].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[29].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[30].OneofWrappers = []any{
 		(*SendMessage_Room)(nil),
 		(*SendMessage_Name)(nil),
 		(*SendMessage_RoomKey)(nil),
 	}
-	file_chat_fsm_v1_entry_proto_msgTypes[31].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[54].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[66].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[32].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[55].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[67].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
-			NumEnums:      6,
-			NumMessages:   68,
+			NumEnums:      7,
+			NumMessages:   72,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

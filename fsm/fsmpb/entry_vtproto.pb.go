@@ -422,6 +422,29 @@ func (m *Result) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.ImportOutcomes) > 0 {
+		var pksize2 int
+		for _, num := range m.ImportOutcomes {
+			pksize2 += protohelpers.SizeOfVarint(uint64(num))
+		}
+		i -= pksize2
+		j1 := i
+		for _, num1 := range m.ImportOutcomes {
+			num := uint64(num1)
+			for num >= 1<<7 {
+				dAtA[j1] = uint8(uint64(num)&0x7f | 0x80)
+				num >>= 7
+				j1++
+			}
+			dAtA[j1] = uint8(num)
+			j1++
+		}
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(pksize2))
+		i--
+		dAtA[i] = 0x3
+		i--
+		dAtA[i] = 0xba
+	}
 	if m.OverQuota {
 		i--
 		if m.OverQuota {
@@ -758,6 +781,13 @@ func (m *Result) SizeVT() (n int) {
 	}
 	if m.OverQuota {
 		n += 2
+	}
+	if len(m.ImportOutcomes) > 0 {
+		l = 0
+		for _, e := range m.ImportOutcomes {
+			l += protohelpers.SizeOfVarint(uint64(e))
+		}
+		n += 2 + protohelpers.SizeOfVarint(uint64(l)) + l
 	}
 	n += len(m.unknownFields)
 	return n
@@ -2045,6 +2075,75 @@ func (m *Result) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.OverQuota = bool(v != 0)
+		case 55:
+			if wireType == 0 {
+				var v ImportOutcome
+				for shift := uint(0); ; shift += 7 {
+					if shift >= 64 {
+						return protohelpers.ErrIntOverflow
+					}
+					if iNdEx >= l {
+						return io.ErrUnexpectedEOF
+					}
+					b := dAtA[iNdEx]
+					iNdEx++
+					v |= ImportOutcome(b&0x7F) << shift
+					if b < 0x80 {
+						break
+					}
+				}
+				m.ImportOutcomes = append(m.ImportOutcomes, v)
+			} else if wireType == 2 {
+				var packedLen int
+				for shift := uint(0); ; shift += 7 {
+					if shift >= 64 {
+						return protohelpers.ErrIntOverflow
+					}
+					if iNdEx >= l {
+						return io.ErrUnexpectedEOF
+					}
+					b := dAtA[iNdEx]
+					iNdEx++
+					packedLen |= int(b&0x7F) << shift
+					if b < 0x80 {
+						break
+					}
+				}
+				if packedLen < 0 {
+					return protohelpers.ErrInvalidLength
+				}
+				postIndex := iNdEx + packedLen
+				if postIndex < 0 {
+					return protohelpers.ErrInvalidLength
+				}
+				if postIndex > l {
+					return io.ErrUnexpectedEOF
+				}
+				var elementCount int
+				if elementCount != 0 && len(m.ImportOutcomes) == 0 {
+					m.ImportOutcomes = make([]ImportOutcome, 0, elementCount)
+				}
+				for iNdEx < postIndex {
+					var v ImportOutcome
+					for shift := uint(0); ; shift += 7 {
+						if shift >= 64 {
+							return protohelpers.ErrIntOverflow
+						}
+						if iNdEx >= l {
+							return io.ErrUnexpectedEOF
+						}
+						b := dAtA[iNdEx]
+						iNdEx++
+						v |= ImportOutcome(b&0x7F) << shift
+						if b < 0x80 {
+							break
+						}
+					}
+					m.ImportOutcomes = append(m.ImportOutcomes, v)
+				}
+			} else {
+				return fmt.Errorf("proto: wrong wireType = %d for field ImportOutcomes", wireType)
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

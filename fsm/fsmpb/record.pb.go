@@ -998,9 +998,13 @@ type Room struct {
 	LastEdit uint64 `protobuf:"varint,20,opt,name=last_edit,json=lastEdit,proto3" json:"last_edit,omitempty"`
 	// Whether the room belongs to the host program. Its name is then its key, and
 	// it never has an owner.
-	Keyed         bool `protobuf:"varint,45,opt,name=keyed,proto3" json:"keyed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Keyed bool `protobuf:"varint,45,opt,name=keyed,proto3" json:"keyed,omitempty"`
+	// Number and time of the last imported message. All messages up to this
+	// number are imported. They count as read, and have no events.
+	ImportedSeq    uint64 `protobuf:"varint,55,opt,name=imported_seq,json=importedSeq,proto3" json:"imported_seq,omitempty"`
+	ImportedTimeMs int64  `protobuf:"varint,56,opt,name=imported_time_ms,json=importedTimeMs,proto3" json:"imported_time_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Room) Reset() {
@@ -1150,6 +1154,20 @@ func (x *Room) GetKeyed() bool {
 		return x.Keyed
 	}
 	return false
+}
+
+func (x *Room) GetImportedSeq() uint64 {
+	if x != nil {
+		return x.ImportedSeq
+	}
+	return 0
+}
+
+func (x *Room) GetImportedTimeMs() int64 {
+	if x != nil {
+		return x.ImportedTimeMs
+	}
+	return 0
 }
 
 // RoomDetails contains the data of a room that is not needed to send a message.
@@ -1589,8 +1607,11 @@ type Message struct {
 	// changes the mentions.
 	MentionHistory []*FirstMention `protobuf:"bytes,28,rep,name=mention_history,json=mentionHistory,proto3" json:"mention_history,omitempty"`
 	Type           string          `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Key of the Imported record of an imported message, or 0. It remains when
+	// the message is deleted, so that a second import does not bring it back.
+	ImportKey     uint64 `protobuf:"fixed64,55,opt,name=import_key,json=importKey,proto3" json:"import_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
@@ -1798,6 +1819,68 @@ func (x *Message) GetType() string {
 	return ""
 }
 
+func (x *Message) GetImportKey() uint64 {
+	if x != nil {
+		return x.ImportKey
+	}
+	return 0
+}
+
+// Imported finds an imported message. Its key contains the room, which is the
+// parent for a reply in a thread, and a hash of the message's ID in its source.
+type Imported struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Thread of a reply, or 0.
+	Thread        uint64 `protobuf:"varint,1,opt,name=thread,proto3" json:"thread,omitempty"`
+	Seq           uint64 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Imported) Reset() {
+	*x = Imported{}
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Imported) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Imported) ProtoMessage() {}
+
+func (x *Imported) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Imported.ProtoReflect.Descriptor instead.
+func (*Imported) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Imported) GetThread() uint64 {
+	if x != nil {
+		return x.Thread
+	}
+	return 0
+}
+
+func (x *Imported) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
 // FirstMention says since when a message mentions an account.
 type FirstMention struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1812,7 +1895,7 @@ type FirstMention struct {
 
 func (x *FirstMention) Reset() {
 	*x = FirstMention{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1824,7 +1907,7 @@ func (x *FirstMention) String() string {
 func (*FirstMention) ProtoMessage() {}
 
 func (x *FirstMention) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1837,7 +1920,7 @@ func (x *FirstMention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FirstMention.ProtoReflect.Descriptor instead.
 func (*FirstMention) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *FirstMention) GetAccount() uint64 {
@@ -1867,7 +1950,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1879,7 +1962,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1892,7 +1975,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Reaction) GetKey() string {
@@ -1930,7 +2013,7 @@ type Reactions struct {
 
 func (x *Reactions) Reset() {
 	*x = Reactions{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1942,7 +2025,7 @@ func (x *Reactions) String() string {
 func (*Reactions) ProtoMessage() {}
 
 func (x *Reactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1955,7 +2038,7 @@ func (x *Reactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reactions.ProtoReflect.Descriptor instead.
 func (*Reactions) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Reactions) GetKeys() []string {
@@ -1989,7 +2072,7 @@ type RoomEvent struct {
 
 func (x *RoomEvent) Reset() {
 	*x = RoomEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2001,7 +2084,7 @@ func (x *RoomEvent) String() string {
 func (*RoomEvent) ProtoMessage() {}
 
 func (x *RoomEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2014,7 +2097,7 @@ func (x *RoomEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomEvent.ProtoReflect.Descriptor instead.
 func (*RoomEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RoomEvent) GetChange() isRoomEvent_Change {
@@ -2100,7 +2183,7 @@ type AccountEvent struct {
 
 func (x *AccountEvent) Reset() {
 	*x = AccountEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2112,7 +2195,7 @@ func (x *AccountEvent) String() string {
 func (*AccountEvent) ProtoMessage() {}
 
 func (x *AccountEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2125,7 +2208,7 @@ func (x *AccountEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountEvent.ProtoReflect.Descriptor instead.
 func (*AccountEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AccountEvent) GetChange() isAccountEvent_Change {
@@ -2207,7 +2290,7 @@ type Hidden struct {
 
 func (x *Hidden) Reset() {
 	*x = Hidden{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2219,7 +2302,7 @@ func (x *Hidden) String() string {
 func (*Hidden) ProtoMessage() {}
 
 func (x *Hidden) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2232,7 +2315,7 @@ func (x *Hidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hidden.ProtoReflect.Descriptor instead.
 func (*Hidden) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Hidden) GetRoom() uint64 {
@@ -2280,7 +2363,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2292,7 +2375,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2305,7 +2388,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Report) GetTimeMs() int64 {
@@ -2399,7 +2482,7 @@ type Sinks struct {
 
 func (x *Sinks) Reset() {
 	*x = Sinks{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2411,7 +2494,7 @@ func (x *Sinks) String() string {
 func (*Sinks) ProtoMessage() {}
 
 func (x *Sinks) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2424,7 +2507,7 @@ func (x *Sinks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sinks.ProtoReflect.Descriptor instead.
 func (*Sinks) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Sinks) GetSinks() []*Sink {
@@ -2466,7 +2549,7 @@ type Sink struct {
 
 func (x *Sink) Reset() {
 	*x = Sink{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2478,7 +2561,7 @@ func (x *Sink) String() string {
 func (*Sink) ProtoMessage() {}
 
 func (x *Sink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2491,7 +2574,7 @@ func (x *Sink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sink.ProtoReflect.Descriptor instead.
 func (*Sink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Sink) GetName() string {
@@ -2548,7 +2631,7 @@ type SinkEvents struct {
 
 func (x *SinkEvents) Reset() {
 	*x = SinkEvents{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2560,7 +2643,7 @@ func (x *SinkEvents) String() string {
 func (*SinkEvents) ProtoMessage() {}
 
 func (x *SinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2573,7 +2656,7 @@ func (x *SinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvents.ProtoReflect.Descriptor instead.
 func (*SinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SinkEvents) GetTimeMs() int64 {
@@ -2612,7 +2695,7 @@ type SinkEvent struct {
 
 func (x *SinkEvent) Reset() {
 	*x = SinkEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2624,7 +2707,7 @@ func (x *SinkEvent) String() string {
 func (*SinkEvent) ProtoMessage() {}
 
 func (x *SinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2637,7 +2720,7 @@ func (x *SinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvent.ProtoReflect.Descriptor instead.
 func (*SinkEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SinkEvent) GetNumber() uint32 {
@@ -2714,7 +2797,7 @@ type Effect struct {
 
 func (x *Effect) Reset() {
 	*x = Effect{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2726,7 +2809,7 @@ func (x *Effect) String() string {
 func (*Effect) ProtoMessage() {}
 
 func (x *Effect) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2739,7 +2822,7 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Effect.ProtoReflect.Descriptor instead.
 func (*Effect) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Effect) GetFirstSeq() uint64 {
@@ -2799,7 +2882,7 @@ type Operation struct {
 
 func (x *Operation) Reset() {
 	*x = Operation{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2811,7 +2894,7 @@ func (x *Operation) String() string {
 func (*Operation) ProtoMessage() {}
 
 func (x *Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2824,7 +2907,7 @@ func (x *Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Operation.ProtoReflect.Descriptor instead.
 func (*Operation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Operation) GetIntent() []byte {
@@ -2853,7 +2936,7 @@ type RemovedServers struct {
 
 func (x *RemovedServers) Reset() {
 	*x = RemovedServers{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2865,7 +2948,7 @@ func (x *RemovedServers) String() string {
 func (*RemovedServers) ProtoMessage() {}
 
 func (x *RemovedServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2878,7 +2961,7 @@ func (x *RemovedServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServers.ProtoReflect.Descriptor instead.
 func (*RemovedServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RemovedServers) GetServers() []*RemovedServer {
@@ -2902,7 +2985,7 @@ type RemovedServer struct {
 
 func (x *RemovedServer) Reset() {
 	*x = RemovedServer{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2914,7 +2997,7 @@ func (x *RemovedServer) String() string {
 func (*RemovedServer) ProtoMessage() {}
 
 func (x *RemovedServer) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2927,7 +3010,7 @@ func (x *RemovedServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServer.ProtoReflect.Descriptor instead.
 func (*RemovedServer) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RemovedServer) GetServerId() string {
@@ -2978,7 +3061,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2990,7 +3073,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3003,7 +3086,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{27}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Snapshot) GetFormat() uint32 {
@@ -3080,7 +3163,7 @@ type Report_Copy struct {
 
 func (x *Report_Copy) Reset() {
 	*x = Report_Copy{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3092,7 +3175,7 @@ func (x *Report_Copy) String() string {
 func (*Report_Copy) ProtoMessage() {}
 
 func (x *Report_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3105,7 +3188,7 @@ func (x *Report_Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report_Copy.ProtoReflect.Descriptor instead.
 func (*Report_Copy) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19, 0}
 }
 
 func (x *Report_Copy) GetSeq() uint64 {
@@ -3133,7 +3216,7 @@ type Snapshot_File struct {
 
 func (x *Snapshot_File) Reset() {
 	*x = Snapshot_File{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3145,7 +3228,7 @@ func (x *Snapshot_File) String() string {
 func (*Snapshot_File) ProtoMessage() {}
 
 func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3158,7 +3241,7 @@ func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot_File.ProtoReflect.Descriptor instead.
 func (*Snapshot_File) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{27, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{28, 0}
 }
 
 func (x *Snapshot_File) GetName() string {
@@ -3262,7 +3345,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
 	"push_token\x18\x05 \x01(\tR\tpushToken\x12\x17\n" +
-	"\aby_host\x18\x06 \x01(\bR\x06byHost\"\xf7\x03\n" +
+	"\aby_host\x18\x06 \x01(\bR\x06byHost\"\xc4\x04\n" +
 	"\x04Room\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.chat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -3283,7 +3366,9 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\broot_seq\x18\x0e \x01(\x04R\arootSeq\x12$\n" +
 	"\x0edelete_time_ms\x18\x10 \x01(\x03R\fdeleteTimeMs\x12\x1b\n" +
 	"\tlast_edit\x18\x14 \x01(\x04R\blastEdit\x12\x14\n" +
-	"\x05keyed\x18- \x01(\bR\x05keyed\"\xc4\x02\n" +
+	"\x05keyed\x18- \x01(\bR\x05keyed\x12!\n" +
+	"\fimported_seq\x187 \x01(\x04R\vimportedSeq\x12(\n" +
+	"\x10imported_time_ms\x188 \x01(\x03R\x0eimportedTimeMs\"\xc4\x02\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -3328,7 +3413,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rrestricted_by\x18\x17 \x01(\x0e2\x11.chat.fsm.v1.RoleR\frestrictedBy\x12\x1b\n" +
 	"\tread_edit\x18\r \x01(\x04R\breadEdit\x12\x14\n" +
 	"\x05payer\x18\x1e \x01(\x04R\x05payer\x12!\n" +
-	"\fposted_index\x18- \x01(\x04R\vpostedIndex\"\xe1\x06\n" +
+	"\fposted_index\x18- \x01(\x04R\vpostedIndex\"\x80\a\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -3355,7 +3440,12 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x14thread_reply_time_ms\x18\x16 \x01(\x03R\x11threadReplyTimeMs\x12/\n" +
 	"\x13reaction_generation\x18\x17 \x01(\x04R\x12reactionGeneration\x12B\n" +
 	"\x0fmention_history\x18\x1c \x03(\v2\x19.chat.fsm.v1.FirstMentionR\x0ementionHistory\x12\x12\n" +
-	"\x04type\x18- \x01(\tR\x04type\"<\n" +
+	"\x04type\x18- \x01(\tR\x04type\x12\x1d\n" +
+	"\n" +
+	"import_key\x187 \x01(\x06R\timportKey\"4\n" +
+	"\bImported\x12\x16\n" +
+	"\x06thread\x18\x01 \x01(\x04R\x06thread\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"<\n" +
 	"\fFirstMention\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x12\n" +
 	"\x04edit\x18\x02 \x01(\x04R\x04edit\"R\n" +
@@ -3487,7 +3577,7 @@ func file_chat_fsm_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(SinkEventKind)(0),           // 0: chat.fsm.v1.SinkEventKind
 	(*Meta)(nil),                 // 1: chat.fsm.v1.Meta
@@ -3502,54 +3592,55 @@ var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(*RoomDetails)(nil),          // 10: chat.fsm.v1.RoomDetails
 	(*Member)(nil),               // 11: chat.fsm.v1.Member
 	(*Message)(nil),              // 12: chat.fsm.v1.Message
-	(*FirstMention)(nil),         // 13: chat.fsm.v1.FirstMention
-	(*Reaction)(nil),             // 14: chat.fsm.v1.Reaction
-	(*Reactions)(nil),            // 15: chat.fsm.v1.Reactions
-	(*RoomEvent)(nil),            // 16: chat.fsm.v1.RoomEvent
-	(*AccountEvent)(nil),         // 17: chat.fsm.v1.AccountEvent
-	(*Hidden)(nil),               // 18: chat.fsm.v1.Hidden
-	(*Report)(nil),               // 19: chat.fsm.v1.Report
-	(*Sinks)(nil),                // 20: chat.fsm.v1.Sinks
-	(*Sink)(nil),                 // 21: chat.fsm.v1.Sink
-	(*SinkEvents)(nil),           // 22: chat.fsm.v1.SinkEvents
-	(*SinkEvent)(nil),            // 23: chat.fsm.v1.SinkEvent
-	(*Effect)(nil),               // 24: chat.fsm.v1.Effect
-	(*Operation)(nil),            // 25: chat.fsm.v1.Operation
-	(*RemovedServers)(nil),       // 26: chat.fsm.v1.RemovedServers
-	(*RemovedServer)(nil),        // 27: chat.fsm.v1.RemovedServer
-	(*Snapshot)(nil),             // 28: chat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 29: chat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 30: chat.fsm.v1.Snapshot.File
-	(Kind)(0),                    // 31: chat.fsm.v1.Kind
-	(AccountKind)(0),             // 32: chat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 33: chat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 34: chat.fsm.v1.Rules
-	(Role)(0),                    // 35: chat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 36: chat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 37: chat.fsm.v1.Attachment
-	(*Result)(nil),               // 38: chat.fsm.v1.Result
+	(*Imported)(nil),             // 13: chat.fsm.v1.Imported
+	(*FirstMention)(nil),         // 14: chat.fsm.v1.FirstMention
+	(*Reaction)(nil),             // 15: chat.fsm.v1.Reaction
+	(*Reactions)(nil),            // 16: chat.fsm.v1.Reactions
+	(*RoomEvent)(nil),            // 17: chat.fsm.v1.RoomEvent
+	(*AccountEvent)(nil),         // 18: chat.fsm.v1.AccountEvent
+	(*Hidden)(nil),               // 19: chat.fsm.v1.Hidden
+	(*Report)(nil),               // 20: chat.fsm.v1.Report
+	(*Sinks)(nil),                // 21: chat.fsm.v1.Sinks
+	(*Sink)(nil),                 // 22: chat.fsm.v1.Sink
+	(*SinkEvents)(nil),           // 23: chat.fsm.v1.SinkEvents
+	(*SinkEvent)(nil),            // 24: chat.fsm.v1.SinkEvent
+	(*Effect)(nil),               // 25: chat.fsm.v1.Effect
+	(*Operation)(nil),            // 26: chat.fsm.v1.Operation
+	(*RemovedServers)(nil),       // 27: chat.fsm.v1.RemovedServers
+	(*RemovedServer)(nil),        // 28: chat.fsm.v1.RemovedServer
+	(*Snapshot)(nil),             // 29: chat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 30: chat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 31: chat.fsm.v1.Snapshot.File
+	(Kind)(0),                    // 32: chat.fsm.v1.Kind
+	(AccountKind)(0),             // 33: chat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 34: chat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 35: chat.fsm.v1.Rules
+	(Role)(0),                    // 36: chat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 37: chat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 38: chat.fsm.v1.Attachment
+	(*Result)(nil),               // 39: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_record_proto_depIdxs = []int32{
 	2,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
-	31, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
-	32, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
-	33, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
-	34, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
-	35, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
-	36, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
-	35, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
-	35, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
-	37, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
-	14, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
-	13, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
-	29, // 12: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
-	21, // 13: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
-	23, // 14: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
+	32, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
+	33, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
+	34, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
+	35, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
+	36, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
+	37, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
+	36, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
+	36, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
+	38, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	15, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
+	14, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
+	30, // 12: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
+	22, // 13: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
+	24, // 14: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
 	0,  // 15: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
-	24, // 16: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
-	38, // 17: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
-	27, // 18: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
-	30, // 19: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
+	25, // 16: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
+	39, // 17: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
+	28, // 18: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
+	31, // 19: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
 	12, // 20: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
 	21, // [21:21] is the sub-list for method output_type
 	21, // [21:21] is the sub-list for method input_type
@@ -3566,12 +3657,12 @@ func file_chat_fsm_v1_record_proto_init() {
 	file_chat_fsm_v1_entry_proto_init()
 	file_chat_fsm_v1_record_proto_msgTypes[4].OneofWrappers = []any{}
 	file_chat_fsm_v1_record_proto_msgTypes[6].OneofWrappers = []any{}
-	file_chat_fsm_v1_record_proto_msgTypes[15].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[16].OneofWrappers = []any{
 		(*RoomEvent_Message)(nil),
 		(*RoomEvent_Member)(nil),
 		(*RoomEvent_Room)(nil),
 	}
-	file_chat_fsm_v1_record_proto_msgTypes[16].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[17].OneofWrappers = []any{
 		(*AccountEvent_Settings)(nil),
 		(*AccountEvent_Account)(nil),
 		(*AccountEvent_Blocks)(nil),
@@ -3582,7 +3673,7 @@ func file_chat_fsm_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_record_proto_rawDesc), len(file_chat_fsm_v1_record_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

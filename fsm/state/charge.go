@@ -20,6 +20,7 @@ const (
 	memberBytes    = 160
 	heldNameBytes  = 96 // of the former name of a renamed public room
 	operationBytes = 96
+	importedBytes  = 32 // of an imported message, in addition
 )
 
 // charge is the number of bytes that a record or a command adds to the usage of
@@ -101,6 +102,9 @@ func messageCharge(m *fsmpb.Message) int64 {
 		len(m.Mentions)*mentionBytes + len(m.MentionHistory)*historyBytes
 	for _, a := range m.Attachments {
 		n += a.SizeVT()
+	}
+	if m.ImportKey != 0 {
+		n += importedBytes
 	}
 	return int64(n)
 }

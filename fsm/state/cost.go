@@ -1,5 +1,7 @@
 package state
 
+import "example.com/chat/fsm/fsmpb"
+
 // Cost estimates the work that a command can cause, even if the command is
 // refused. The unit is the work to change one message. Cost does not read the
 // state. Only the rates of accounts and the queue before the log use the
@@ -12,6 +14,8 @@ func Cost(c *Command) int {
 	case k.hasSeqs:
 		p, _ := k.decodePayload(c) // the state refuses a malformed payload at once
 		return max(1, len(p.(messageList).GetSeqs()))
+	case c.Kind == fsmpb.Kind_KIND_IMPORT_MESSAGES:
+		return MaxImportCost // it gets an entry of its own, and need not be decoded
 	case k.scans:
 		return scanCost
 	default:

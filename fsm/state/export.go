@@ -161,12 +161,13 @@ func (e *exportPage) addRoom() (done bool) {
 
 // addMessages reads all messages of a room up to a log index, because there is
 // no index by sender. The account cannot read the messages up to the number
-// lastHidden, so cursors must not depend on their sizes.
+// lastHidden, so cursors must not depend on their sizes. It reads all imported
+// messages, because an import does not move the end of a membership.
 func (e *exportPage) addMessages(lastIndex, lastHidden uint64) (done bool) {
 	room, done := e.at.ID, true
 	var m fsmpb.Message
 	e.scan(key(keyMessage, room, e.at.Seq), prefixEnd(key(keyMessage, room)), func(k, value []byte) bool {
-		if m.Reset(); !e.decode(k, value, &m) || m.Index > lastIndex {
+		if m.Reset(); !e.decode(k, value, &m) || m.Index > lastIndex && m.ImportKey == 0 {
 			return false
 		}
 		if e.at.Seq, done = lastNumber(k), e.budget > 0; done {

@@ -202,6 +202,7 @@ type modelMessage struct {
 	everyone, hasFile bool
 	reactions         map[string][]uint64 // accounts by key
 	thread            uint64
+	importKey         uint64
 }
 
 // mention reports whether a message mentions an account so that it is notified.
@@ -272,6 +273,8 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return m.ensureRoom(p, r)
 	case *RemoveMembers:
 		return m.removeMembers(p, r)
+	case *ImportMessages:
+		return m.importMessages(p, r)
 	case *PostMessage:
 		return m.postMessage(p, r)
 	case *CreateGuest:
@@ -717,7 +720,7 @@ func (m *model) eraseMessages(p *EraseMessages, r *Result) fsmpb.Reason {
 
 // delete keeps only the sender and the time.
 func (m *modelMessage) delete() {
-	*m = modelMessage{sender: m.sender, sentMS: m.sentMS, deleted: true, thread: m.thread}
+	*m = modelMessage{sender: m.sender, sentMS: m.sentMS, deleted: true, thread: m.thread, importKey: m.importKey}
 }
 
 // changeMessage applies a command of a member to a message.

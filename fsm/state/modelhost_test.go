@@ -11,7 +11,7 @@ import (
 
 func isHostPayload(p proto.Message) bool {
 	switch p.(type) {
-	case *EnsureRoom, *RemoveMembers, *PostMessage:
+	case *EnsureRoom, *RemoveMembers, *PostMessage, *ImportMessages:
 		return true
 	default:
 		return false

@@ -45,7 +45,8 @@ func (b *Batch) writeSinkEvents(first int) error {
 	for i := range events {
 		e := &events[i]
 		kind := slices.Index(sinkKinds, e.Kind)
-		if kind < 0 {
+		if kind < 0 || e.imported {
+			e.effect = nil
 			continue
 		}
 		ref := memory.next()

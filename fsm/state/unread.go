@@ -29,7 +29,7 @@ const (
 // It counts only if the account can read it, and if it is neither silent nor
 // deleted.
 func (v *View) countUnread(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) (unread, mentions uint64) {
-	if m.ReadSeq == rec.LastSeq && m.ReadEdit == rec.LastEdit {
+	if readSeq(rec, m) == rec.LastSeq && m.ReadEdit == rec.LastEdit {
 		return 0, 0
 	}
 	c := v.newUnreadCounter(room, rec, account, m)
@@ -69,7 +69,7 @@ func (c *unreadCounter) more() bool {
 
 // firstNew returns the first readable message after the read marker.
 func (c *unreadCounter) firstNew() uint64 {
-	return max(c.member.ReadSeq+1, firstReadable(c.rec, c.member))
+	return max(readSeq(c.rec, c.member)+1, firstReadable(c.rec, c.member))
 }
 
 // newMessages finds the messages after the read marker, newest first. Only the
@@ -124,7 +124,7 @@ func (c *unreadCounter) addedMentions() {
 		return
 	}
 	c.scanMentions(listAddedMentions, listAddedEveryone, read+1, func(seq uint64) bool {
-		if seq < firstReadable(c.rec, c.member) || seq > c.member.ReadSeq {
+		if seq < firstReadable(c.rec, c.member) || seq > readSeq(c.rec, c.member) {
 			return false
 		}
 		m := c.message(seq)
@@ -197,7 +197,13 @@ func (v *View) limitCounts(f func(Room) bool) func(Room) bool {
 // setMarker moves a read marker to message seq, but never back. The mentions
 // that edits have added so far then count as read.
 func setMarker(m *fsmpb.Member, rec *fsmpb.Room, seq uint64) {
-	m.ReadSeq, m.ReadEdit = max(m.ReadSeq, seq), rec.LastEdit
+	m.ReadSeq, m.ReadEdit = max(readSeq(rec, m), seq), rec.LastEdit
+}
+
+// readSeq returns the last message that a member has read. Imported messages
+// count as read, so that an import need not write a marker for each member.
+func readSeq(rec *fsmpb.Room, m *fsmpb.Member) uint64 {
+	return max(m.GetReadSeq(), rec.GetImportedSeq())
 }
 
 // markThreadsRead moves the markers of an account to the end of the threads

@@ -117,3 +117,21 @@ func (c *Client) History(ctx context.Context, target client.Target, q client.Que
 		return resp.GetPage(), describe("read messages", err)
 	})
 }
+
+// ImportMessages adds up to 1,000 old messages to a room, with their senders,
+// times, edits, reactions and threads. It creates a missing room and missing
+// accounts, notifies nobody, and leaves nothing unread. A room takes imports
+// until it receives a message in another way.
+//
+// The call can be repeated at any time, and adds nothing twice. Repeat it until
+// it succeeds before you import newer messages into the same room. A bad
+// message is no error of the call, so check the notes in the response.
+// [adminpb.HostServiceClient] describes all rules.
+//
+// Errors: [client.ErrNoSuchRoom], [client.ErrNameTaken] for a public room.
+func (c *Client) ImportMessages(
+	ctx context.Context, r *adminpb.ImportMessagesRequest,
+) (*adminpb.ImportMessagesResponse, error) {
+	resp, err := c.host.ImportMessages(ctx, r)
+	return resp, describe("import messages", err)
+}

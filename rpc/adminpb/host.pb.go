@@ -10,6 +10,7 @@ import (
 	chatpb "example.com/chat/rpc/chatpb"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -21,6 +22,62 @@ const (
 	// Verify that runtime/protoimpl is sufficiently up-to-date.
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
+
+// ImportNoteKind says what has happened to a message with a note.
+type ImportNoteKind int32
+
+const (
+	ImportNoteKind_IMPORT_NOTE_KIND_UNSPECIFIED ImportNoteKind = 0
+	// The message is imported without a part, such as control characters.
+	ImportNoteKind_IMPORT_NOTE_KIND_CLEANED ImportNoteKind = 1
+	// The message is skipped because it has no content.
+	ImportNoteKind_IMPORT_NOTE_KIND_EMPTY ImportNoteKind = 2
+	// The message is skipped because of an error, so its content is missing.
+	ImportNoteKind_IMPORT_NOTE_KIND_REFUSED ImportNoteKind = 3
+)
+
+// Enum value maps for ImportNoteKind.
+var (
+	ImportNoteKind_name = map[int32]string{
+		0: "IMPORT_NOTE_KIND_UNSPECIFIED",
+		1: "IMPORT_NOTE_KIND_CLEANED",
+		2: "IMPORT_NOTE_KIND_EMPTY",
+		3: "IMPORT_NOTE_KIND_REFUSED",
+	}
+	ImportNoteKind_value = map[string]int32{
+		"IMPORT_NOTE_KIND_UNSPECIFIED": 0,
+		"IMPORT_NOTE_KIND_CLEANED":     1,
+		"IMPORT_NOTE_KIND_EMPTY":       2,
+		"IMPORT_NOTE_KIND_REFUSED":     3,
+	}
+)
+
+func (x ImportNoteKind) Enum() *ImportNoteKind {
+	p := new(ImportNoteKind)
+	*p = x
+	return p
+}
+
+func (x ImportNoteKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ImportNoteKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_chat_admin_v1_host_proto_enumTypes[0].Descriptor()
+}
+
+func (ImportNoteKind) Type() protoreflect.EnumType {
+	return &file_chat_admin_v1_host_proto_enumTypes[0]
+}
+
+func (x ImportNoteKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ImportNoteKind.Descriptor instead.
+func (ImportNoteKind) EnumDescriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{0}
+}
 
 type EnsureRoomRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -544,11 +601,481 @@ func (x *ReadMessagesResponse) GetPage() *chatpb.ListMessagesResponse {
 	return nil
 }
 
+// ImportMessagesRequest may have up to 4 MiB. It needs exactly one of room_id,
+// room_key, room_name and direct_users.
+type ImportMessagesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// An existing room of any kind except a thread.
+	RoomId string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// Key of a room, which is created as by EnsureRoom if it is missing.
+	RoomKey string `protobuf:"bytes,10,opt,name=room_key,json=roomKey,proto3" json:"room_key,omitempty"`
+	// Name of a public room, which is created if it is missing. Its owner is the
+	// first of the members, or else the first sender.
+	RoomName string `protobuf:"bytes,2,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
+	// The two users of a direct room, which is created if it is missing.
+	DirectUsers []string `protobuf:"bytes,3,rep,name=direct_users,json=directUsers,proto3" json:"direct_users,omitempty"`
+	// Texts of a room that this call creates. Only a public room gets a topic.
+	DisplayName string `protobuf:"bytes,4,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	Topic       string `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Up to 100 users who join a public or private room. The list counts only
+	// while the room has no messages, and only for users who never had a role in
+	// it. So a second import brings nobody back who has left. Senders do not
+	// become members.
+	Members []string `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
+	// Up to 1,000 messages. Times must not decrease within the room, or within a
+	// thread, which begins with its root message.
+	Messages []*ImportedMessage `protobuf:"bytes,7,rep,name=messages,proto3" json:"messages,omitempty"`
+	// Display names, by the user names in this request, for the accounts that the
+	// call creates.
+	DisplayNames map[string]string `protobuf:"bytes,8,rep,name=display_names,json=displayNames,proto3" json:"display_names,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Only checks each message on its own, and changes nothing. It does not
+	// compare the messages with each other, or with those of the room.
+	ValidateOnly  bool `protobuf:"varint,9,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportMessagesRequest) Reset() {
+	*x = ImportMessagesRequest{}
+	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportMessagesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportMessagesRequest) ProtoMessage() {}
+
+func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportMessagesRequest.ProtoReflect.Descriptor instead.
+func (*ImportMessagesRequest) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ImportMessagesRequest) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *ImportMessagesRequest) GetRoomKey() string {
+	if x != nil {
+		return x.RoomKey
+	}
+	return ""
+}
+
+func (x *ImportMessagesRequest) GetRoomName() string {
+	if x != nil {
+		return x.RoomName
+	}
+	return ""
+}
+
+func (x *ImportMessagesRequest) GetDirectUsers() []string {
+	if x != nil {
+		return x.DirectUsers
+	}
+	return nil
+}
+
+func (x *ImportMessagesRequest) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+func (x *ImportMessagesRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *ImportMessagesRequest) GetMembers() []string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *ImportMessagesRequest) GetMessages() []*ImportedMessage {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+func (x *ImportMessagesRequest) GetDisplayNames() map[string]string {
+	if x != nil {
+		return x.DisplayNames
+	}
+	return nil
+}
+
+func (x *ImportMessagesRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// ImportedMessage is a message of another chat.
+type ImportedMessage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Any text that identifies the message among those of its room and the
+	// threads of this room. Required. The cluster stores only a hash.
+	Id     string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Sender string `protobuf:"bytes,2,opt,name=sender,proto3" json:"sender,omitempty"`
+	// Required. It must be after 1970, and not in the future.
+	CreateTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
+	// Time of the last edit, if there was one. The text is the last version.
+	UpdateTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=update_time,json=updateTime,proto3" json:"update_time,omitempty"`
+	// ID of an earlier message in the same room or thread that this one quotes.
+	// If there is no such message, this one is added without the quote.
+	ReplyTo string `protobuf:"bytes,5,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	// ID of the earlier message in whose thread this one is a reply. If there is
+	// no such message, this one is added to the room itself. Nobody follows an
+	// imported thread.
+	ThreadRoot string `protobuf:"bytes,6,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
+	// Up to 32 reactions, 8 of one user, and 1,000 of all users together. Further
+	// reactions are omitted.
+	Reactions []*ImportedReaction `protobuf:"bytes,7,rep,name=reactions,proto3" json:"reactions,omitempty"`
+	// The fields below have the limits of chat.v1.SendRequest. Mentions of users
+	// who are not members are omitted.
+	Text          string               `protobuf:"bytes,8,opt,name=text,proto3" json:"text,omitempty"`
+	Mentions      []string             `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	Attachments   []*chatpb.Attachment `protobuf:"bytes,10,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	Data          string               `protobuf:"bytes,11,opt,name=data,proto3" json:"data,omitempty"`
+	Type          string               `protobuf:"bytes,12,opt,name=type,proto3" json:"type,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportedMessage) Reset() {
+	*x = ImportedMessage{}
+	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportedMessage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportedMessage) ProtoMessage() {}
+
+func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportedMessage.ProtoReflect.Descriptor instead.
+func (*ImportedMessage) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ImportedMessage) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ImportedMessage) GetSender() string {
+	if x != nil {
+		return x.Sender
+	}
+	return ""
+}
+
+func (x *ImportedMessage) GetCreateTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CreateTime
+	}
+	return nil
+}
+
+func (x *ImportedMessage) GetUpdateTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.UpdateTime
+	}
+	return nil
+}
+
+func (x *ImportedMessage) GetReplyTo() string {
+	if x != nil {
+		return x.ReplyTo
+	}
+	return ""
+}
+
+func (x *ImportedMessage) GetThreadRoot() string {
+	if x != nil {
+		return x.ThreadRoot
+	}
+	return ""
+}
+
+func (x *ImportedMessage) GetReactions() []*ImportedReaction {
+	if x != nil {
+		return x.Reactions
+	}
+	return nil
+}
+
+func (x *ImportedMessage) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *ImportedMessage) GetMentions() []string {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
+}
+
+func (x *ImportedMessage) GetAttachments() []*chatpb.Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
+func (x *ImportedMessage) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *ImportedMessage) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+// ImportedReaction lists the users who have the same reaction to a message.
+type ImportedReaction struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// An emoji or a short text, as in chat.v1.ReactRequest.
+	Key           string   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Users         []string `protobuf:"bytes,2,rep,name=users,proto3" json:"users,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportedReaction) Reset() {
+	*x = ImportedReaction{}
+	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportedReaction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportedReaction) ProtoMessage() {}
+
+func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportedReaction.ProtoReflect.Descriptor instead.
+func (*ImportedReaction) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ImportedReaction) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ImportedReaction) GetUsers() []string {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+type ImportMessagesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty with validate_only.
+	RoomId string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// Number of messages that the call has added, or that are valid.
+	Added int32 `protobuf:"varint,2,opt,name=added,proto3" json:"added,omitempty"`
+	// Number of messages whose IDs the room had already. After a repeated call,
+	// they include those that the first attempt has added.
+	Existing int32 `protobuf:"varint,3,opt,name=existing,proto3" json:"existing,omitempty"`
+	// Notes about the messages that were changed or skipped, in their order.
+	Notes         []*ImportNote `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportMessagesResponse) Reset() {
+	*x = ImportMessagesResponse{}
+	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportMessagesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportMessagesResponse) ProtoMessage() {}
+
+func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportMessagesResponse.ProtoReflect.Descriptor instead.
+func (*ImportMessagesResponse) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ImportMessagesResponse) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *ImportMessagesResponse) GetAdded() int32 {
+	if x != nil {
+		return x.Added
+	}
+	return 0
+}
+
+func (x *ImportMessagesResponse) GetExisting() int32 {
+	if x != nil {
+		return x.Existing
+	}
+	return 0
+}
+
+func (x *ImportMessagesResponse) GetNotes() []*ImportNote {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
+// ImportNote says why a message was not imported as it is.
+type ImportNote struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Index of the message in the request.
+	Index int32          `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Kind  ImportNoteKind `protobuf:"varint,2,opt,name=kind,proto3,enum=chat.admin.v1.ImportNoteKind" json:"kind,omitempty"`
+	// Names the field, what has happened, and the next step.
+	Text          string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportNote) Reset() {
+	*x = ImportNote{}
+	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportNote) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportNote) ProtoMessage() {}
+
+func (x *ImportNote) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportNote.ProtoReflect.Descriptor instead.
+func (*ImportNote) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ImportNote) GetIndex() int32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *ImportNote) GetKind() ImportNoteKind {
+	if x != nil {
+		return x.Kind
+	}
+	return ImportNoteKind_IMPORT_NOTE_KIND_UNSPECIFIED
+}
+
+func (x *ImportNote) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 var File_chat_admin_v1_host_proto protoreflect.FileDescriptor
 
 const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x18chat/admin/v1/host.proto\x12\rchat.admin.v1\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\"\xd7\x01\n" +
+	"\x18chat/admin/v1/host.proto\x12\rchat.admin.v1\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd7\x01\n" +
 	"\x11EnsureRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12!\n" +
@@ -576,14 +1103,65 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\x13ReadMessagesRequest\x122\n" +
 	"\x05query\x18\x01 \x01(\v2\x1c.chat.v1.ListMessagesRequestR\x05query\"I\n" +
 	"\x14ReadMessagesResponse\x121\n" +
-	"\x04page\x18\x01 \x01(\v2\x1d.chat.v1.ListMessagesResponseR\x04page2\xa3\x03\n" +
+	"\x04page\x18\x01 \x01(\v2\x1d.chat.v1.ListMessagesResponseR\x04page\"\xdd\x03\n" +
+	"\x15ImportMessagesRequest\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x19\n" +
+	"\broom_key\x18\n" +
+	" \x01(\tR\aroomKey\x12\x1b\n" +
+	"\troom_name\x18\x02 \x01(\tR\broomName\x12!\n" +
+	"\fdirect_users\x18\x03 \x03(\tR\vdirectUsers\x12!\n" +
+	"\fdisplay_name\x18\x04 \x01(\tR\vdisplayName\x12\x14\n" +
+	"\x05topic\x18\x05 \x01(\tR\x05topic\x12\x18\n" +
+	"\amembers\x18\x06 \x03(\tR\amembers\x12:\n" +
+	"\bmessages\x18\a \x03(\v2\x1e.chat.admin.v1.ImportedMessageR\bmessages\x12[\n" +
+	"\rdisplay_names\x18\b \x03(\v26.chat.admin.v1.ImportMessagesRequest.DisplayNamesEntryR\fdisplayNames\x12#\n" +
+	"\rvalidate_only\x18\t \x01(\bR\fvalidateOnly\x1a?\n" +
+	"\x11DisplayNamesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbd\x03\n" +
+	"\x0fImportedMessage\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06sender\x18\x02 \x01(\tR\x06sender\x12;\n" +
+	"\vcreate_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"createTime\x12;\n" +
+	"\vupdate_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"updateTime\x12\x19\n" +
+	"\breply_to\x18\x05 \x01(\tR\areplyTo\x12\x1f\n" +
+	"\vthread_root\x18\x06 \x01(\tR\n" +
+	"threadRoot\x12=\n" +
+	"\treactions\x18\a \x03(\v2\x1f.chat.admin.v1.ImportedReactionR\treactions\x12\x12\n" +
+	"\x04text\x18\b \x01(\tR\x04text\x12\x1a\n" +
+	"\bmentions\x18\t \x03(\tR\bmentions\x125\n" +
+	"\vattachments\x18\n" +
+	" \x03(\v2\x13.chat.v1.AttachmentR\vattachments\x12\x12\n" +
+	"\x04data\x18\v \x01(\tR\x04data\x12\x12\n" +
+	"\x04type\x18\f \x01(\tR\x04type\":\n" +
+	"\x10ImportedReaction\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05users\x18\x02 \x03(\tR\x05users\"\x94\x01\n" +
+	"\x16ImportMessagesResponse\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x14\n" +
+	"\x05added\x18\x02 \x01(\x05R\x05added\x12\x1a\n" +
+	"\bexisting\x18\x03 \x01(\x05R\bexisting\x12/\n" +
+	"\x05notes\x18\x04 \x03(\v2\x19.chat.admin.v1.ImportNoteR\x05notes\"i\n" +
+	"\n" +
+	"ImportNote\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x05R\x05index\x121\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x1d.chat.admin.v1.ImportNoteKindR\x04kind\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text*\x8a\x01\n" +
+	"\x0eImportNoteKind\x12 \n" +
+	"\x1cIMPORT_NOTE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
+	"\x18IMPORT_NOTE_KIND_CLEANED\x10\x01\x12\x1a\n" +
+	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1c\n" +
+	"\x18IMPORT_NOTE_KIND_REFUSED\x10\x032\x82\x04\n" +
 	"\vHostService\x12Q\n" +
 	"\n" +
 	"EnsureRoom\x12 .chat.admin.v1.EnsureRoomRequest\x1a!.chat.admin.v1.EnsureRoomResponse\x12K\n" +
 	"\bFindRoom\x12\x1e.chat.admin.v1.FindRoomRequest\x1a\x1f.chat.admin.v1.FindRoomResponse\x12Z\n" +
 	"\rRemoveMembers\x12#.chat.admin.v1.RemoveMembersRequest\x1a$.chat.admin.v1.RemoveMembersResponse\x12?\n" +
 	"\x04Post\x12\x1a.chat.admin.v1.PostRequest\x1a\x1b.chat.admin.v1.PostResponse\x12W\n" +
-	"\fReadMessages\x12\".chat.admin.v1.ReadMessagesRequest\x1a#.chat.admin.v1.ReadMessagesResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
+	"\fReadMessages\x12\".chat.admin.v1.ReadMessagesRequest\x1a#.chat.admin.v1.ReadMessagesResponse\x12]\n" +
+	"\x0eImportMessages\x12$.chat.admin.v1.ImportMessagesRequest\x1a%.chat.admin.v1.ImportMessagesResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (
 	file_chat_admin_v1_host_proto_rawDescOnce sync.Once
@@ -597,48 +1175,68 @@ func file_chat_admin_v1_host_proto_rawDescGZIP() []byte {
 	return file_chat_admin_v1_host_proto_rawDescData
 }
 
-var file_chat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_chat_admin_v1_host_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_chat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_chat_admin_v1_host_proto_goTypes = []any{
-	(*EnsureRoomRequest)(nil),           // 0: chat.admin.v1.EnsureRoomRequest
-	(*EnsureRoomResponse)(nil),          // 1: chat.admin.v1.EnsureRoomResponse
-	(*FindRoomRequest)(nil),             // 2: chat.admin.v1.FindRoomRequest
-	(*FindRoomResponse)(nil),            // 3: chat.admin.v1.FindRoomResponse
-	(*RemoveMembersRequest)(nil),        // 4: chat.admin.v1.RemoveMembersRequest
-	(*RemoveMembersResponse)(nil),       // 5: chat.admin.v1.RemoveMembersResponse
-	(*PostRequest)(nil),                 // 6: chat.admin.v1.PostRequest
-	(*PostResponse)(nil),                // 7: chat.admin.v1.PostResponse
-	(*ReadMessagesRequest)(nil),         // 8: chat.admin.v1.ReadMessagesRequest
-	(*ReadMessagesResponse)(nil),        // 9: chat.admin.v1.ReadMessagesResponse
-	(*chatpb.Rules)(nil),                // 10: chat.v1.Rules
-	(*chatpb.Room)(nil),                 // 11: chat.v1.Room
-	(*chatpb.SendRequest)(nil),          // 12: chat.v1.SendRequest
-	(*chatpb.Receipt)(nil),              // 13: chat.v1.Receipt
-	(*chatpb.ListMessagesRequest)(nil),  // 14: chat.v1.ListMessagesRequest
-	(*chatpb.ListMessagesResponse)(nil), // 15: chat.v1.ListMessagesResponse
+	(ImportNoteKind)(0),                 // 0: chat.admin.v1.ImportNoteKind
+	(*EnsureRoomRequest)(nil),           // 1: chat.admin.v1.EnsureRoomRequest
+	(*EnsureRoomResponse)(nil),          // 2: chat.admin.v1.EnsureRoomResponse
+	(*FindRoomRequest)(nil),             // 3: chat.admin.v1.FindRoomRequest
+	(*FindRoomResponse)(nil),            // 4: chat.admin.v1.FindRoomResponse
+	(*RemoveMembersRequest)(nil),        // 5: chat.admin.v1.RemoveMembersRequest
+	(*RemoveMembersResponse)(nil),       // 6: chat.admin.v1.RemoveMembersResponse
+	(*PostRequest)(nil),                 // 7: chat.admin.v1.PostRequest
+	(*PostResponse)(nil),                // 8: chat.admin.v1.PostResponse
+	(*ReadMessagesRequest)(nil),         // 9: chat.admin.v1.ReadMessagesRequest
+	(*ReadMessagesResponse)(nil),        // 10: chat.admin.v1.ReadMessagesResponse
+	(*ImportMessagesRequest)(nil),       // 11: chat.admin.v1.ImportMessagesRequest
+	(*ImportedMessage)(nil),             // 12: chat.admin.v1.ImportedMessage
+	(*ImportedReaction)(nil),            // 13: chat.admin.v1.ImportedReaction
+	(*ImportMessagesResponse)(nil),      // 14: chat.admin.v1.ImportMessagesResponse
+	(*ImportNote)(nil),                  // 15: chat.admin.v1.ImportNote
+	nil,                                 // 16: chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	(*chatpb.Rules)(nil),                // 17: chat.v1.Rules
+	(*chatpb.Room)(nil),                 // 18: chat.v1.Room
+	(*chatpb.SendRequest)(nil),          // 19: chat.v1.SendRequest
+	(*chatpb.Receipt)(nil),              // 20: chat.v1.Receipt
+	(*chatpb.ListMessagesRequest)(nil),  // 21: chat.v1.ListMessagesRequest
+	(*chatpb.ListMessagesResponse)(nil), // 22: chat.v1.ListMessagesResponse
+	(*timestamppb.Timestamp)(nil),       // 23: google.protobuf.Timestamp
+	(*chatpb.Attachment)(nil),           // 24: chat.v1.Attachment
 }
 var file_chat_admin_v1_host_proto_depIdxs = []int32{
-	10, // 0: chat.admin.v1.EnsureRoomRequest.rules:type_name -> chat.v1.Rules
-	11, // 1: chat.admin.v1.EnsureRoomResponse.room:type_name -> chat.v1.Room
-	11, // 2: chat.admin.v1.FindRoomResponse.room:type_name -> chat.v1.Room
-	12, // 3: chat.admin.v1.PostRequest.message:type_name -> chat.v1.SendRequest
-	13, // 4: chat.admin.v1.PostResponse.receipt:type_name -> chat.v1.Receipt
-	14, // 5: chat.admin.v1.ReadMessagesRequest.query:type_name -> chat.v1.ListMessagesRequest
-	15, // 6: chat.admin.v1.ReadMessagesResponse.page:type_name -> chat.v1.ListMessagesResponse
-	0,  // 7: chat.admin.v1.HostService.EnsureRoom:input_type -> chat.admin.v1.EnsureRoomRequest
-	2,  // 8: chat.admin.v1.HostService.FindRoom:input_type -> chat.admin.v1.FindRoomRequest
-	4,  // 9: chat.admin.v1.HostService.RemoveMembers:input_type -> chat.admin.v1.RemoveMembersRequest
-	6,  // 10: chat.admin.v1.HostService.Post:input_type -> chat.admin.v1.PostRequest
-	8,  // 11: chat.admin.v1.HostService.ReadMessages:input_type -> chat.admin.v1.ReadMessagesRequest
-	1,  // 12: chat.admin.v1.HostService.EnsureRoom:output_type -> chat.admin.v1.EnsureRoomResponse
-	3,  // 13: chat.admin.v1.HostService.FindRoom:output_type -> chat.admin.v1.FindRoomResponse
-	5,  // 14: chat.admin.v1.HostService.RemoveMembers:output_type -> chat.admin.v1.RemoveMembersResponse
-	7,  // 15: chat.admin.v1.HostService.Post:output_type -> chat.admin.v1.PostResponse
-	9,  // 16: chat.admin.v1.HostService.ReadMessages:output_type -> chat.admin.v1.ReadMessagesResponse
-	12, // [12:17] is the sub-list for method output_type
-	7,  // [7:12] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	17, // 0: chat.admin.v1.EnsureRoomRequest.rules:type_name -> chat.v1.Rules
+	18, // 1: chat.admin.v1.EnsureRoomResponse.room:type_name -> chat.v1.Room
+	18, // 2: chat.admin.v1.FindRoomResponse.room:type_name -> chat.v1.Room
+	19, // 3: chat.admin.v1.PostRequest.message:type_name -> chat.v1.SendRequest
+	20, // 4: chat.admin.v1.PostResponse.receipt:type_name -> chat.v1.Receipt
+	21, // 5: chat.admin.v1.ReadMessagesRequest.query:type_name -> chat.v1.ListMessagesRequest
+	22, // 6: chat.admin.v1.ReadMessagesResponse.page:type_name -> chat.v1.ListMessagesResponse
+	12, // 7: chat.admin.v1.ImportMessagesRequest.messages:type_name -> chat.admin.v1.ImportedMessage
+	16, // 8: chat.admin.v1.ImportMessagesRequest.display_names:type_name -> chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	23, // 9: chat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
+	23, // 10: chat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
+	13, // 11: chat.admin.v1.ImportedMessage.reactions:type_name -> chat.admin.v1.ImportedReaction
+	24, // 12: chat.admin.v1.ImportedMessage.attachments:type_name -> chat.v1.Attachment
+	15, // 13: chat.admin.v1.ImportMessagesResponse.notes:type_name -> chat.admin.v1.ImportNote
+	0,  // 14: chat.admin.v1.ImportNote.kind:type_name -> chat.admin.v1.ImportNoteKind
+	1,  // 15: chat.admin.v1.HostService.EnsureRoom:input_type -> chat.admin.v1.EnsureRoomRequest
+	3,  // 16: chat.admin.v1.HostService.FindRoom:input_type -> chat.admin.v1.FindRoomRequest
+	5,  // 17: chat.admin.v1.HostService.RemoveMembers:input_type -> chat.admin.v1.RemoveMembersRequest
+	7,  // 18: chat.admin.v1.HostService.Post:input_type -> chat.admin.v1.PostRequest
+	9,  // 19: chat.admin.v1.HostService.ReadMessages:input_type -> chat.admin.v1.ReadMessagesRequest
+	11, // 20: chat.admin.v1.HostService.ImportMessages:input_type -> chat.admin.v1.ImportMessagesRequest
+	2,  // 21: chat.admin.v1.HostService.EnsureRoom:output_type -> chat.admin.v1.EnsureRoomResponse
+	4,  // 22: chat.admin.v1.HostService.FindRoom:output_type -> chat.admin.v1.FindRoomResponse
+	6,  // 23: chat.admin.v1.HostService.RemoveMembers:output_type -> chat.admin.v1.RemoveMembersResponse
+	8,  // 24: chat.admin.v1.HostService.Post:output_type -> chat.admin.v1.PostResponse
+	10, // 25: chat.admin.v1.HostService.ReadMessages:output_type -> chat.admin.v1.ReadMessagesResponse
+	14, // 26: chat.admin.v1.HostService.ImportMessages:output_type -> chat.admin.v1.ImportMessagesResponse
+	21, // [21:27] is the sub-list for method output_type
+	15, // [15:21] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_chat_admin_v1_host_proto_init() }
@@ -651,13 +1249,14 @@ func file_chat_admin_v1_host_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_host_proto_rawDesc), len(file_chat_admin_v1_host_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   10,
+			NumEnums:      1,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_chat_admin_v1_host_proto_goTypes,
 		DependencyIndexes: file_chat_admin_v1_host_proto_depIdxs,
+		EnumInfos:         file_chat_admin_v1_host_proto_enumTypes,
 		MessageInfos:      file_chat_admin_v1_host_proto_msgTypes,
 	}.Build()
 	File_chat_admin_v1_host_proto = out.File

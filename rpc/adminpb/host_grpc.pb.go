@@ -19,11 +19,12 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	HostService_EnsureRoom_FullMethodName    = "/chat.admin.v1.HostService/EnsureRoom"
-	HostService_FindRoom_FullMethodName      = "/chat.admin.v1.HostService/FindRoom"
-	HostService_RemoveMembers_FullMethodName = "/chat.admin.v1.HostService/RemoveMembers"
-	HostService_Post_FullMethodName          = "/chat.admin.v1.HostService/Post"
-	HostService_ReadMessages_FullMethodName  = "/chat.admin.v1.HostService/ReadMessages"
+	HostService_EnsureRoom_FullMethodName     = "/chat.admin.v1.HostService/EnsureRoom"
+	HostService_FindRoom_FullMethodName       = "/chat.admin.v1.HostService/FindRoom"
+	HostService_RemoveMembers_FullMethodName  = "/chat.admin.v1.HostService/RemoveMembers"
+	HostService_Post_FullMethodName           = "/chat.admin.v1.HostService/Post"
+	HostService_ReadMessages_FullMethodName   = "/chat.admin.v1.HostService/ReadMessages"
+	HostService_ImportMessages_FullMethodName = "/chat.admin.v1.HostService/ImportMessages"
 )
 
 // HostServiceClient is the client API for HostService service.
@@ -37,7 +38,7 @@ const (
 // Callers: the host program, and programs with the credentials of the nodes.
 // These methods read messages and send in the name of users without a trace, so
 // they are not for the accounts of operators: the servers for users do not have
-// this service. The audit log does not record its calls.
+// this service. The audit log records only imports.
 //
 // Consistency: All methods see everything that was acknowledged before, and
 // need a leader for that.
@@ -84,6 +85,31 @@ type HostServiceClient interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ReadMessages(ctx context.Context, in *ReadMessagesRequest, opts ...grpc.CallOption) (*ReadMessagesResponse, error)
+	// ImportMessages adds old messages to a room, with their senders, times,
+	// edits, reactions, replies and threads. A room takes imports until a user or
+	// the host program sends a message to it.
+	//
+	// An import notifies nobody, reaches no sink, leaves nothing unread, and has
+	// no rate. Subscribers receive room_changed in place of the messages. Missing
+	// senders, reactors and members become accounts without a password. An
+	// existing account with the same name counts as that user.
+	//
+	// The room remembers the ID of each message for as long as it has the
+	// message. So a call can be repeated at any time, and adds nothing twice.
+	// Wait for its success before the next call for the same room: a message
+	// cannot be inserted before a newer one.
+	//
+	// A bad message does not fail the call. It is skipped, and has a note in the
+	// response. Use validate_only first to find most of these messages.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND) for room_id.
+	//   - NAME_TAKEN (ALREADY_EXISTS) if room_name looks like the name of another
+	//     public room, or a room has had this name in the last 30 days.
+	//
+	// Retry: safe.
+	ImportMessages(ctx context.Context, in *ImportMessagesRequest, opts ...grpc.CallOption) (*ImportMessagesResponse, error)
 }
 
 type hostServiceClient struct {
@@ -144,6 +170,16 @@ func (c *hostServiceClient) ReadMessages(ctx context.Context, in *ReadMessagesRe
 	return out, nil
 }
 
+func (c *hostServiceClient) ImportMessages(ctx context.Context, in *ImportMessagesRequest, opts ...grpc.CallOption) (*ImportMessagesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportMessagesResponse)
+	err := c.cc.Invoke(ctx, HostService_ImportMessages_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HostServiceServer is the server API for HostService service.
 // All implementations must embed UnimplementedHostServiceServer
 // for forward compatibility.
@@ -155,7 +191,7 @@ func (c *hostServiceClient) ReadMessages(ctx context.Context, in *ReadMessagesRe
 // Callers: the host program, and programs with the credentials of the nodes.
 // These methods read messages and send in the name of users without a trace, so
 // they are not for the accounts of operators: the servers for users do not have
-// this service. The audit log does not record its calls.
+// this service. The audit log records only imports.
 //
 // Consistency: All methods see everything that was acknowledged before, and
 // need a leader for that.
@@ -202,6 +238,31 @@ type HostServiceServer interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ReadMessages(context.Context, *ReadMessagesRequest) (*ReadMessagesResponse, error)
+	// ImportMessages adds old messages to a room, with their senders, times,
+	// edits, reactions, replies and threads. A room takes imports until a user or
+	// the host program sends a message to it.
+	//
+	// An import notifies nobody, reaches no sink, leaves nothing unread, and has
+	// no rate. Subscribers receive room_changed in place of the messages. Missing
+	// senders, reactors and members become accounts without a password. An
+	// existing account with the same name counts as that user.
+	//
+	// The room remembers the ID of each message for as long as it has the
+	// message. So a call can be repeated at any time, and adds nothing twice.
+	// Wait for its success before the next call for the same room: a message
+	// cannot be inserted before a newer one.
+	//
+	// A bad message does not fail the call. It is skipped, and has a note in the
+	// response. Use validate_only first to find most of these messages.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND) for room_id.
+	//   - NAME_TAKEN (ALREADY_EXISTS) if room_name looks like the name of another
+	//     public room, or a room has had this name in the last 30 days.
+	//
+	// Retry: safe.
+	ImportMessages(context.Context, *ImportMessagesRequest) (*ImportMessagesResponse, error)
 	mustEmbedUnimplementedHostServiceServer()
 }
 
@@ -226,6 +287,9 @@ func (UnimplementedHostServiceServer) Post(context.Context, *PostRequest) (*Post
 }
 func (UnimplementedHostServiceServer) ReadMessages(context.Context, *ReadMessagesRequest) (*ReadMessagesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReadMessages not implemented")
+}
+func (UnimplementedHostServiceServer) ImportMessages(context.Context, *ImportMessagesRequest) (*ImportMessagesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ImportMessages not implemented")
 }
 func (UnimplementedHostServiceServer) mustEmbedUnimplementedHostServiceServer() {}
 func (UnimplementedHostServiceServer) testEmbeddedByValue()                     {}
@@ -338,6 +402,24 @@ func _HostService_ReadMessages_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _HostService_ImportMessages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImportMessagesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServiceServer).ImportMessages(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HostService_ImportMessages_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServiceServer).ImportMessages(ctx, req.(*ImportMessagesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // HostService_ServiceDesc is the grpc.ServiceDesc for HostService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -364,6 +446,10 @@ var HostService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReadMessages",
 			Handler:    _HostService_ReadMessages_Handler,
+		},
+		{
+			MethodName: "ImportMessages",
+			Handler:    _HostService_ImportMessages_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

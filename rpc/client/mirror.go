@@ -371,12 +371,13 @@ func (m *Mirror) apply(e *Event) {
 	case e.RoomID == "", e.Kind.IsSignal():
 		return
 	case r == nil, e.Kind == MessagesHidden,
+		e.Kind == RoomChanged, // it lacks the fields of this user, and may stand for imported messages
 		e.Kind == MemberChanged && e.User == m.user,
 		e.Kind == SettingsChanged && r.Kind == Thread:
 		m.stale[e.RoomID] = true
 		return
 	}
-	isStale := e.Kind == RoomChanged // the event does not have the fields of this user
+	isStale := false
 	switch e.Kind {
 	case MessageSent:
 		r.addMessage(e.Message, m.user)

@@ -57,6 +57,8 @@ var tools = []tool{
 	{"keep", "ID...", "cancel the removal of servers", true, keepServers},
 	{"transfer", "[ID]", "make a voter the leader; without an ID, select one", true, transferLeadership},
 	{"backup", "--to FILE", "write a backup", true, writeBackup},
+	{"import", "FILE [--dry-run] [--skip-errors] [--users FILE]",
+		"import messages from lines of JSON, or from an export of Slack", true, importHistory},
 	{"admin", "COMMAND", "manage accounts, rooms, reports and settings", true, nil}, // see runAdmin
 	{"verify", "PATH", "check a backup (- reads it from the input) or a stopped node's data", false, verifyData},
 	{"restore", "--from FILE --id ID --port PORT --data-dir DIR [--host HOST] [--reset-time]",

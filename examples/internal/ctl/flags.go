@@ -38,6 +38,9 @@ type flags struct {
 	port                        int
 	yes, ready, resetTime       bool
 
+	users              string // name of a file
+	dryRun, skipErrors bool
+
 	adminFlags
 }
 
@@ -58,6 +61,11 @@ func (c *call) defineFlags() {
 	all.BoolVar(&c.resetTime, "reset-time", false,
 		"set the time of the log back to the clock of this machine; if the\nclock is behind, messages expire too early")
 	all.BoolVar(&c.yes, "yes", false, "execute the steps; without this flag, they are only shown")
+	all.BoolVar(&c.dryRun, "dry-run", false, "only check the file")
+	all.BoolVar(&c.skipErrors, "skip-errors", false,
+		"import a file although some lines have errors; their messages\ncannot be added later")
+	all.StringVar(&c.users, "users", "",
+		"a JSON `file` that maps user names to those of the cluster, such as\n"+`{"ada": "auth0|4711"}`)
 	c.adminFlags.addTo(all)
 
 	c.set = flag.NewFlagSet(c.name, flag.ContinueOnError)

@@ -41,6 +41,7 @@ type Generator struct {
 	messages        map[uint64]uint64 // number of the last message in each room
 	lastID          uint64            // of an account, a session, a room or a report
 	lastReport      uint64
+	importRoom      uint64 // of the last import
 	index           uint64 // of the last entry with a command that succeeded
 	timeMS          int64  // of that entry
 }
@@ -79,6 +80,9 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	}
 	if g.IntN(20) == 0 {
 		return 0, 0, g.sinkPayload()
+	}
+	if g.IntN(20) == 0 {
+		return 0, 0, g.importPayload()
 	}
 	if g.IntN(12) == 0 {
 		s := session{} // the host program
@@ -181,6 +185,32 @@ func (g *Generator) hostPayload() proto.Message {
 		}
 		return &fsmpb.PostMessage{Message: m, Sender: pick(g, []string{"", g.userName()})}
 	}
+}
+
+// importPayload returns an import into a recent room, or into that of the last
+// import. It has few keys and times, so that messages repeat, refer to each
+// other, and are out of order.
+func (g *Generator) importPayload() proto.Message {
+	c := &fsmpb.ImportMessages{Room: g.importRoom, Users: []*fsmpb.ImportMessages_User{{Name: "old0"}, {Name: "old1"}}}
+	if len(g.Accounts) == userCount { // otherwise the import could take the name
+		c.Users[1].Name, c.Members = g.userName(), []uint32{1}
+	}
+	if g.IntN(3) == 0 {
+		c.Room = pick(g, g.publicRooms)
+	}
+	for range g.IntN(6) {
+		m := &fsmpb.ImportMessages_Message{
+			Key: 1 + g.Uint64N(20), Sender: g.Uint32N(2), TimeMs: max(1, g.timeMS-g.Int64N(3)),
+			Text:    fmt.Sprint(g.Uint32()),
+			ReplyTo: g.Uint64N(20), ThreadRoot: g.Uint64N(20) * g.Uint64N(2), Mentions: []string{g.userName()},
+		}
+		if g.IntN(3) == 0 {
+			m.UpdateTimeMs = m.TimeMs + 1e12*(g.Int64N(4)/3)
+			m.Reactions = []*fsmpb.ImportMessages_Reaction{{Key: "key0", Users: []uint32{g.Uint32N(2), g.Uint32N(2)}}}
+		}
+		c.Messages = append(c.Messages, m)
+	}
+	return c
 }
 
 func (g *Generator) roomKey() string { return fmt.Sprint("key", g.IntN(2)) }
@@ -409,6 +439,9 @@ func (g *Generator) learn(c *fsmpb.Command, r *fsmpb.Result) {
 	case fsmpb.Kind_KIND_ENSURE_ROOM:
 		account := pick(g, g.Accounts) // which may be a member
 		g.rooms[account] = append(g.rooms[account], r.Room)
+	case fsmpb.Kind_KIND_IMPORT_MESSAGES:
+		g.importRoom = r.Room
+		g.messages[r.Room] = max(g.messages[r.Room], uint64(len(r.ImportOutcomes)))
 	case fsmpb.Kind_KIND_POST_MESSAGE:
 		g.messages[r.Room] = r.Seq
 	case fsmpb.Kind_KIND_SEND_MESSAGE:

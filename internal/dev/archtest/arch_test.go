@@ -85,8 +85,9 @@ var allowedImports = map[string][]string{
 	"examples/internal/ctl": {
 		"fsm/offline", "rpc/admin",
 		"", "rpc/client", "rpc/chatpb", "rpc/adminpb", "examples/internal/cli", "examples/internal/config",
-		"examples/internal/nearest",
+		"examples/internal/nearest", "examples/internal/history",
 	},
+	"examples/internal/history": {"rpc/admin", "rpc/adminpb", "rpc/chatpb"},
 	"examples/internal/demo": {
 		"rpc/admin",
 		"", "rpc/client", "rpc/web", "examples/page", "examples/internal/cli", "examples/internal/ctl",

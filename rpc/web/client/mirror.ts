@@ -430,8 +430,9 @@ export class Mirror {
         return;
       }
       case "roomChanged":
-        // The event lacks the fields that belong to this user.
-        return this.#reload(kind.value.room!.id);
+        // The event lacks the fields that belong to this user, and it may stand
+        // for imported messages.
+        return this.#reload(kind.value.room!.id, true);
       case "memberChanged": {
         const { roomId, member } = kind.value;
         // The user may have left the room and joined it again. The events

@@ -28,6 +28,7 @@ func main() {
 		OpenStore:       openStore,
 		FillConcurrency: 2048,
 		OpenGateway:     openGateway,
+		RunImport:       runImport,
 		RunLong:         runLong,
 	})
 }

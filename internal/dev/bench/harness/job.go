@@ -111,6 +111,9 @@ type Driver struct {
 
 	// RunLong is the profile long, which needs the features of chat.
 	RunLong func(context.Context, *Cluster) error
+
+	// RunImport is the profile import, which only chat has.
+	RunImport func(context.Context, *Cluster) error
 }
 
 // IsDriverProcess reports whether this process was started as a driver. A test

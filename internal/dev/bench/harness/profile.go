@@ -136,6 +136,14 @@ var Profiles = []Profile{
 		run: withGateway((*gatewayRun).measureCalls),
 	},
 	{
+		Name: "import",
+		Help: `One caller imports n messages of 1,000 senders into one room. Compare the
+			rate with that of send -n 1024.`,
+		Systems: []System{chat},
+		N:       []int{1_000_000}, Repetitions: 3,
+		run: func(ctx context.Context, c *Cluster) error { return c.driver.RunImport(ctx, c) },
+	},
+	{
 		Name: "long",
 		Help: `n messages pass through a cluster with a retention of one minute. A line
 			after each -for shows whether disk and memory level off. At the end, or

@@ -2,19 +2,21 @@
 // @generated from file chat/admin/v1/host.proto (package chat.admin.v1, syntax proto3)
 /* eslint-disable */
 
-import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
-import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { ListMessagesRequest, ListMessagesResponse, Receipt, SendRequest } from "../../v1/message_pb.ts";
+import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
+import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { Attachment, ListMessagesRequest, ListMessagesResponse, Receipt, SendRequest } from "../../v1/message_pb.ts";
 import { file_chat_v1_message } from "../../v1/message_pb.ts";
 import type { Room, Rules } from "../../v1/room_pb.ts";
 import { file_chat_v1_room } from "../../v1/room_pb.ts";
+import type { Timestamp } from "@bufbuild/protobuf/wkt";
+import { file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file chat/admin/v1/host.proto.
  */
 export const file_chat_admin_v1_host: GenFile = /*@__PURE__*/
-  fileDesc("ChhjaGF0L2FkbWluL3YxL2hvc3QucHJvdG8SDWNoYXQuYWRtaW4udjEimgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSFAoMZGlzcGxheV9uYW1lGAMgASgJEgwKBGRhdGEYBCABKAkSHQoFcnVsZXMYBSABKAsyDi5jaGF0LnYxLlJ1bGVzEg8KB21lbWJlcnMYBiADKAkSDgoGdW5yZWFkGAcgASgEIjEKEkVuc3VyZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiLwoQRmluZFJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIkQKC1Bvc3RSZXF1ZXN0EiUKB21lc3NhZ2UYASABKAsyFC5jaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgCIAEoCSIxCgxQb3N0UmVzcG9uc2USIQoHcmVjZWlwdBgBIAEoCzIQLmNoYXQudjEuUmVjZWlwdCJCChNSZWFkTWVzc2FnZXNSZXF1ZXN0EisKBXF1ZXJ5GAEgASgLMhwuY2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkMKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEisKBHBhZ2UYASABKAsyHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlMqMDCgtIb3N0U2VydmljZRJRCgpFbnN1cmVSb29tEiAuY2hhdC5hZG1pbi52MS5FbnN1cmVSb29tUmVxdWVzdBohLmNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlc3BvbnNlEksKCEZpbmRSb29tEh4uY2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlcXVlc3QaHy5jaGF0LmFkbWluLnYxLkZpbmRSb29tUmVzcG9uc2USWgoNUmVtb3ZlTWVtYmVycxIjLmNoYXQuYWRtaW4udjEuUmVtb3ZlTWVtYmVyc1JlcXVlc3QaJC5jaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXNwb25zZRI/CgRQb3N0EhouY2hhdC5hZG1pbi52MS5Qb3N0UmVxdWVzdBobLmNoYXQuYWRtaW4udjEuUG9zdFJlc3BvbnNlElcKDFJlYWRNZXNzYWdlcxIiLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBojLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_chat_v1_message, file_chat_v1_room]);
+  fileDesc("ChhjaGF0L2FkbWluL3YxL2hvc3QucHJvdG8SDWNoYXQuYWRtaW4udjEimgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSFAoMZGlzcGxheV9uYW1lGAMgASgJEgwKBGRhdGEYBCABKAkSHQoFcnVsZXMYBSABKAsyDi5jaGF0LnYxLlJ1bGVzEg8KB21lbWJlcnMYBiADKAkSDgoGdW5yZWFkGAcgASgEIjEKEkVuc3VyZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiLwoQRmluZFJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIkQKC1Bvc3RSZXF1ZXN0EiUKB21lc3NhZ2UYASABKAsyFC5jaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgCIAEoCSIxCgxQb3N0UmVzcG9uc2USIQoHcmVjZWlwdBgBIAEoCzIQLmNoYXQudjEuUmVjZWlwdCJCChNSZWFkTWVzc2FnZXNSZXF1ZXN0EisKBXF1ZXJ5GAEgASgLMhwuY2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkMKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEisKBHBhZ2UYASABKAsyHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIuYCChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSFAoMZGlyZWN0X3VzZXJzGAMgAygJEhQKDGRpc3BsYXlfbmFtZRgEIAEoCRINCgV0b3BpYxgFIAEoCRIPCgdtZW1iZXJzGAYgAygJEjAKCG1lc3NhZ2VzGAcgAygLMh4uY2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2USTQoNZGlzcGxheV9uYW1lcxgIIAMoCzI2LmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLQAgoPSW1wb3J0ZWRNZXNzYWdlEgoKAmlkGAEgASgJEg4KBnNlbmRlchgCIAEoCRIvCgtjcmVhdGVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLwoLdXBkYXRlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlcGx5X3RvGAUgASgJEhMKC3RocmVhZF9yb290GAYgASgJEjIKCXJlYWN0aW9ucxgHIAMoCzIfLmNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEigKC2F0dGFjaG1lbnRzGAogAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCSIuChBJbXBvcnRlZFJlYWN0aW9uEgsKA2tleRgBIAEoCRINCgV1c2VycxgCIAMoCSJ0ChZJbXBvcnRNZXNzYWdlc1Jlc3BvbnNlEg8KB3Jvb21faWQYASABKAkSDQoFYWRkZWQYAiABKAUSEAoIZXhpc3RpbmcYAyABKAUSKAoFbm90ZXMYBCADKAsyGS5jaGF0LmFkbWluLnYxLkltcG9ydE5vdGUiVgoKSW1wb3J0Tm90ZRINCgVpbmRleBgBIAEoBRIrCgRraW5kGAIgASgOMh0uY2hhdC5hZG1pbi52MS5JbXBvcnROb3RlS2luZBIMCgR0ZXh0GAMgASgJKooBCg5JbXBvcnROb3RlS2luZBIgChxJTVBPUlRfTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASHAoYSU1QT1JUX05PVEVfS0lORF9DTEVBTkVEEAESGgoWSU1QT1JUX05PVEVfS0lORF9FTVBUWRACEhwKGElNUE9SVF9OT1RFX0tJTkRfUkVGVVNFRBADMoIECgtIb3N0U2VydmljZRJRCgpFbnN1cmVSb29tEiAuY2hhdC5hZG1pbi52MS5FbnN1cmVSb29tUmVxdWVzdBohLmNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlc3BvbnNlEksKCEZpbmRSb29tEh4uY2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlcXVlc3QaHy5jaGF0LmFkbWluLnYxLkZpbmRSb29tUmVzcG9uc2USWgoNUmVtb3ZlTWVtYmVycxIjLmNoYXQuYWRtaW4udjEuUmVtb3ZlTWVtYmVyc1JlcXVlc3QaJC5jaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXNwb25zZRI/CgRQb3N0EhouY2hhdC5hZG1pbi52MS5Qb3N0UmVxdWVzdBobLmNoYXQuYWRtaW4udjEuUG9zdFJlc3BvbnNlElcKDFJlYWRNZXNzYWdlcxIiLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBojLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVzcG9uc2USXQoOSW1wb3J0TWVzc2FnZXMSJC5jaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdBolLmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXNwb25zZUImWiRleGFtcGxlLmNvbS9jaGF0L3JwYy9hZG1pbnBiO2FkbWlucGJiBnByb3RvMw", [file_chat_v1_message, file_chat_v1_room, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message chat.admin.v1.EnsureRoomRequest
@@ -258,6 +260,329 @@ export const ReadMessagesResponseSchema: GenMessage<ReadMessagesResponse> = /*@_
   messageDesc(file_chat_admin_v1_host, 9);
 
 /**
+ * ImportMessagesRequest may have up to 4 MiB. It needs exactly one of room_id,
+ * room_key, room_name and direct_users.
+ *
+ * @generated from message chat.admin.v1.ImportMessagesRequest
+ */
+export type ImportMessagesRequest = Message<"chat.admin.v1.ImportMessagesRequest"> & {
+  /**
+   * An existing room of any kind except a thread.
+   *
+   * @generated from field: string room_id = 1;
+   */
+  roomId: string;
+
+  /**
+   * Key of a room, which is created as by EnsureRoom if it is missing.
+   *
+   * @generated from field: string room_key = 10;
+   */
+  roomKey: string;
+
+  /**
+   * Name of a public room, which is created if it is missing. Its owner is the
+   * first of the members, or else the first sender.
+   *
+   * @generated from field: string room_name = 2;
+   */
+  roomName: string;
+
+  /**
+   * The two users of a direct room, which is created if it is missing.
+   *
+   * @generated from field: repeated string direct_users = 3;
+   */
+  directUsers: string[];
+
+  /**
+   * Texts of a room that this call creates. Only a public room gets a topic.
+   *
+   * @generated from field: string display_name = 4;
+   */
+  displayName: string;
+
+  /**
+   * @generated from field: string topic = 5;
+   */
+  topic: string;
+
+  /**
+   * Up to 100 users who join a public or private room. The list counts only
+   * while the room has no messages, and only for users who never had a role in
+   * it. So a second import brings nobody back who has left. Senders do not
+   * become members.
+   *
+   * @generated from field: repeated string members = 6;
+   */
+  members: string[];
+
+  /**
+   * Up to 1,000 messages. Times must not decrease within the room, or within a
+   * thread, which begins with its root message.
+   *
+   * @generated from field: repeated chat.admin.v1.ImportedMessage messages = 7;
+   */
+  messages: ImportedMessage[];
+
+  /**
+   * Display names, by the user names in this request, for the accounts that the
+   * call creates.
+   *
+   * @generated from field: map<string, string> display_names = 8;
+   */
+  displayNames: { [key: string]: string };
+
+  /**
+   * Only checks each message on its own, and changes nothing. It does not
+   * compare the messages with each other, or with those of the room.
+   *
+   * @generated from field: bool validate_only = 9;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message chat.admin.v1.ImportMessagesRequest.
+ * Use `create(ImportMessagesRequestSchema)` to create a new message.
+ */
+export const ImportMessagesRequestSchema: GenMessage<ImportMessagesRequest> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_host, 10);
+
+/**
+ * ImportedMessage is a message of another chat.
+ *
+ * @generated from message chat.admin.v1.ImportedMessage
+ */
+export type ImportedMessage = Message<"chat.admin.v1.ImportedMessage"> & {
+  /**
+   * Any text that identifies the message among those of its room and the
+   * threads of this room. Required. The cluster stores only a hash.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * @generated from field: string sender = 2;
+   */
+  sender: string;
+
+  /**
+   * Required. It must be after 1970, and not in the future.
+   *
+   * @generated from field: google.protobuf.Timestamp create_time = 3;
+   */
+  createTime?: Timestamp | undefined;
+
+  /**
+   * Time of the last edit, if there was one. The text is the last version.
+   *
+   * @generated from field: google.protobuf.Timestamp update_time = 4;
+   */
+  updateTime?: Timestamp | undefined;
+
+  /**
+   * ID of an earlier message in the same room or thread that this one quotes.
+   * If there is no such message, this one is added without the quote.
+   *
+   * @generated from field: string reply_to = 5;
+   */
+  replyTo: string;
+
+  /**
+   * ID of the earlier message in whose thread this one is a reply. If there is
+   * no such message, this one is added to the room itself. Nobody follows an
+   * imported thread.
+   *
+   * @generated from field: string thread_root = 6;
+   */
+  threadRoot: string;
+
+  /**
+   * Up to 32 reactions, 8 of one user, and 1,000 of all users together. Further
+   * reactions are omitted.
+   *
+   * @generated from field: repeated chat.admin.v1.ImportedReaction reactions = 7;
+   */
+  reactions: ImportedReaction[];
+
+  /**
+   * The fields below have the limits of chat.v1.SendRequest. Mentions of users
+   * who are not members are omitted.
+   *
+   * @generated from field: string text = 8;
+   */
+  text: string;
+
+  /**
+   * @generated from field: repeated string mentions = 9;
+   */
+  mentions: string[];
+
+  /**
+   * @generated from field: repeated chat.v1.Attachment attachments = 10;
+   */
+  attachments: Attachment[];
+
+  /**
+   * @generated from field: string data = 11;
+   */
+  data: string;
+
+  /**
+   * @generated from field: string type = 12;
+   */
+  type: string;
+};
+
+/**
+ * Describes the message chat.admin.v1.ImportedMessage.
+ * Use `create(ImportedMessageSchema)` to create a new message.
+ */
+export const ImportedMessageSchema: GenMessage<ImportedMessage> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_host, 11);
+
+/**
+ * ImportedReaction lists the users who have the same reaction to a message.
+ *
+ * @generated from message chat.admin.v1.ImportedReaction
+ */
+export type ImportedReaction = Message<"chat.admin.v1.ImportedReaction"> & {
+  /**
+   * An emoji or a short text, as in chat.v1.ReactRequest.
+   *
+   * @generated from field: string key = 1;
+   */
+  key: string;
+
+  /**
+   * @generated from field: repeated string users = 2;
+   */
+  users: string[];
+};
+
+/**
+ * Describes the message chat.admin.v1.ImportedReaction.
+ * Use `create(ImportedReactionSchema)` to create a new message.
+ */
+export const ImportedReactionSchema: GenMessage<ImportedReaction> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_host, 12);
+
+/**
+ * @generated from message chat.admin.v1.ImportMessagesResponse
+ */
+export type ImportMessagesResponse = Message<"chat.admin.v1.ImportMessagesResponse"> & {
+  /**
+   * Empty with validate_only.
+   *
+   * @generated from field: string room_id = 1;
+   */
+  roomId: string;
+
+  /**
+   * Number of messages that the call has added, or that are valid.
+   *
+   * @generated from field: int32 added = 2;
+   */
+  added: number;
+
+  /**
+   * Number of messages whose IDs the room had already. After a repeated call,
+   * they include those that the first attempt has added.
+   *
+   * @generated from field: int32 existing = 3;
+   */
+  existing: number;
+
+  /**
+   * Notes about the messages that were changed or skipped, in their order.
+   *
+   * @generated from field: repeated chat.admin.v1.ImportNote notes = 4;
+   */
+  notes: ImportNote[];
+};
+
+/**
+ * Describes the message chat.admin.v1.ImportMessagesResponse.
+ * Use `create(ImportMessagesResponseSchema)` to create a new message.
+ */
+export const ImportMessagesResponseSchema: GenMessage<ImportMessagesResponse> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_host, 13);
+
+/**
+ * ImportNote says why a message was not imported as it is.
+ *
+ * @generated from message chat.admin.v1.ImportNote
+ */
+export type ImportNote = Message<"chat.admin.v1.ImportNote"> & {
+  /**
+   * Index of the message in the request.
+   *
+   * @generated from field: int32 index = 1;
+   */
+  index: number;
+
+  /**
+   * @generated from field: chat.admin.v1.ImportNoteKind kind = 2;
+   */
+  kind: ImportNoteKind;
+
+  /**
+   * Names the field, what has happened, and the next step.
+   *
+   * @generated from field: string text = 3;
+   */
+  text: string;
+};
+
+/**
+ * Describes the message chat.admin.v1.ImportNote.
+ * Use `create(ImportNoteSchema)` to create a new message.
+ */
+export const ImportNoteSchema: GenMessage<ImportNote> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_host, 14);
+
+/**
+ * ImportNoteKind says what has happened to a message with a note.
+ *
+ * @generated from enum chat.admin.v1.ImportNoteKind
+ */
+export enum ImportNoteKind {
+  /**
+   * @generated from enum value: IMPORT_NOTE_KIND_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * The message is imported without a part, such as control characters.
+   *
+   * @generated from enum value: IMPORT_NOTE_KIND_CLEANED = 1;
+   */
+  CLEANED = 1,
+
+  /**
+   * The message is skipped because it has no content.
+   *
+   * @generated from enum value: IMPORT_NOTE_KIND_EMPTY = 2;
+   */
+  EMPTY = 2,
+
+  /**
+   * The message is skipped because of an error, so its content is missing.
+   *
+   * @generated from enum value: IMPORT_NOTE_KIND_REFUSED = 3;
+   */
+  REFUSED = 3,
+}
+
+/**
+ * Describes the enum chat.admin.v1.ImportNoteKind.
+ */
+export const ImportNoteKindSchema: GenEnum<ImportNoteKind> = /*@__PURE__*/
+  enumDesc(file_chat_admin_v1_host, 0);
+
+/**
  * HostService lets the host program run conversations of its own, such as one
  * for each order. The comment of chat.v1.AccountService describes retries and
  * errors.
@@ -265,7 +590,7 @@ export const ReadMessagesResponseSchema: GenMessage<ReadMessagesResponse> = /*@_
  * Callers: the host program, and programs with the credentials of the nodes.
  * These methods read messages and send in the name of users without a trace, so
  * they are not for the accounts of operators: the servers for users do not have
- * this service. The audit log does not record its calls.
+ * this service. The audit log records only imports.
  *
  * Consistency: All methods see everything that was acknowledged before, and
  * need a leader for that.
@@ -354,6 +679,39 @@ export const HostService: GenService<{
     methodKind: "unary";
     input: typeof ReadMessagesRequestSchema;
     output: typeof ReadMessagesResponseSchema;
+  },
+  /**
+   * ImportMessages adds old messages to a room, with their senders, times,
+   * edits, reactions, replies and threads. A room takes imports until a user or
+   * the host program sends a message to it.
+   *
+   * An import notifies nobody, reaches no sink, leaves nothing unread, and has
+   * no rate. Subscribers receive room_changed in place of the messages. Missing
+   * senders, reactors and members become accounts without a password. An
+   * existing account with the same name counts as that user.
+   *
+   * The room remembers the ID of each message for as long as it has the
+   * message. So a call can be repeated at any time, and adds nothing twice.
+   * Wait for its success before the next call for the same room: a message
+   * cannot be inserted before a newer one.
+   *
+   * A bad message does not fail the call. It is skipped, and has a note in the
+   * response. Use validate_only first to find most of these messages.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND) for room_id.
+   *   - NAME_TAKEN (ALREADY_EXISTS) if room_name looks like the name of another
+   *     public room, or a room has had this name in the last 30 days.
+   *
+   * Retry: safe.
+   *
+   * @generated from rpc chat.admin.v1.HostService.ImportMessages
+   */
+  importMessages: {
+    methodKind: "unary";
+    input: typeof ImportMessagesRequestSchema;
+    output: typeof ImportMessagesResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_chat_admin_v1_host, 0);

@@ -1,0 +1,97 @@
+package history
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"hash/maphash"
+	"time"
+	"unicode/utf8"
+
+	"example.com/chat/rpc/adminpb"
+)
+
+// maxTextBytes is the limit of chat.v1.SendRequest.
+const maxTextBytes = 16 << 10
+
+// checker compares each message with the earlier ones in the file. A message
+// that the cluster skips cannot be added later, so a dry run must find these
+// errors. The checker needs about 30 bytes for each message.
+type checker struct {
+	seed maphash.Seed
+	now  time.Time
+
+	// lastMS has a time for each message: that of the last reply in its thread,
+	// or else its own. The ID "" stands for the room.
+	lastMS  map[uint64]int64
+	repeats map[uint64]int // of messages without an ID that are equal
+}
+
+func newChecker() *checker {
+	return &checker{seed: maphash.MakeSeed(), now: time.Now(), lastMS: map[uint64]int64{}, repeats: map[uint64]int{}}
+}
+
+func (c *checker) key(in room, id string) uint64 {
+	type message struct {
+		room
+		id string
+	}
+	return maphash.Comparable(c.seed, message{in, id})
+}
+
+func (c *checker) has(in room, id string) bool {
+	_, ok := c.lastMS[c.key(in, id)]
+	return ok
+}
+
+// check returns a note if a message must be skipped, and otherwise remembers
+// the message. It adds a missing ID.
+func (c *checker) check(in room, m *adminpb.ImportedMessage) (kind adminpb.ImportNoteKind, note string) {
+	if m.Id == "" {
+		m.Id = c.deriveID(in, m)
+	}
+	conversation, timeMS := c.key(in, ""), m.CreateTime.AsTime().UnixMilli()
+	if c.has(in, m.ThreadRoot) {
+		conversation = c.key(in, m.ThreadRoot)
+	}
+	switch {
+	case m.Text == "" && m.Data == "" && len(m.Attachments) == 0:
+		return empty, "the message has no content"
+	case c.has(in, m.Id):
+		return refused, "an earlier message of the room has the same id; make the IDs unique, or remove the line"
+	case m.CreateTime.AsTime().After(c.now):
+		return refused, "time is in the future; correct it or its zone"
+	case timeMS > 0 && timeMS < c.lastMS[conversation]:
+		return refused, "time is before that of an earlier message in the room or thread; sort the lines by time"
+	}
+	c.lastMS[conversation], c.lastMS[c.key(in, m.Id)] = max(timeMS, c.lastMS[conversation]), timeMS
+	return 0, ""
+}
+
+// deriveID returns an ID that stays the same if lines are added to the file or
+// removed from it, which the number of the line would not.
+func (c *checker) deriveID(in room, m *adminpb.ImportedMessage) string {
+	sum := sha256.Sum256(fmt.Append(nil, m.CreateTime.AsTime().UnixMilli(), "\n", m.Sender, "\n", m.Text))
+	id := fmt.Sprintf("%x", sum[:12])
+	if !c.has(in, id) {
+		return id
+	}
+	c.repeats[c.key(in, id)]++
+	return fmt.Sprint(id, "-", c.repeats[c.key(in, id)])
+}
+
+// splitText shortens a text that is too long, and returns further messages with
+// the rest.
+func splitText(m *adminpb.ImportedMessage) (rest []*adminpb.ImportedMessage) {
+	for last := m; len(last.Text) > maxTextBytes; last = rest[len(rest)-1] {
+		end := maxTextBytes
+		for !utf8.RuneStart(last.Text[end]) {
+			end--
+		}
+		rest = append(rest, &adminpb.ImportedMessage{
+			Id: fmt.Sprint(m.Id, "\npart ", len(rest)+2), Sender: m.Sender, CreateTime: m.CreateTime,
+			ThreadRoot: m.ThreadRoot, Text: last.Text[end:],
+		})
+		last.Text = last.Text[:end]
+	}
+	return rest
+}

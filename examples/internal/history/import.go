@@ -1,0 +1,268 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/maphash"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/adminpb"
+)
+
+const (
+	// These are limits of one ImportMessagesRequest.
+	maxBatchMessages, maxBatchMembers, maxBatchBytes = 1000, 100, 1 << 20
+	// maxPendingBytes limits the batches that are not full yet, because a file
+	// can alternate between any number of rooms.
+	maxPendingBytes = 16 << 20
+	// recordOverhead approximates the memory of a record beyond its content.
+	recordOverhead = 500
+	// workerCount is the number of rooms that receive messages at once.
+	workerCount = 8
+)
+
+// Options configure [Import].
+type Options struct {
+	// DryRun checks the file and changes nothing. It does not compare the file
+	// with the messages in the cluster.
+	DryRun bool
+	// Users replaces the names of users in the file. Other names stay.
+	Users map[string]string
+	// Progress is called often with the part of the file that has been read,
+	// from 0 to 1. It may be nil.
+	Progress func(part float64)
+}
+
+// importer is the state of one call of Import. One goroutine reads the file and
+// fills the batches, and workerCount goroutines send them.
+type importer struct {
+	Options
+	cluster *admin.Client
+	checker *checker
+
+	displayNames map[string]string // of users
+	rooms        map[uint64]bool   // by checker.key
+	pending      map[room]*batch
+	pendingBytes int
+	// queues has a queue for each worker. A room always has the same worker, so
+	// that its batches stay in order.
+	queues [workerCount]chan *batch
+
+	mu      sync.Mutex // guards summary
+	summary Summary
+}
+
+// batch is a request with the places of its messages in the file.
+type batch struct {
+	request *adminpb.ImportMessagesRequest
+	first   place
+	places  []place
+	bytes   int
+}
+
+// Import imports the file with a name. It skips bad lines, which the summary
+// lists. After an error, the summary has the work so far, and the import can be
+// repeated.
+func Import(ctx context.Context, cluster *admin.Client, name string, o Options) (Summary, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return Summary{}, err
+	}
+	defer func() { _ = f.Close() }() // only read
+	read, total, err := newReader(f)
+	if err != nil {
+		return Summary{}, err
+	}
+	im := &importer{
+		Options: o, cluster: cluster, checker: newChecker(),
+		displayNames: map[string]string{}, rooms: map[uint64]bool{}, pending: map[room]*batch{},
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var workers sync.WaitGroup
+	for i := range im.queues {
+		im.queues[i] = make(chan *batch, 1)
+		workers.Go(func() {
+			for b := range im.queues[i] {
+				if ctx.Err() != nil { // a later batch would leave a gap for good
+					continue
+				}
+				if err := im.send(ctx, b); err != nil {
+					stop(err)
+				}
+			}
+		})
+	}
+	err = read(func(r record) error {
+		if im.add(r); o.Progress != nil {
+			o.Progress(min(1, float64(r.done)/float64(total)))
+		}
+		return context.Cause(ctx)
+	})
+	im.flushAll()
+	for _, queue := range im.queues {
+		close(queue)
+	}
+	workers.Wait()
+	im.summary.Rooms = len(im.rooms)
+	im.summary.finish()
+	return im.summary, cmp.Or(err, context.Cause(ctx))
+}
+
+// add adds a record to the batch of its room.
+func (im *importer) add(r record) {
+	im.renameUsers(&r)
+	if r.note != "" {
+		im.addNote(r.place, r.kind, r.note)
+	}
+	if r.user != "" {
+		im.displayNames[r.user] = r.displayName
+	}
+	switch {
+	case r.message != nil:
+		im.addMessage(r)
+	case r.user == "" && (r.note == "" || r.kind == cleaned):
+		im.describeRoom(r)
+	}
+	if im.pendingBytes > maxPendingBytes {
+		im.flushAll()
+	}
+}
+
+// renameUsers applies Options.Users to a record.
+func (im *importer) renameUsers(r *record) {
+	if len(im.Users) == 0 {
+		return
+	}
+	rename := func(name string) string { return cmp.Or(im.Users[name], name) }
+	lists := [][]string{r.room.direct[:], r.members, r.message.GetMentions()}
+	for _, reaction := range r.message.GetReactions() {
+		lists = append(lists, reaction.Users)
+	}
+	for _, names := range lists {
+		for i := range names {
+			names[i] = rename(names[i])
+		}
+	}
+	if r.user = rename(r.user); r.message != nil {
+		r.message.Sender = rename(r.message.Sender)
+	}
+}
+
+func (im *importer) describeRoom(r record) {
+	b := im.batchOf(r)
+	b.request.DisplayName, b.request.Topic = r.displayName, r.topic
+	for _, member := range r.members {
+		if len(b.request.Members) == maxBatchMembers {
+			im.flush(r.room)
+			b = im.batchOf(r)
+		}
+		b.request.Members = append(b.request.Members, member)
+	}
+	im.grow(b, len(r.displayName)+len(r.topic))
+}
+
+func (im *importer) addMessage(r record) {
+	if kind, note := im.checker.check(r.room, r.message); note != "" {
+		im.addNote(r.place, kind, note)
+		return
+	}
+	// In a real run, the cluster decides, because it also has earlier files.
+	for field, id := range map[string]string{"reply_to": r.message.ReplyTo, "thread": r.message.ThreadRoot} {
+		if im.DryRun && id != "" && !im.checker.has(r.room, id) {
+			im.addNote(r.place, cleaned, field+" names no earlier message in this file, "+
+				"and is omitted unless the room has that message; add it to the file, or correct the ID")
+		}
+	}
+	rest := splitText(r.message)
+	if len(rest) > 0 {
+		im.addNote(r.place, cleaned, "a text of more than 16 KiB is split into several messages")
+	}
+	for _, m := range append([]*adminpb.ImportedMessage{r.message}, rest...) {
+		b := im.batchOf(r)
+		b.request.Messages, b.places = append(b.request.Messages, m), append(b.places, r.place)
+		if im.grow(b, proto.Size(m)); len(b.places) == maxBatchMessages || b.bytes > maxBatchBytes {
+			im.flush(r.room)
+		}
+	}
+}
+
+// batchOf returns the pending batch for the room of a record.
+func (im *importer) batchOf(r record) *batch {
+	b := im.pending[r.room]
+	if b == nil {
+		b = &batch{first: r.place, request: &adminpb.ImportMessagesRequest{
+			RoomId: r.room.id, RoomName: r.room.name, RoomKey: r.room.key, ValidateOnly: im.DryRun,
+		}}
+		if r.room.direct != [2]string{} {
+			b.request.DirectUsers = slices.Clone(r.room.direct[:])
+		}
+		im.pending[r.room], im.rooms[im.checker.key(r.room, "")] = b, true
+	}
+	return b
+}
+
+// grow counts the memory of a record in a batch.
+func (im *importer) grow(b *batch, bytes int) {
+	b.bytes += bytes + recordOverhead
+	im.pendingBytes += bytes + recordOverhead
+}
+
+func (im *importer) flushAll() {
+	for _, r := range slices.Collect(maps.Keys(im.pending)) {
+		im.flush(r)
+	}
+}
+
+// flush passes the batch of a room to its worker, together with the display
+// names of its users.
+func (im *importer) flush(r room) {
+	b := im.pending[r]
+	delete(im.pending, r)
+	im.pendingBytes -= b.bytes
+	b.request.DisplayNames = map[string]string{}
+	describe := func(users ...string) {
+		for _, user := range users {
+			if name := im.displayNames[user]; name != "" {
+				b.request.DisplayNames[user] = name
+			}
+		}
+	}
+	describe(slices.Concat(b.request.Members, b.request.DirectUsers)...)
+	for _, m := range b.request.Messages {
+		describe(m.Sender)
+		for _, reaction := range m.Reactions {
+			describe(reaction.Users...)
+		}
+	}
+	im.queues[maphash.Comparable(im.checker.seed, r)%workerCount] <- b
+}
+
+// send sends a batch, and adds the response to the summary.
+func (im *importer) send(ctx context.Context, b *batch) error {
+	resp, err := im.cluster.ImportMessages(ctx, b.request)
+	if err != nil {
+		return fmt.Errorf("the room of %v: %w", b.first, err)
+	}
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	im.summary.Added += int(resp.Added)
+	im.summary.Existing += int(resp.Existing)
+	for _, n := range resp.Notes {
+		im.summary.addNote(b.places[n.Index], n.Kind, n.Text)
+	}
+	return nil
+}
+
+func (im *importer) addNote(at place, kind adminpb.ImportNoteKind, text string) {
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	im.summary.addNote(at, kind, text)
+}

@@ -1,0 +1,112 @@
+package state
+
+import (
+	"slices"
+	"testing"
+
+	"example.com/chat/internal/chaterr"
+)
+
+// oldMessages returns an import in which ada sends a message, ben replies in
+// its thread, and cy reacts to the reply. Only alice is a member.
+func oldMessages() *ImportMessages {
+	return &ImportMessages{
+		Name: "old", Members: []uint32{3},
+		Users: []*ImportedUser{{Name: "ada"}, {Name: "ben"}, {Name: "cy"}, {Name: "alice"}},
+		Messages: []*ImportedMessage{
+			{Key: 1, Sender: 0, TimeMs: 1000, Text: "root", Mentions: []string{"alice"}},
+			{
+				Key: 2, Sender: 1, TimeMs: 3000, Text: "reply", ThreadRoot: 1,
+				Reactions: []*ImportedReaction{{Key: "ok", Users: []uint32{2}}},
+			},
+		},
+	}
+}
+
+func TestImportMessages_Outcomes(t *testing.T) {
+	h := newHarness(t)
+	alice, c := h.addUser("alice"), oldMessages()
+	room := h.mustApply(Actor{}, c).Room
+	expect := func(m *ImportedMessage, want ImportOutcome) {
+		t.Helper()
+		m.Text, c.Messages = "x", []*ImportedMessage{m}
+		if got := h.mustApply(Actor{}, c).ImportOutcomes[0]; got != want {
+			t.Errorf("%v: got %v, want %v", m, got, want)
+		}
+	}
+	expect(&ImportedMessage{Key: 1, TimeMs: 5000}, ImportExists)
+	expect(&ImportedMessage{Key: 3, TimeMs: 999}, ImportOutOfOrder)
+	expect(&ImportedMessage{Key: 3, TimeMs: 2999, ThreadRoot: 1}, ImportOutOfOrder)
+	expect(&ImportedMessage{Key: 3, TimeMs: h.nowMS + 1}, ImportFromFuture)
+	expect(&ImportedMessage{Key: 3, TimeMs: 2000, ReplyTo: 2}, ImportWithoutReply)
+	expect(&ImportedMessage{Key: 4, TimeMs: 1999, ThreadRoot: 3}, ImportOutOfOrder)
+	expect(&ImportedMessage{Key: 4, TimeMs: 2000, ThreadRoot: 9}, ImportWithoutThread)
+	expect(&ImportedMessage{Key: 5, TimeMs: 3000, ThreadRoot: 2, ReplyTo: 2}, ImportAdded)
+	h.mustApply(alice, &SendMessage{Target: ToRoom(room), ThreadRoot: 1, Text: "live"})
+	expect(&ImportedMessage{Key: 6, TimeMs: 4000, ThreadRoot: 1}, ImportLive)
+	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "live"})
+	expect(&ImportedMessage{Key: 6, TimeMs: 4000}, ImportLive)
+	h.mustApply(alice, &DeleteMessages{Room: room, Seqs: []uint64{1}})
+	expect(&ImportedMessage{Key: 1, TimeMs: 1000}, ImportExists)
+	h.checkUsage()
+
+	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "alice", Operator: new(true)})
+	h.checkRefused(alice, nil, c, chaterr.ErrNotAllowed)
+	c.Messages[0].Sender = 4
+	h.checkRefused(Actor{}, nil, c, chaterr.ErrInvalid)
+
+	h.mustApply(alice, &DeleteRoom{Room: room})
+	for range 4 {
+		h.mustApply(Actor{}, &CleanRoom{Room: room})
+	}
+	if n := h.countRecords(keyImported); n != 0 {
+		t.Errorf("the deleted room has left %d records of its import", n)
+	}
+}
+
+// TestImportMessages_Quiet checks that an import causes the same events for
+// live and resumed subscribers, none for sinks, and nothing unread.
+func TestImportMessages_Quiet(t *testing.T) {
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	h.addSink("sink")
+	room := h.mustApply(Actor{}, oldMessages()).Room
+	for _, events := range [][]Event{h.events, h.eventsSince(alice.Account, Position{}, 10)} {
+		if len(events) != 2 || events[0].Kind != MemberChanged || events[1].Kind != RoomChanged {
+			t.Errorf("got the events %+v, want MemberChanged and RoomChanged", events)
+		}
+	}
+	if events := h.waitingEvents("sink"); len(events) > 0 {
+		t.Errorf("the sink gets %+v", events)
+	}
+	v := h.newView()
+	if r, err := v.Room(alice.Account, room); err != nil || r.Unread+r.UnreadMentions > 0 || r.ReadSeq != 1 {
+		t.Errorf("got %+v, %v, want nothing unread", r, err)
+	}
+	if events := h.eventsSince(v.accountID("ben"), Position{}, 10); len(events) > 0 {
+		t.Errorf("a sender who is no member gets %+v", events)
+	}
+}
+
+// TestImportMessages_Export checks that the export finds what accounts have
+// written before they existed, in a room of which they never were members.
+func TestImportMessages_Export(t *testing.T) {
+	h := newHarness(t)
+	h.mustApply(Actor{}, oldMessages())
+	v := h.newView()
+	for name, want := range map[string]string{"ada": "root", "ben": "reply", "cy": "ok"} {
+		var got []string
+		_, err := v.Export(v.accountID(name), ExportCursor{Index: h.index}, func(item any) bool {
+			switch item := item.(type) {
+			case Message:
+				got = append(got, item.Text)
+			case OwnReactions:
+				got = append(got, item.Keys...)
+			}
+			return true
+		})
+		if err != nil || !slices.Equal(got, []string{want}) {
+			t.Errorf("%s: got %q, %v, want %q", name, got, err, want)
+		}
+	}
+}

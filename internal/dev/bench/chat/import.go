@@ -1,0 +1,51 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"example.com/chat/internal/dev/bench/harness"
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/adminpb"
+)
+
+// These constants describe the load of the profile import.
+const importSenders, importBatch, importMessageBytes = 1000, 1000, 100
+
+// runImport imports N messages into one room. That is the slowest case, because
+// each call has to wait for the previous one.
+func runImport(ctx context.Context, c *harness.Cluster) (err error) {
+	cluster, err := admin.Dial(ctx, admin.Options{Addresses: grpcAddrs(c.Addrs), ClusterSecret: clusterSecret})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, cluster.Close()) }()
+	start := time.Now()
+	for first := 0; first < c.N; first += importBatch {
+		r := &adminpb.ImportMessagesRequest{RoomName: "history"}
+		for i := first; i < min(first+importBatch, c.N); i++ {
+			r.Messages = append(r.Messages, &adminpb.ImportedMessage{
+				Id: strconv.Itoa(i), Sender: "user" + strconv.Itoa(i%importSenders),
+				CreateTime: &timestamppb.Timestamp{Seconds: 1 + int64(i)}, Text: newCheckedText("", importMessageBytes),
+			})
+		}
+		resp, err := cluster.ImportMessages(ctx, r)
+		if err != nil {
+			return err
+		}
+		if len(resp.Notes) > 0 {
+			return fmt.Errorf("the import has the note %v", resp.Notes[0])
+		}
+		c.ShowProgress("%d messages", first)
+	}
+	c.AddFigure("messages/s", float64(c.N)/time.Since(start).Seconds())
+	c.AddFigure("disk MiB of a node", c.NodeDiskMiB())
+	return nil
+}
