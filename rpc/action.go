@@ -114,6 +114,8 @@ func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (
 				return ctx, call.refuse(err, req)
 			}
 		}
+	} else if _, err := s.findRequestedRoom(ctx, req); err != nil { // only for its wait
+		return nil, err
 	}
 	return ctx, s.ensureTargetAccount(ctx, req)
 }
@@ -151,12 +153,10 @@ func (s *Service) newAction(ctx context.Context, method string, req any) (Action
 	if r, ok := req.(interface{ GetTarget() *chatpb.Target }); ok {
 		a.RoomID = cmp.Or(r.GetTarget().GetRoomId(), r.GetTarget().GetThreadRoot().GetRoomId())
 	}
-	if key := requestedKey(req); key != "" {
-		if id, err := s.findRoomByKey(ctx, key); err == nil {
-			a.RoomID = formatRoomID(id)
-		} else if !errors.Is(err, chaterr.ErrNoSuchRoom) {
-			return a, err
-		}
+	if id, err := s.findRequestedRoom(ctx, req); err != nil {
+		return a, err
+	} else if id != 0 {
+		a.RoomID = formatRoomID(id)
 	}
 	if r, ok := req.(interface{ GetAttachments() []*chatpb.Attachment }); ok {
 		a.Attachments = r.GetAttachments()

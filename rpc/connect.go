@@ -275,7 +275,7 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 // a message before it is sent.
 func (s *Service) needsHost(r *chatpb.SendRequest) bool {
 	o := s.options
-	return o.Authorizer != nil || o.BeforeCommit != nil ||
+	return o.Authorizer != nil || o.BeforeCommit != nil || r.GetType() != "" ||
 		(o.LookupUser != nil || o.HostStartsConversations) && r.GetTarget().GetUser() != ""
 }
 

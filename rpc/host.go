@@ -194,16 +194,24 @@ func requestedKey(req any) string {
 	}
 }
 
-// findRoomByKey returns the caller's room with a key, or ErrNoSuchRoom.
-func (s *Service) findRoomByKey(ctx context.Context, key string) (room uint64, err error) {
+// findRequestedRoom returns the caller's room that a request names by its key,
+// or 0. Clients know a key before its room exists, and often use it right after
+// the host program has created the room through another node. So a key counts
+// as unknown only after this node has the newest state.
+func (s *Service) findRequestedRoom(ctx context.Context, req any) (room uint64, err error) {
+	key := requestedKey(req)
+	if key == "" {
+		return 0, nil
+	}
 	read := func(v *state.View) (err error) {
-		room, err = v.RoomByKey(callerFromContext(ctx).Account, key)
+		if room, err = v.RoomByKey(callerFromContext(ctx).Account, key); errors.Is(err, chaterr.ErrNoSuchRoom) {
+			return nil
+		}
 		return err
 	}
-	if err := s.withView(read); !errors.Is(err, chaterr.ErrNoSuchRoom) {
+	if err := s.withView(read); err != nil || room != 0 {
 		return room, err
 	}
-	// The membership may be newer than the state of this node.
 	if err := s.waitLinearizable(ctx); err != nil {
 		return 0, err
 	}

@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 
 	"example.com/chat/fsm/state"
@@ -29,7 +30,14 @@ func (s messageService) Send(ctx context.Context, r *chatpb.SendRequest) (*chatp
 
 // send sends a message of the caller.
 func (s *Service) send(ctx context.Context, r *chatpb.SendRequest) (*state.Result, error) {
-	return s.proposeDraft(ctx, r, func() (*state.Command, error) { return s.newSendCommand(callerFromContext(ctx), r) })
+	result, err := s.proposeDraft(ctx, r, func() (*state.Command, error) {
+		return s.newSendCommand(callerFromContext(ctx), r)
+	})
+	//nolint:errorlint // A wrapped error has an explanation already.
+	if err == chaterr.ErrNotAllowed && r.Type != "" {
+		err = fmt.Errorf("%w: only the host program and bots that may send here can set type; omit it", err)
+	}
+	return result, err
 }
 
 // newSendCommand validates a request and returns its command.

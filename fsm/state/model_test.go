@@ -669,7 +669,7 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		for a := range room.top().members {
-			if room.isDirect() && m.accounts[a].deleted {
+			if room.isDirect() && room.role(a) == RoleMember && m.accounts[a].deleted {
 				return fsmpb.Reason_REASON_NO_SUCH_USER
 			}
 		}

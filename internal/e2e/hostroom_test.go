@@ -20,6 +20,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -54,7 +55,10 @@ func TestHostRoom(t *testing.T) {
 		}
 
 		// Nobody forges a card, also not by editing one that has their name.
-		expectError(t, errorOf(buyer.Send(ctx, order, card)), client.ErrNotAllowed)
+		_, err := buyer.Send(ctx, order, card)
+		if !errors.Is(err, client.ErrNotAllowed) || !strings.Contains(err.Error(), "type; omit it") {
+			t.Errorf("a forged card: got %v", err)
+		}
 		own := mustGet(host.PostAs(ctx, "buyer", room.ID, card))
 		expectError(t, errorOf(buyer.Edit(ctx, room.ID, own.Seq, client.Draft{Text: "paid"})), client.ErrNotAllowed)
 		mustGet(buyer.Send(ctx, order, client.Draft{Text: "thanks"}))
@@ -108,6 +112,41 @@ func TestHostRoom_Concurrent(t *testing.T) {
 		room := mustGet(host.RoomByKey(ctx, "order:1"))
 		if room.Members != 4 || room.LastSeq != 1 || room.ID != rooms[0].ID || room.ID != rooms[1].ID || room.ID != rooms[2].ID {
 			t.Errorf("got %+v after %+v, want one room with four members and one message", room, rooms)
+		}
+	})
+}
+
+// TestHostRoom_LaggingNode: a page opens the conversation as soon as the shop
+// has created it, perhaps on a node that does not have the room yet.
+func TestHostRoom_LaggingNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newHostCluster(t, 3, chattest.WithClient(client.WithoutDiscovery()))
+		ctx, leader := t.Context(), c.Leader()
+		follower := c.Others(leader)[0]
+		buyer := c.Client("buyer", follower)
+		mustGet(buyer.OwnAccount(ctx))
+		c.CutOneWay(leader.Name, follower.Name)
+		mustGet(leader.Admin().EnsureRoom(ctx, admin.Room{Key: "order:1", Members: []string{"buyer"}}))
+		time.AfterFunc(200*time.Millisecond, c.Heal)
+		expectError(t, errorOf(buyer.RoomByKey(ctx, "order:1")), nil)
+	})
+}
+
+// TestHostRoom_TypeOfBots: a bot and the host program can send and edit a card.
+func TestHostRoom_TypeOfBots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newHostCluster(t, 1)
+		ctx, host := t.Context(), c.Nodes[0].Admin()
+		room := mustGet(host.EnsureRoom(ctx, admin.Room{Key: "k", Members: []string{"bot", "orders"}})).ID
+		mustGet(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "bot", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
+		orders := mustGet(c.Nodes[0].Client(ctx, "orders"))
+		defer orders.Close()
+		for _, sender := range []*client.Client{c.Client("bot"), orders} {
+			sent := mustGet(sender.Send(ctx, client.ToKey("k"), client.Draft{Type: "order", Text: "placed"}))
+			expectError(t, errorOf(sender.Edit(ctx, room, sent.Seq, client.Draft{Data: "{}"})), client.ErrInvalid)
+			if m := mustGet(sender.Edit(ctx, room, sent.Seq, client.Draft{Text: "paid"})); m.Type != "order" {
+				t.Errorf("got %+v, want the type to stay", m)
+			}
 		}
 	})
 }
