@@ -43,7 +43,8 @@ var errLoggedOut = fmt.Errorf("%w: there is no new token; log in again", chaterr
 // again, once for all waiting calls and at most once a second. f must then
 // return a new token, and not the refused one from a cache. Calls,
 // subscriptions and mirrors continue with it, and fail only if it is refused,
-// too. After [Client.Logout] or a login, the client no longer calls f.
+// too. A running subscription also outlasts that, unless a node has refused it.
+// After [Client.Logout] or a login, the client no longer calls f.
 //
 // If the user is no longer logged in to the host program, f returns "" and no
 // error. Calls and subscriptions then end with [ErrUnauthenticated].

@@ -93,7 +93,8 @@ var tokenRefusals = map[string]error{
 }
 
 // All calls and subscriptions share one call of the function, whoever has
-// refused the token. The refusal of the new token is final.
+// refused the token. The refusal of the new token is final for a call, and for
+// a subscription if the refusal has a reason.
 func TestTokenFunc_Shared(t *testing.T) {
 	for name, refusal := range tokenRefusals {
 		t.Run(name, func(t *testing.T) {
@@ -125,7 +126,11 @@ func TestTokenFunc_Shared(t *testing.T) {
 				if err := sendHello(t.Context(), cl); !refusesToken(err) {
 					t.Errorf("with a new token that is refused, Send has returned %v", err)
 				}
-				if _, err := s.Next(t.Context()); !refusesToken(err) || i.calls.Load() > 12 {
+				if name == "interceptor" {
+					if _, err := s.Next(t.Context()); err != nil { // waits for the hundredth token
+						t.Errorf("a denial without a reason has ended the subscription: %v", err)
+					}
+				} else if _, err := s.Next(t.Context()); !refusesToken(err) || i.calls.Load() > 12 {
 					t.Errorf("Next has returned %v after %d calls of the function", err, i.calls.Load())
 				}
 			})
@@ -201,18 +206,23 @@ func TestTokenFunc_LoggedOut(t *testing.T) {
 	}
 }
 
-// A host program that refuses only in a stream interceptor ends a running
-// subscription, also while another node is down.
+// A proxy denies access for as long as its own authentication service is down.
+// So a denial without a reason never ends a running subscription.
 func TestSubscribe_LastingDenial(t *testing.T) {
 	for _, code := range []codes.Code{codes.Unauthenticated, codes.PermissionDenied} {
 		synctest.Test(t, func(t *testing.T) {
 			c, denial := newFakeCluster(t), status.Error(code, "revoked")
 			n, down := c.startNode("n1:1"), c.startNode("n2:1")
+			repairTime := time.Now().Add(2 * time.Minute)
 			n.subscribe = func(times int, r *chatpb.SubscribeRequest, s subscribeServer) error {
-				if times > 1 {
+				switch {
+				case times == 1:
+					return sendFrames(denial, messageFrame(1, 1))(times, r, s)
+				case time.Now().Before(repairTime):
 					return denial
+				default:
+					return sendFrames(denial, messageFrame(2, 2))(times, r, s)
 				}
-				return sendFrames(denial, messageFrame(1, 1))(times, r, s)
 			}
 			cl := c.newClient(n, down)
 			down.kill()
@@ -221,11 +231,8 @@ func TestSubscribe_LastingDenial(t *testing.T) {
 				t.Fatal(err)
 			}
 			receiveSeqs(t, s, 1)
-			ctx, cancel := context.WithTimeout(t.Context(), 2*maxStreamDeniedTime)
-			defer cancel()
-			if took := elapsed(func() { _, err = s.Next(ctx) }); status.Code(err) != code || took < maxStreamDeniedTime {
-				t.Errorf("got %v after %v", err, took)
-			}
+			time.Sleep(time.Until(repairTime))
+			receiveSeqs(t, s, 1)
 		})
 	}
 }

@@ -37,14 +37,6 @@ const returnTimeout = 6_000;
  */
 const maxLimitedTime = 60_000;
 
-/**
- * The milliseconds for which a running subscription continues while its streams
- * are denied without a reason. The denial may be a fault of a proxy, which
- * passes. But a middleware of the host program refuses in the same way, and
- * must be able to end the subscription.
- */
-const maxStreamDeniedTime = 30_000;
-
 export interface SubscriptionOptions {
   cursor?: string;
   signal: AbortSignal;
@@ -62,7 +54,7 @@ export interface SubscriptionOptions {
  * If a node fails, it continues on another node. It ends when o.signal aborts.
  *
  * subscribe throws a ChatError only if a node refuses the subscription with a
- * reason, if the user has logged out, or if a denial of access lasts.
+ * reason, if the user has logged out, or if access is denied from the start.
  */
 export async function* subscribe(
   t: FailoverTransport,
@@ -109,7 +101,6 @@ export async function* subscribe(
         leaderless = undefined;
         timeout = answerTimeout;
         limited.update(false);
-        denied.update(false);
         tokens?.markAccepted();
         cursor = frame.cursor;
         if (!firstFrameTime || frame.signals.length) o.request.deliver(frame.signals, !firstFrameTime);
@@ -139,7 +130,7 @@ export async function* subscribe(
       const limitIsTemporary = limited.update(isLimited) < maxLimitedTime && isLimited && accepted;
       // Other errors do not end the streak, because one node that is down would
       // then hide the denials of all other nodes.
-      const isDenied = failure.denied && denied.update(true) >= (accepted ? maxStreamDeniedTime : maxDeniedTime);
+      const isDenied = !accepted && failure.denied && denied.update(true) >= maxDeniedTime;
       if ((errorClass === "refused" && !limitIsTemporary) || isDenied) throw error;
       if (firstFrameTime && error.reason === "NO_LEADER") leaderless = endpoint;
       if (!firstFrameTime && watchdog.timedOut) {

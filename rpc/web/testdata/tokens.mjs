@@ -162,20 +162,22 @@ async function logOut(path) {
   assert.equal(reason(user.mirror.error), "UNAUTHENTICATED");
 }
 
-// A lasting 401 of a middleware ends a running subscription. This case moves
-// the clock, so it runs alone.
+// A lasting 401 of a middleware does not end a running subscription. This case
+// moves the clock, so it runs alone.
 async function deny() {
   const user = newUser("/guarded");
   await user.until(() => user.mirror.state === "live");
+  const { issue } = user;
   user.issue = () => `${user.name} 0`;
   user.expire();
   user.cutStreams();
   await user.until(() => reason(user.mirror.error) === "UNAUTHENTICATED");
   assert.equal(user.mirror.state, "lost");
   const now = Date.now;
-  Date.now = () => now() + 30_000;
-  await user.until(() => user.mirror.state === "ended");
-  assert.equal(reason(user.mirror.error), "UNAUTHENTICATED");
+  Date.now = () => now() + 3_600_000;
+  let refusals = 2;
+  user.issue = () => (refusals-- > 0 ? `${user.name} 0` : issue());
+  await user.until(() => user.mirror.state === "live");
 }
 
 const run = async (f, ...args) => console.log(f.name, ...args, (await f(...args)) ?? "");
