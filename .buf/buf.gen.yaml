@@ -15,6 +15,7 @@ plugins:
       - chat.fsm.v1.Account
       - chat.fsm.v1.Usage
       - chat.fsm.v1.Room
+      - chat.fsm.v1.ActiveRooms
       - chat.fsm.v1.Rules
       - chat.fsm.v1.Member
       - chat.fsm.v1.NotificationSettings

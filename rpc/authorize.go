@@ -48,6 +48,7 @@ var methodAccess = map[string]access{
 	"/chat.v1.AccountService/ExportAccount":       accessRead,
 	"/chat.v1.RoomService/ListThreads":            accessRead,
 	"/chat.v1.RoomService/ListRooms":              accessRead,
+	"/chat.v1.RoomService/GetUnreadCount":         accessRead,
 	"/chat.v1.RoomService/SearchRooms":            accessRead,
 	"/chat.v1.RoomService/ListMembers":            accessRead,
 	"/chat.v1.RoomService/GetRoom":                accessRead,

@@ -94,6 +94,7 @@ func toRoom(r state.Room) *chatpb.Room {
 		Unread:               r.Unread,
 		UnreadMentions:       r.UnreadMentions,
 		NotificationSettings: toNotificationSettings(r.Settings),
+		Archived:             r.Archived,
 	}
 	if r.Parent != 0 {
 		out.ThreadRoot = &chatpb.MessageId{RoomId: formatRoomID(r.Parent), Seq: r.RootSeq}
@@ -268,6 +269,10 @@ func toEvent(e *state.Event, cursor string) *chatpb.Event {
 		out.Kind = &chatpb.Event_AccountChanged{AccountChanged: toOwnAccount(e.Object.(state.Account))}
 	case state.BlocksChanged:
 		out.Kind = &chatpb.Event_BlocksChanged{BlocksChanged: &chatpb.BlocksChanged{}}
+	case state.ArchiveChanged:
+		out.Kind = &chatpb.Event_ArchiveChanged{
+			ArchiveChanged: &chatpb.ArchiveChanged{RoomId: room, Archived: e.Object.(bool)},
+		}
 	case state.MessageReported:
 		out.Kind = &chatpb.Event_MessageReported{MessageReported: toReport(e.Object.(state.Report))}
 	case state.AccountDeleted:

@@ -67,6 +67,8 @@ func newFilledEvent(t *testing.T, kind state.Kind) state.Event {
 		e.Object = room
 	case state.SettingsChanged:
 		e.Object = newFilled[*state.NotificationSettings](t)
+	case state.ArchiveChanged:
+		e.Object = true
 	case state.AccountChanged:
 		e.Object = newFilled[state.Account](t)
 	case state.MessageReported:
@@ -148,6 +150,7 @@ func TestConversions_Complete(t *testing.T) {
 		state.MessagesHidden:  {"Position", "Restricted", "IsReadReceipt", "Parent", "Account", "Name", "Seq", "Text", "Session"},
 		state.SettingsChanged: {"Position", "Restricted", "IsReadReceipt", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
 		state.AccountChanged:  {"Position", "Restricted", "IsReadReceipt", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
+		state.ArchiveChanged:  {"Position", "Restricted", "IsReadReceipt", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
 		state.BlocksChanged:   {"Position", "Restricted", "IsReadReceipt", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
 	} {
 		e := newFilledEvent(t, kind)

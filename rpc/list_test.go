@@ -48,6 +48,8 @@ func TestLists_Limit(t *testing.T) {
 		room := h.mustPropose(alice.Actor, &state.CreateRoom{Name: fmt.Sprintf("room%04d", i)}).Room
 		if i != 3 && i != count-3 {
 			h.mustPropose(alice.Actor, &state.LeaveRoom{Room: room})
+		} else {
+			h.mustPropose(alice.Actor, &state.ArchiveRoom{Room: room})
 		}
 	}
 	self := h.mustPropose(alice.Actor, &state.OpenDirectRoom{Name: "alice"}).Room
@@ -62,12 +64,12 @@ func TestLists_Limit(t *testing.T) {
 		want []string
 	}{
 		"ListRooms": {func(ctx context.Context, token string) (results []string, next string, err error) {
-			resp, err := roomService{Service: h.Service}.ListRooms(ctx, &chatpb.ListRoomsRequest{PageToken: token})
+			resp, err := roomService{Service: h.Service}.ListRooms(ctx, &chatpb.ListRoomsRequest{PageToken: token, Archived: true})
 			for _, r := range resp.GetRooms() {
 				results = append(results, r.Name+r.Peer)
 			}
 			return results, resp.GetNextPageToken(), err
-		}, []string{"room0003", "room1097", "alice"}},
+		}, []string{"room1097", "room0003"}},
 		"SearchRooms": {func(ctx context.Context, token string) (results []string, next string, err error) {
 			resp, err := roomService{Service: h.Service}.SearchRooms(ctx, &chatpb.SearchRoomsRequest{Pattern: "r*m1042", PageToken: token})
 			for _, r := range resp.GetRooms() {
@@ -189,11 +191,11 @@ func TestReads_Cancelled(t *testing.T) {
 
 // TestListRooms_LastMessages: one page has the last message of each
 // conversation that the caller can read. It needs as many reads for a user with
-// thousands of conversations as for one with a hundred.
+// thousands of conversations as for one without an archive.
 func TestListRooms_LastMessages(t *testing.T) {
 	var reads []int
 	h := newTestHost(t, zap.NewNop())
-	for _, rooms := range []int{100, 5000} {
+	for _, rooms := range []int{state.MaxActiveRooms, 2500} {
 		u := h.newUser(fmt.Sprint("user with ", rooms))
 		h.createDirectRooms(u, rooms)
 		ctx := &readCounter{Context: context.WithValue(context.Background(), callerKey{}, u.Actor), end: math.MaxInt}

@@ -119,6 +119,10 @@ var roomCalls = map[string]roomCall{
 		_, err := chatpb.NewRoomServiceClient(h.conn).UpdateNotificationSettings(ctx, &chatpb.UpdateNotificationSettingsRequest{RoomId: room})
 		return err
 	}},
+	"ArchiveRoom": {state.RoleReader, func(ctx context.Context, h *testHost, room string) error {
+		_, err := chatpb.NewRoomServiceClient(h.conn).ArchiveRoom(ctx, &chatpb.ArchiveRoomRequest{RoomId: room})
+		return err
+	}},
 	"MarkRead": {state.RoleReader, func(ctx context.Context, h *testHost, room string) error {
 		_, err := chatpb.NewMessageServiceClient(h.conn).MarkRead(ctx, &chatpb.MarkReadRequest{RoomId: room, Seq: 1})
 		return err
@@ -154,7 +158,7 @@ func (c roomCall) wantRefusal(name string, kind state.RoomKind, role state.Role)
 // wantThreadRefusal is wantRefusal for a thread in a room of this kind.
 func (c roomCall) wantThreadRefusal(name string, kind state.RoomKind, role state.Role) (codes.Code, string) {
 	switch method, _, _ := strings.Cut(name, ","); method {
-	case "UpdateRoom", "DeleteRoom", "SetRole", "JoinRoom", "LeaveRoom":
+	case "UpdateRoom", "DeleteRoom", "SetRole", "JoinRoom", "LeaveRoom", "ArchiveRoom":
 		return codes.NotFound, "NO_SUCH_ROOM"
 	case "ListMembers":
 		if role >= state.RoleReader {
@@ -195,7 +199,7 @@ func TestRoles(t *testing.T) {
 		return formatRoomID(room), formatRoomID(thread)
 	}
 	// they need no room
-	covered := map[string]bool{"OpenDirectRoom": true, "CreateRoom": true, "ListRooms": true, "SearchRooms": true, "ListSavedMessages": true}
+	covered := map[string]bool{"OpenDirectRoom": true, "CreateRoom": true, "ListRooms": true, "GetUnreadCount": true, "SearchRooms": true, "ListSavedMessages": true}
 	for name, c := range roomCalls {
 		method, _, _ := strings.Cut(name, ",")
 		covered[method] = true

@@ -187,6 +187,9 @@ func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*
 	//nolint:errorlint // A wrapped error has an explanation already.
 	if err == chaterr.ErrNotAllowed {
 		err = fmt.Errorf("%w: you are banned, or need an invitation; ask a moderator", err)
+	} else if err == chaterr.ErrLimit {
+		err = fmt.Errorf("%w: you have %d rooms with more than %d members; leave one of them",
+			err, state.MaxActiveRooms, state.MaxArchiveMembers)
 	}
 	if err != nil {
 		return nil, err
@@ -236,24 +239,6 @@ func (s roomService) LeaveRoom(ctx context.Context, r *chatpb.LeaveRoomRequest) 
 	}
 	_, err = s.proposeCommand(ctx, r.OperationId, &state.LeaveRoom{Room: id})
 	return &chatpb.LeaveRoomResponse{}, err
-}
-
-func (s roomService) ListRooms(ctx context.Context, r *chatpb.ListRoomsRequest) (*chatpb.ListRoomsResponse, error) {
-	p, err := parsePageRequest(r.PageSize, r.PageToken)
-	if err != nil {
-		return nil, err
-	}
-	afterID, err := p.afterNumber()
-	if err != nil {
-		return nil, err
-	}
-	resp := &chatpb.ListRoomsResponse{}
-	err = s.withViewInTurn(ctx, func(v *state.View) error {
-		next, err := v.Rooms(callerFromContext(ctx).Account, afterID, maxExaminedRecords, addRooms(&resp.Rooms, p))
-		resp.NextPageToken = encodeNumberToken(next)
-		return err
-	})
-	return resp, err
 }
 
 // addRooms returns a function that adds rooms to a page, and returns false when

@@ -28,15 +28,16 @@ func TestJoinRoom_LaggingNode(t *testing.T) {
 	})
 }
 
-// TestListRooms_Order: the rooms are in the order of their creation, even if
-// the caller joined them in another order.
+// TestListRooms_Order: the room with the newest message is first. A message
+// between two pages does not make them skip its room.
 func TestListRooms_Order(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice, bob := h.newUser("alice"), h.newUser("bob")
 	lobby := h.createLobby(bob)
-	h.mustPropose(alice.Actor, &state.CreateRoom{Name: "den"})
+	den := h.mustPropose(alice.Actor, &state.CreateRoom{Name: "den"}).Room
 	h.mustPropose(alice.Actor, &state.OpenDirectRoom{Name: "bob"})
 	h.mustPropose(alice.Actor, &state.JoinRoom{Room: lobby})
+	h.sendMessage(bob, lobby, "x")
 	var got []string
 	for request := (&chatpb.ListRoomsRequest{PageSize: 1}); len(got) == 0 || request.PageToken != ""; {
 		page, err := chatpb.NewRoomServiceClient(h.conn).ListRooms(alice.withToken(t.Context()), request)
@@ -47,8 +48,9 @@ func TestListRooms_Order(t *testing.T) {
 			got = append(got, r.Name+r.Peer)
 		}
 		request.PageToken = page.NextPageToken
+		h.sendMessage(alice, den, "x")
 	}
-	if want := []string{"lobby", "den", "bob"}; !slices.Equal(got, want) {
+	if want := []string{"lobby", "bob", "den"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

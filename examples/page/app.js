@@ -26,7 +26,7 @@ else logIn(session.endpoints);
  */
 function show(chat, me) {
   $("#app").hidden = false;
-  const mirror = new Mirror(chat, { user: me, storage: sessionStorage });
+  const mirror = new Mirror(chat, { user: me, rooms: 200, storage: sessionStorage });
   const app = { chat, mirror, me, roomId: "", open, settings: {} };
   app.main = new View(app, $("#room"));
   app.thread = new View(app, $("#thread"));

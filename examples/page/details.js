@@ -10,6 +10,9 @@ import { changeRules } from "./rules.js";
 
 const { OWNER } = MemberRole;
 
+/** Rooms with more members than this cannot be archived. */
+const maxArchiveMembers = 100;
+
 /**
  * showDetails shows the topic, the settings and the members of the open room in
  * the panel.
@@ -50,6 +53,11 @@ function rows(app, room) {
     { icon: "mention", label: "Mentions of you", run: () => showFiltered(app, "MENTIONS", goBack) },
     may(room, "update") && { icon: "pencil", label: "Change name and topic…", run: () => changeRoom(app, room) },
     room.role === OWNER && { icon: "rules", label: "Change rules…", run: () => changeRules(app, room) },
+    room.members <= maxArchiveMembers && {
+      icon: "archive",
+      label: room.archived ? "Restore from archive…" : "Archive room…",
+      run: () => archive(app, room),
+    },
     blockItem(app, room.peer),
     !isDirect(room) && { icon: "leave", label: "Leave room…", run: () => leave(app, room), danger: true },
     room.role === OWNER && { icon: "trash", label: "Delete room…", run: () => deleteRoom(app, room), danger: true },
@@ -65,6 +73,16 @@ function changeRoom({ chat }, room) {
   ask({ title: "Change name and topic", fields, action: "Save" }, ({ name, topic }) =>
     chat.rooms.updateRoom({ roomId: room.id, topic, ...(name !== title(room) && names(name)) }),
   );
+}
+
+function archive({ chat, open }, room) {
+  const [action, text] = room.archived
+    ? ["Restore", "The room returns to your list."]
+    : ["Archive", "The room leaves your list until its next message."];
+  ask({ title: `${action} ${title(room)}?`, text, action }, async () => {
+    await chat.rooms.archiveRoom({ roomId: room.id, restore: room.archived });
+    if (!room.archived) open("");
+  });
 }
 
 function leave({ chat, open }, room) {

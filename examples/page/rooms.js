@@ -35,7 +35,10 @@ export class Rooms {
     const items = [
       { label: "Create room…", run: () => this.#create("") },
       { label: "Show all rooms and users", run: () => ($("#find").focus(), this.#find("")) },
+      { label: "Show archived rooms", run: () => this.#showArchived() },
     ];
+    // After an error, the button stays for another attempt.
+    $("#more").onclick = () => app.mirror.loadRooms().catch(() => {});
     const add = iconButton("plus", "Add rooms", () => openMenu(add, items));
     $("#rooms > header").append(add);
     $("#threads > header button").onclick = () => {
@@ -54,6 +57,7 @@ export class Rooms {
   draw() {
     $("#rooms > header .icon").hidden = isGuest(this.app.mirror);
     if (isGuest(this.app.mirror)) setText($("#start"), guestHint);
+    $("#more").hidden = !this.app.mirror.hasMoreRooms;
     const rooms = this.app.mirror.rooms.map((r) => r.room);
     const isInvitation = (r) => r.role === MemberRole.INVITED;
     const list = (section, items) =>
@@ -180,6 +184,31 @@ export class Rooms {
           open: () => chat.rooms.openDirectRoom({ name }),
         })),
     ];
+    this.#showFound(found);
+    const [list, asGuest] = [$("#found ul"), isGuest(this.app.mirror)];
+    if (asGuest && !found.length) list.append(h("li", { className: "empty" }, guestHint));
+    if (text)
+      list.append(offer("search", `Search messages for “${text}”`, () => (this.#clear(), showSearch(this.app, text))));
+    if (text && !asGuest) list.append(offer("plus", `Create room “${text}”…`, () => this.#create(text)));
+  }
+
+  /** #showArchived lists a page of the archived rooms as results. */
+  async #showArchived(pageToken = "") {
+    const number = ++this.#search;
+    const page = await this.app.chat.rooms
+      .listRooms({ archived: true, pageToken })
+      .catch((err) => ({ rooms: [], error: explain(err) }));
+    if (number !== this.#search) return;
+    const { rooms, nextPageToken, error } = page;
+    if (!rooms.length && nextPageToken) return this.#showArchived(nextPageToken);
+    this.#showFound(rooms.map((room) => ({ room, open: async () => ({ room }) })));
+    const list = $("#found ul");
+    if (!rooms.length) list.append(h("li", { className: "empty" }, error ?? "No archived rooms."));
+    if (nextPageToken) list.append(offer("down", "Older rooms", () => this.#showArchived(nextPageToken)));
+    list.append(offer("close", "Close", () => this.#clear()));
+  }
+
+  #showFound(found) {
     $("#found").hidden = false;
     sync(
       $("#found ul"),
@@ -191,11 +220,6 @@ export class Rooms {
         e.firstElementChild.onclick = () => this.#open(f.open);
       },
     );
-    const [list, asGuest] = [$("#found ul"), isGuest(this.app.mirror)];
-    if (asGuest && !found.length) list.append(h("li", { className: "empty" }, guestHint));
-    if (text)
-      list.append(offer("search", `Search messages for “${text}”`, () => (this.#clear(), showSearch(this.app, text))));
-    if (text && !asGuest) list.append(offer("plus", `Create room “${text}”…`, () => this.#create(text)));
   }
 
   async #open(call) {

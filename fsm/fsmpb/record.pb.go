@@ -409,9 +409,8 @@ type Account struct {
 	// Whether the account is deleted. The messages that it sent refer to its
 	// record, which remains without name and password hash.
 	Deleted bool `protobuf:"varint,6,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	// Number of rooms that count towards the account's limit: those that it has
-	// created or joined, without direct rooms.
-	Rooms uint32 `protobuf:"varint,7,opt,name=rooms,proto3" json:"rooms,omitempty"`
+	// Room at which CleanRevocation continues for a disabled or deleted account.
+	NextRevokedRoom uint64 `protobuf:"varint,7,opt,name=next_revoked_room,json=nextRevokedRoom,proto3" json:"next_revoked_room,omitempty"`
 	// Number of accounts that this account blocks.
 	Blocks uint32 `protobuf:"varint,8,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	// How often the account has begun to follow a thread.
@@ -502,9 +501,9 @@ func (x *Account) GetDeleted() bool {
 	return false
 }
 
-func (x *Account) GetRooms() uint32 {
+func (x *Account) GetNextRevokedRoom() uint64 {
 	if x != nil {
-		return x.Rooms
+		return x.NextRevokedRoom
 	}
 	return 0
 }
@@ -999,6 +998,11 @@ type Room struct {
 	// Whether the room belongs to the host program. Its name is then its key, and
 	// it never has an owner.
 	Keyed bool `protobuf:"varint,45,opt,name=keyed,proto3" json:"keyed,omitempty"`
+	// Members who have the room in their archive. The next message empties the
+	// list.
+	Archived []uint64 `protobuf:"varint,50,rep,packed,name=archived,proto3" json:"archived,omitempty"`
+	// Time of the last message, by which the rooms of an account are sorted.
+	MessageTimeMs int64 `protobuf:"varint,51,opt,name=message_time_ms,json=messageTimeMs,proto3" json:"message_time_ms,omitempty"`
 	// Number and time of the last imported message. All messages up to this
 	// number are imported. They count as read, and have no events.
 	ImportedSeq    uint64 `protobuf:"varint,55,opt,name=imported_seq,json=importedSeq,proto3" json:"imported_seq,omitempty"`
@@ -1156,6 +1160,20 @@ func (x *Room) GetKeyed() bool {
 	return false
 }
 
+func (x *Room) GetArchived() []uint64 {
+	if x != nil {
+		return x.Archived
+	}
+	return nil
+}
+
+func (x *Room) GetMessageTimeMs() int64 {
+	if x != nil {
+		return x.MessageTimeMs
+	}
+	return 0
+}
+
 func (x *Room) GetImportedSeq() uint64 {
 	if x != nil {
 		return x.ImportedSeq
@@ -1168,6 +1186,70 @@ func (x *Room) GetImportedTimeMs() int64 {
 		return x.ImportedTimeMs
 	}
 	return 0
+}
+
+// ActiveRooms lists the rooms of an account that are not archived. Each room is
+// in one list, and a new room is added at the end.
+type ActiveRooms struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Usual []uint64               `protobuf:"varint,1,rep,packed,name=usual,proto3" json:"usual,omitempty"`
+	// Direct rooms of a Member with by_stranger.
+	ByStrangers []uint64 `protobuf:"varint,2,rep,packed,name=by_strangers,json=byStrangers,proto3" json:"by_strangers,omitempty"`
+	// Rooms that had too many members to be archived.
+	Large         []uint64 `protobuf:"varint,3,rep,packed,name=large,proto3" json:"large,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActiveRooms) Reset() {
+	*x = ActiveRooms{}
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActiveRooms) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActiveRooms) ProtoMessage() {}
+
+func (x *ActiveRooms) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActiveRooms.ProtoReflect.Descriptor instead.
+func (*ActiveRooms) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ActiveRooms) GetUsual() []uint64 {
+	if x != nil {
+		return x.Usual
+	}
+	return nil
+}
+
+func (x *ActiveRooms) GetByStrangers() []uint64 {
+	if x != nil {
+		return x.ByStrangers
+	}
+	return nil
+}
+
+func (x *ActiveRooms) GetLarge() []uint64 {
+	if x != nil {
+		return x.Large
+	}
+	return nil
 }
 
 // RoomDetails contains the data of a room that is not needed to send a message.
@@ -1197,7 +1279,7 @@ type RoomDetails struct {
 
 func (x *RoomDetails) Reset() {
 	*x = RoomDetails{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1209,7 +1291,7 @@ func (x *RoomDetails) String() string {
 func (*RoomDetails) ProtoMessage() {}
 
 func (x *RoomDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1222,7 +1304,7 @@ func (x *RoomDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomDetails.ProtoReflect.Descriptor instead.
 func (*RoomDetails) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{9}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RoomDetails) GetDisplayName() string {
@@ -1356,14 +1438,23 @@ type Member struct {
 	Payer uint64 `protobuf:"varint,30,opt,name=payer,proto3" json:"payer,omitempty"`
 	// Log index of the last message that the host program has added in the name
 	// of the account while the account was not a member.
-	PostedIndex   uint64 `protobuf:"varint,45,opt,name=posted_index,json=postedIndex,proto3" json:"posted_index,omitempty"`
+	PostedIndex uint64 `protobuf:"varint,45,opt,name=posted_index,json=postedIndex,proto3" json:"posted_index,omitempty"`
+	// Whether the membership is missing from the account's ActiveRooms.
+	Archived bool `protobuf:"varint,50,opt,name=archived,proto3" json:"archived,omitempty"`
+	// Log position of the last change of archived, under which AccountEvent has
+	// its entry.
+	ArchiveIndex  uint64 `protobuf:"varint,51,opt,name=archive_index,json=archiveIndex,proto3" json:"archive_index,omitempty"`
+	ArchiveNumber uint32 `protobuf:"varint,52,opt,name=archive_number,json=archiveNumber,proto3" json:"archive_number,omitempty"`
+	// Whether another account has opened the direct room, and this account has
+	// neither opened it nor sent a message to it.
+	ByStranger    bool `protobuf:"varint,53,opt,name=by_stranger,json=byStranger,proto3" json:"by_stranger,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1375,7 +1466,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1388,7 +1479,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{10}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Member) GetLeft() bool {
@@ -1566,6 +1657,34 @@ func (x *Member) GetPostedIndex() uint64 {
 	return 0
 }
 
+func (x *Member) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
+}
+
+func (x *Member) GetArchiveIndex() uint64 {
+	if x != nil {
+		return x.ArchiveIndex
+	}
+	return 0
+}
+
+func (x *Member) GetArchiveNumber() uint32 {
+	if x != nil {
+		return x.ArchiveNumber
+	}
+	return 0
+}
+
+func (x *Member) GetByStranger() bool {
+	if x != nil {
+		return x.ByStranger
+	}
+	return false
+}
+
 // Message is a message in a room. Its key contains the room and the number of
 // the message.
 type Message struct {
@@ -1616,7 +1735,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1628,7 +1747,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1641,7 +1760,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{11}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -1839,7 +1958,7 @@ type Imported struct {
 
 func (x *Imported) Reset() {
 	*x = Imported{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1851,7 +1970,7 @@ func (x *Imported) String() string {
 func (*Imported) ProtoMessage() {}
 
 func (x *Imported) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1864,7 +1983,7 @@ func (x *Imported) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Imported.ProtoReflect.Descriptor instead.
 func (*Imported) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Imported) GetThread() uint64 {
@@ -1895,7 +2014,7 @@ type FirstMention struct {
 
 func (x *FirstMention) Reset() {
 	*x = FirstMention{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1907,7 +2026,7 @@ func (x *FirstMention) String() string {
 func (*FirstMention) ProtoMessage() {}
 
 func (x *FirstMention) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1920,7 +2039,7 @@ func (x *FirstMention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FirstMention.ProtoReflect.Descriptor instead.
 func (*FirstMention) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FirstMention) GetAccount() uint64 {
@@ -1950,7 +2069,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1962,7 +2081,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1975,7 +2094,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Reaction) GetKey() string {
@@ -2013,7 +2132,7 @@ type Reactions struct {
 
 func (x *Reactions) Reset() {
 	*x = Reactions{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2025,7 +2144,7 @@ func (x *Reactions) String() string {
 func (*Reactions) ProtoMessage() {}
 
 func (x *Reactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2038,7 +2157,7 @@ func (x *Reactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reactions.ProtoReflect.Descriptor instead.
 func (*Reactions) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Reactions) GetKeys() []string {
@@ -2072,7 +2191,7 @@ type RoomEvent struct {
 
 func (x *RoomEvent) Reset() {
 	*x = RoomEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2084,7 +2203,7 @@ func (x *RoomEvent) String() string {
 func (*RoomEvent) ProtoMessage() {}
 
 func (x *RoomEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2097,7 +2216,7 @@ func (x *RoomEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomEvent.ProtoReflect.Descriptor instead.
 func (*RoomEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RoomEvent) GetChange() isRoomEvent_Change {
@@ -2175,15 +2294,20 @@ type AccountEvent struct {
 	//	*AccountEvent_Settings
 	//	*AccountEvent_Account
 	//	*AccountEvent_Blocks
-	Change        isAccountEvent_Change `protobuf_oneof:"change"`
-	TimeMs        int64                 `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	//	*AccountEvent_Departure
+	//	*AccountEvent_Archived
+	//	*AccountEvent_Restored
+	Change isAccountEvent_Change `protobuf_oneof:"change"`
+	TimeMs int64                 `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	// For an archived room, the log index at which the account has joined it.
+	JoinIndex     uint64 `protobuf:"varint,53,opt,name=join_index,json=joinIndex,proto3" json:"join_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AccountEvent) Reset() {
 	*x = AccountEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2195,7 +2319,7 @@ func (x *AccountEvent) String() string {
 func (*AccountEvent) ProtoMessage() {}
 
 func (x *AccountEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2208,7 +2332,7 @@ func (x *AccountEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountEvent.ProtoReflect.Descriptor instead.
 func (*AccountEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *AccountEvent) GetChange() isAccountEvent_Change {
@@ -2245,9 +2369,43 @@ func (x *AccountEvent) GetBlocks() bool {
 	return false
 }
 
+func (x *AccountEvent) GetDeparture() uint64 {
+	if x != nil {
+		if x, ok := x.Change.(*AccountEvent_Departure); ok {
+			return x.Departure
+		}
+	}
+	return 0
+}
+
+func (x *AccountEvent) GetArchived() uint64 {
+	if x != nil {
+		if x, ok := x.Change.(*AccountEvent_Archived); ok {
+			return x.Archived
+		}
+	}
+	return 0
+}
+
+func (x *AccountEvent) GetRestored() uint64 {
+	if x != nil {
+		if x, ok := x.Change.(*AccountEvent_Restored); ok {
+			return x.Restored
+		}
+	}
+	return 0
+}
+
 func (x *AccountEvent) GetTimeMs() int64 {
 	if x != nil {
 		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *AccountEvent) GetJoinIndex() uint64 {
+	if x != nil {
+		return x.JoinIndex
 	}
 	return 0
 }
@@ -2271,11 +2429,33 @@ type AccountEvent_Blocks struct {
 	Blocks bool `protobuf:"varint,3,opt,name=blocks,proto3,oneof"`
 }
 
+type AccountEvent_Departure struct {
+	// Room in which the role of the account has changed to one that cannot
+	// read the room. RoomEvent has an entry at the same position.
+	Departure uint64 `protobuf:"varint,50,opt,name=departure,proto3,oneof"`
+}
+
+type AccountEvent_Archived struct {
+	// Room that was archived.
+	Archived uint64 `protobuf:"varint,51,opt,name=archived,proto3,oneof"`
+}
+
+type AccountEvent_Restored struct {
+	// Room that has become active again.
+	Restored uint64 `protobuf:"varint,52,opt,name=restored,proto3,oneof"`
+}
+
 func (*AccountEvent_Settings) isAccountEvent_Change() {}
 
 func (*AccountEvent_Account) isAccountEvent_Change() {}
 
 func (*AccountEvent_Blocks) isAccountEvent_Change() {}
+
+func (*AccountEvent_Departure) isAccountEvent_Change() {}
+
+func (*AccountEvent_Archived) isAccountEvent_Change() {}
+
+func (*AccountEvent_Restored) isAccountEvent_Change() {}
 
 // Hidden is the event that an account hid messages. Its key contains the
 // account and the log position.
@@ -2290,7 +2470,7 @@ type Hidden struct {
 
 func (x *Hidden) Reset() {
 	*x = Hidden{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2302,7 +2482,7 @@ func (x *Hidden) String() string {
 func (*Hidden) ProtoMessage() {}
 
 func (x *Hidden) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2315,7 +2495,7 @@ func (x *Hidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hidden.ProtoReflect.Descriptor instead.
 func (*Hidden) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Hidden) GetRoom() uint64 {
@@ -2363,7 +2543,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2375,7 +2555,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2388,7 +2568,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Report) GetTimeMs() int64 {
@@ -2482,7 +2662,7 @@ type Sinks struct {
 
 func (x *Sinks) Reset() {
 	*x = Sinks{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2494,7 +2674,7 @@ func (x *Sinks) String() string {
 func (*Sinks) ProtoMessage() {}
 
 func (x *Sinks) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2507,7 +2687,7 @@ func (x *Sinks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sinks.ProtoReflect.Descriptor instead.
 func (*Sinks) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Sinks) GetSinks() []*Sink {
@@ -2549,7 +2729,7 @@ type Sink struct {
 
 func (x *Sink) Reset() {
 	*x = Sink{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2741,7 @@ func (x *Sink) String() string {
 func (*Sink) ProtoMessage() {}
 
 func (x *Sink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +2754,7 @@ func (x *Sink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sink.ProtoReflect.Descriptor instead.
 func (*Sink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Sink) GetName() string {
@@ -2631,7 +2811,7 @@ type SinkEvents struct {
 
 func (x *SinkEvents) Reset() {
 	*x = SinkEvents{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2643,7 +2823,7 @@ func (x *SinkEvents) String() string {
 func (*SinkEvents) ProtoMessage() {}
 
 func (x *SinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2656,7 +2836,7 @@ func (x *SinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvents.ProtoReflect.Descriptor instead.
 func (*SinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SinkEvents) GetTimeMs() int64 {
@@ -2695,7 +2875,7 @@ type SinkEvent struct {
 
 func (x *SinkEvent) Reset() {
 	*x = SinkEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2707,7 +2887,7 @@ func (x *SinkEvent) String() string {
 func (*SinkEvent) ProtoMessage() {}
 
 func (x *SinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2720,7 +2900,7 @@ func (x *SinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvent.ProtoReflect.Descriptor instead.
 func (*SinkEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SinkEvent) GetNumber() uint32 {
@@ -2797,7 +2977,7 @@ type Effect struct {
 
 func (x *Effect) Reset() {
 	*x = Effect{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2809,7 +2989,7 @@ func (x *Effect) String() string {
 func (*Effect) ProtoMessage() {}
 
 func (x *Effect) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2822,7 +3002,7 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Effect.ProtoReflect.Descriptor instead.
 func (*Effect) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Effect) GetFirstSeq() uint64 {
@@ -2882,7 +3062,7 @@ type Operation struct {
 
 func (x *Operation) Reset() {
 	*x = Operation{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +3074,7 @@ func (x *Operation) String() string {
 func (*Operation) ProtoMessage() {}
 
 func (x *Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +3087,7 @@ func (x *Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Operation.ProtoReflect.Descriptor instead.
 func (*Operation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Operation) GetIntent() []byte {
@@ -2936,7 +3116,7 @@ type RemovedServers struct {
 
 func (x *RemovedServers) Reset() {
 	*x = RemovedServers{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +3128,7 @@ func (x *RemovedServers) String() string {
 func (*RemovedServers) ProtoMessage() {}
 
 func (x *RemovedServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +3141,7 @@ func (x *RemovedServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServers.ProtoReflect.Descriptor instead.
 func (*RemovedServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RemovedServers) GetServers() []*RemovedServer {
@@ -2985,7 +3165,7 @@ type RemovedServer struct {
 
 func (x *RemovedServer) Reset() {
 	*x = RemovedServer{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2997,7 +3177,7 @@ func (x *RemovedServer) String() string {
 func (*RemovedServer) ProtoMessage() {}
 
 func (x *RemovedServer) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3010,7 +3190,7 @@ func (x *RemovedServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServer.ProtoReflect.Descriptor instead.
 func (*RemovedServer) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{27}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RemovedServer) GetServerId() string {
@@ -3061,7 +3241,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3073,7 +3253,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3086,7 +3266,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{28}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Snapshot) GetFormat() uint32 {
@@ -3163,7 +3343,7 @@ type Report_Copy struct {
 
 func (x *Report_Copy) Reset() {
 	*x = Report_Copy{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3175,7 +3355,7 @@ func (x *Report_Copy) String() string {
 func (*Report_Copy) ProtoMessage() {}
 
 func (x *Report_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3188,7 +3368,7 @@ func (x *Report_Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report_Copy.ProtoReflect.Descriptor instead.
 func (*Report_Copy) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20, 0}
 }
 
 func (x *Report_Copy) GetSeq() uint64 {
@@ -3216,7 +3396,7 @@ type Snapshot_File struct {
 
 func (x *Snapshot_File) Reset() {
 	*x = Snapshot_File{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3228,7 +3408,7 @@ func (x *Snapshot_File) String() string {
 func (*Snapshot_File) ProtoMessage() {}
 
 func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3241,7 +3421,7 @@ func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot_File.ProtoReflect.Descriptor instead.
 func (*Snapshot_File) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{28, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{29, 0}
 }
 
 func (x *Snapshot_File) GetName() string {
@@ -3289,15 +3469,15 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"Quarantine\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\rR\acommand\x12%\n" +
-	"\x04kind\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\"\xd1\x04\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\"\xe7\x04\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12)\n" +
 	"\x10password_version\x18\x03 \x01(\x04R\x0fpasswordVersion\x12$\n" +
 	"\x0ecreate_time_ms\x18\x04 \x01(\x03R\fcreateTimeMs\x12\"\n" +
 	"\rlogin_time_ms\x18\x05 \x01(\x03R\vloginTimeMs\x12\x18\n" +
-	"\adeleted\x18\x06 \x01(\bR\adeleted\x12\x14\n" +
-	"\x05rooms\x18\a \x01(\rR\x05rooms\x12\x16\n" +
+	"\adeleted\x18\x06 \x01(\bR\adeleted\x12*\n" +
+	"\x11next_revoked_room\x18\a \x01(\x04R\x0fnextRevokedRoom\x12\x16\n" +
 	"\x06blocks\x18\b \x01(\rR\x06blocks\x12\x18\n" +
 	"\afollows\x18\t \x01(\x04R\afollows\x12#\n" +
 	"\rhide_presence\x18\n" +
@@ -3345,7 +3525,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
 	"push_token\x18\x05 \x01(\tR\tpushToken\x12\x17\n" +
-	"\aby_host\x18\x06 \x01(\bR\x06byHost\"\xc4\x04\n" +
+	"\aby_host\x18\x06 \x01(\bR\x06byHost\"\x88\x05\n" +
 	"\x04Room\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.chat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -3366,9 +3546,15 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\broot_seq\x18\x0e \x01(\x04R\arootSeq\x12$\n" +
 	"\x0edelete_time_ms\x18\x10 \x01(\x03R\fdeleteTimeMs\x12\x1b\n" +
 	"\tlast_edit\x18\x14 \x01(\x04R\blastEdit\x12\x14\n" +
-	"\x05keyed\x18- \x01(\bR\x05keyed\x12!\n" +
+	"\x05keyed\x18- \x01(\bR\x05keyed\x12\x1a\n" +
+	"\barchived\x182 \x03(\x04R\barchived\x12&\n" +
+	"\x0fmessage_time_ms\x183 \x01(\x03R\rmessageTimeMs\x12!\n" +
 	"\fimported_seq\x187 \x01(\x04R\vimportedSeq\x12(\n" +
-	"\x10imported_time_ms\x188 \x01(\x03R\x0eimportedTimeMs\"\xc4\x02\n" +
+	"\x10imported_time_ms\x188 \x01(\x03R\x0eimportedTimeMs\"\\\n" +
+	"\vActiveRooms\x12\x14\n" +
+	"\x05usual\x18\x01 \x03(\x04R\x05usual\x12!\n" +
+	"\fby_strangers\x18\x02 \x03(\x04R\vbyStrangers\x12\x14\n" +
+	"\x05large\x18\x03 \x03(\x04R\x05large\"\xc4\x02\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -3380,7 +3566,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rinvite_losses\x18\a \x03(\x03R\finviteLosses\x12!\n" +
 	"\fnext_invited\x18\b \x01(\x04R\vnextInvited\x12#\n" +
 	"\rskeleton_hash\x18\t \x01(\x06R\fskeletonHash\x12\x14\n" +
-	"\x05payer\x18\f \x01(\x04R\x05payer\"\xf9\x06\n" +
+	"\x05payer\x18\f \x01(\x04R\x05payer\"\x82\b\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -3413,7 +3599,12 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rrestricted_by\x18\x17 \x01(\x0e2\x11.chat.fsm.v1.RoleR\frestrictedBy\x12\x1b\n" +
 	"\tread_edit\x18\r \x01(\x04R\breadEdit\x12\x14\n" +
 	"\x05payer\x18\x1e \x01(\x04R\x05payer\x12!\n" +
-	"\fposted_index\x18- \x01(\x04R\vpostedIndex\"\x80\a\n" +
+	"\fposted_index\x18- \x01(\x04R\vpostedIndex\x12\x1a\n" +
+	"\barchived\x182 \x01(\bR\barchived\x12#\n" +
+	"\rarchive_index\x183 \x01(\x04R\farchiveIndex\x12%\n" +
+	"\x0earchive_number\x184 \x01(\rR\rarchiveNumber\x12\x1f\n" +
+	"\vby_stranger\x185 \x01(\bR\n" +
+	"byStranger\"\x80\a\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -3465,12 +3656,17 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06member\x18\x02 \x01(\x04H\x00R\x06member\x12\x14\n" +
 	"\x04room\x18\x03 \x01(\bH\x00R\x04room\x12\x17\n" +
 	"\atime_ms\x18\x04 \x01(\x03R\x06timeMsB\b\n" +
-	"\x06change\"\x85\x01\n" +
+	"\x06change\"\x80\x02\n" +
 	"\fAccountEvent\x12\x1c\n" +
 	"\bsettings\x18\x01 \x01(\x04H\x00R\bsettings\x12\x1a\n" +
 	"\aaccount\x18\x02 \x01(\bH\x00R\aaccount\x12\x18\n" +
-	"\x06blocks\x18\x03 \x01(\bH\x00R\x06blocks\x12\x17\n" +
-	"\atime_ms\x18\x04 \x01(\x03R\x06timeMsB\b\n" +
+	"\x06blocks\x18\x03 \x01(\bH\x00R\x06blocks\x12\x1e\n" +
+	"\tdeparture\x182 \x01(\x04H\x00R\tdeparture\x12\x1c\n" +
+	"\barchived\x183 \x01(\x04H\x00R\barchived\x12\x1c\n" +
+	"\brestored\x184 \x01(\x04H\x00R\brestored\x12\x17\n" +
+	"\atime_ms\x18\x04 \x01(\x03R\x06timeMs\x12\x1d\n" +
+	"\n" +
+	"join_index\x185 \x01(\x04R\tjoinIndexB\b\n" +
 	"\x06change\"I\n" +
 	"\x06Hidden\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
@@ -3577,7 +3773,7 @@ func file_chat_fsm_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(SinkEventKind)(0),           // 0: chat.fsm.v1.SinkEventKind
 	(*Meta)(nil),                 // 1: chat.fsm.v1.Meta
@@ -3589,59 +3785,60 @@ var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(*Usage)(nil),                // 7: chat.fsm.v1.Usage
 	(*Session)(nil),              // 8: chat.fsm.v1.Session
 	(*Room)(nil),                 // 9: chat.fsm.v1.Room
-	(*RoomDetails)(nil),          // 10: chat.fsm.v1.RoomDetails
-	(*Member)(nil),               // 11: chat.fsm.v1.Member
-	(*Message)(nil),              // 12: chat.fsm.v1.Message
-	(*Imported)(nil),             // 13: chat.fsm.v1.Imported
-	(*FirstMention)(nil),         // 14: chat.fsm.v1.FirstMention
-	(*Reaction)(nil),             // 15: chat.fsm.v1.Reaction
-	(*Reactions)(nil),            // 16: chat.fsm.v1.Reactions
-	(*RoomEvent)(nil),            // 17: chat.fsm.v1.RoomEvent
-	(*AccountEvent)(nil),         // 18: chat.fsm.v1.AccountEvent
-	(*Hidden)(nil),               // 19: chat.fsm.v1.Hidden
-	(*Report)(nil),               // 20: chat.fsm.v1.Report
-	(*Sinks)(nil),                // 21: chat.fsm.v1.Sinks
-	(*Sink)(nil),                 // 22: chat.fsm.v1.Sink
-	(*SinkEvents)(nil),           // 23: chat.fsm.v1.SinkEvents
-	(*SinkEvent)(nil),            // 24: chat.fsm.v1.SinkEvent
-	(*Effect)(nil),               // 25: chat.fsm.v1.Effect
-	(*Operation)(nil),            // 26: chat.fsm.v1.Operation
-	(*RemovedServers)(nil),       // 27: chat.fsm.v1.RemovedServers
-	(*RemovedServer)(nil),        // 28: chat.fsm.v1.RemovedServer
-	(*Snapshot)(nil),             // 29: chat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 30: chat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 31: chat.fsm.v1.Snapshot.File
-	(Kind)(0),                    // 32: chat.fsm.v1.Kind
-	(AccountKind)(0),             // 33: chat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 34: chat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 35: chat.fsm.v1.Rules
-	(Role)(0),                    // 36: chat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 37: chat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 38: chat.fsm.v1.Attachment
-	(*Result)(nil),               // 39: chat.fsm.v1.Result
+	(*ActiveRooms)(nil),          // 10: chat.fsm.v1.ActiveRooms
+	(*RoomDetails)(nil),          // 11: chat.fsm.v1.RoomDetails
+	(*Member)(nil),               // 12: chat.fsm.v1.Member
+	(*Message)(nil),              // 13: chat.fsm.v1.Message
+	(*Imported)(nil),             // 14: chat.fsm.v1.Imported
+	(*FirstMention)(nil),         // 15: chat.fsm.v1.FirstMention
+	(*Reaction)(nil),             // 16: chat.fsm.v1.Reaction
+	(*Reactions)(nil),            // 17: chat.fsm.v1.Reactions
+	(*RoomEvent)(nil),            // 18: chat.fsm.v1.RoomEvent
+	(*AccountEvent)(nil),         // 19: chat.fsm.v1.AccountEvent
+	(*Hidden)(nil),               // 20: chat.fsm.v1.Hidden
+	(*Report)(nil),               // 21: chat.fsm.v1.Report
+	(*Sinks)(nil),                // 22: chat.fsm.v1.Sinks
+	(*Sink)(nil),                 // 23: chat.fsm.v1.Sink
+	(*SinkEvents)(nil),           // 24: chat.fsm.v1.SinkEvents
+	(*SinkEvent)(nil),            // 25: chat.fsm.v1.SinkEvent
+	(*Effect)(nil),               // 26: chat.fsm.v1.Effect
+	(*Operation)(nil),            // 27: chat.fsm.v1.Operation
+	(*RemovedServers)(nil),       // 28: chat.fsm.v1.RemovedServers
+	(*RemovedServer)(nil),        // 29: chat.fsm.v1.RemovedServer
+	(*Snapshot)(nil),             // 30: chat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 31: chat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 32: chat.fsm.v1.Snapshot.File
+	(Kind)(0),                    // 33: chat.fsm.v1.Kind
+	(AccountKind)(0),             // 34: chat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 35: chat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 36: chat.fsm.v1.Rules
+	(Role)(0),                    // 37: chat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 38: chat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 39: chat.fsm.v1.Attachment
+	(*Result)(nil),               // 40: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_record_proto_depIdxs = []int32{
 	2,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
-	32, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
-	33, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
-	34, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
-	35, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
-	36, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
-	37, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
-	36, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
-	36, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
-	38, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
-	15, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
-	14, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
-	30, // 12: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
-	22, // 13: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
-	24, // 14: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
+	33, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
+	34, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
+	35, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
+	36, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
+	37, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
+	38, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
+	37, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
+	37, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
+	39, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	16, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
+	15, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
+	31, // 12: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
+	23, // 13: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
+	25, // 14: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
 	0,  // 15: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
-	25, // 16: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
-	39, // 17: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
-	28, // 18: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
-	31, // 19: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
-	12, // 20: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
+	26, // 16: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
+	40, // 17: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
+	29, // 18: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
+	32, // 19: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
+	13, // 20: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
 	21, // [21:21] is the sub-list for method output_type
 	21, // [21:21] is the sub-list for method input_type
 	21, // [21:21] is the sub-list for extension type_name
@@ -3657,15 +3854,18 @@ func file_chat_fsm_v1_record_proto_init() {
 	file_chat_fsm_v1_entry_proto_init()
 	file_chat_fsm_v1_record_proto_msgTypes[4].OneofWrappers = []any{}
 	file_chat_fsm_v1_record_proto_msgTypes[6].OneofWrappers = []any{}
-	file_chat_fsm_v1_record_proto_msgTypes[16].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[17].OneofWrappers = []any{
 		(*RoomEvent_Message)(nil),
 		(*RoomEvent_Member)(nil),
 		(*RoomEvent_Room)(nil),
 	}
-	file_chat_fsm_v1_record_proto_msgTypes[17].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[18].OneofWrappers = []any{
 		(*AccountEvent_Settings)(nil),
 		(*AccountEvent_Account)(nil),
 		(*AccountEvent_Blocks)(nil),
+		(*AccountEvent_Departure)(nil),
+		(*AccountEvent_Archived)(nil),
+		(*AccountEvent_Restored)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -3673,7 +3873,7 @@ func file_chat_fsm_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_record_proto_rawDesc), len(file_chat_fsm_v1_record_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -121,11 +121,8 @@ func (t *tx) deleteAccount(c *DeleteAccount) *Result {
 func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result {
 	t.unlistGuest(account, a)
 	t.endSessions(account)
-	for _, room := range t.roomIDs(account, false) { // an account may have very many direct rooms
-		if rec, m := t.room(room), t.member(account, room); rec != nil && m != nil && rec.Kind != DirectRoom {
-			t.removeMember(room, rec, account, m, a, RoleNone)
-		}
-	}
+	t.remove(key(keyActive, account))
+	nextRoom := t.revokeInRooms(account, 0, true)
 	for _, room := range t.invitations(account) {
 		t.endInvitation(account, room)
 	}
@@ -139,7 +136,7 @@ func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result
 	}
 	t.emitToSinks(Event{Kind: AccountDeleted, Name: a.Name})
 	t.holdAccountName(a)
-	t.put(key(keyAccount, account), &fsmpb.Account{CreateTimeMs: a.CreateTimeMs, Deleted: true})
+	t.put(key(keyAccount, account), &fsmpb.Account{CreateTimeMs: a.CreateTimeMs, Deleted: true, NextRevokedRoom: nextRoom})
 	return &Result{Account: account}
 }
 

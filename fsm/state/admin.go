@@ -47,7 +47,7 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 		a.PasswordVersion++
 	}
 	if c.GetDisabled() {
-		t.voidAllInvitations(account)
+		a.NextRevokedRoom = t.revokeInRooms(account, 0, false)
 	}
 	setIfPresent(&a.Operator, c.Operator)
 	setIfPresent(&a.Disabled, c.Disabled)
@@ -102,7 +102,7 @@ func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 	case isOutdatedRemoval(old, c.Role, c.EndBan):
 		return &Result{Room: c.Room}
 	case old < RoleReader && c.Role >= RoleReader:
-		if !t.incrementRoomCount(account) {
+		if !t.mayJoin(account, rec) {
 			return newRefusal(fsmpb.Reason_REASON_LIMIT)
 		}
 		if t.addMember(c.Room, rec, account, m); rec.Owner == account { // the room had no owner

@@ -148,7 +148,7 @@ func TestDeleteAccount_DirectRooms(t *testing.T) {
 	alice, bob := h.addUser("alice"), h.addUser("bob")
 	room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
 	direct := h.mustApply(alice, &OpenDirectRoom{Name: "bob"}).Room
-	if got := h.newView().roomIDs(alice.Account, false); !slices.Equal(got, []uint64{room}) {
+	if got := h.newView().listItems(alice.Account, listRooms); !slices.Equal(got, []uint64{room}) {
 		t.Errorf("the rooms are %v, want %v", got, room)
 	}
 	h.mustApply(alice, &DeleteAccount{PasswordVersion: 1})

@@ -94,6 +94,7 @@ func contactAttempts(room uint64, alice Actor) (attempts []proto.Message) {
 		&UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Level: NotifyAll}},
 		&BlockAccount{Name: "alice"}, &UpdateAccount{DisplayName: &text}, &UpdateSession{Label: &text}, &RecordRefusal{}, &RenewSession{},
 		&RevokeSession{Session: alice.Session}, &DeleteRoom{Room: room}, &LeaveRoom{Room: room}, &JoinRoom{Room: room},
+		&ArchiveRoom{Room: room},
 		&ChangePassword{PasswordHash: text, PasswordVersion: 1}, &DeleteAccount{PasswordVersion: 2},
 	)
 }

@@ -16,8 +16,9 @@ import (
 // entries are joined into batches, on batches that are closed without a commit,
 // on restarts, or on the size of the cache.
 func TestDeterminism(t *testing.T) {
+	limitActiveRooms(t, 3)
 	addTestCommand(t, newHarness(t), Actor{}, func(x *tx) {
-		for _, room := range x.roomIDs(x.account, true) {
+		for _, room := range x.activeRoomIDs(x.account) {
 			rec, m, _ := x.actorMembership(room)
 			rec.LastSeq, m.ReadSeq = 77, 77
 			x.putRoom(room, rec, Position{})
@@ -101,7 +102,7 @@ func TestBatch_NoTrace(t *testing.T) {
 			commandKinds[testKind] = &commandKind{payload: new(fsmpb.Quarantine), apply: applyFunc(func(x *tx, _ *fsmpb.Quarantine) *Result {
 				rec, m, _ := x.actorMembership(room)
 				a := x.reader.account(alice.Account)
-				rec.LastSeq, rec.Name, m.ReadSeq, m.Left, a.Rooms, a.Name = 99, "other", 99, true, 99, "other"
+				rec.LastSeq, rec.Name, m.ReadSeq, m.Left, a.Blocks, a.Name = 99, "other", 99, true, 99, "other"
 				x.put(key(keyAccount, alice.Account), a)
 				x.put(key(keyMember, alice.Account, room), m)
 				x.putRoom(room, rec, Position{Index: 99})

@@ -18,7 +18,7 @@ import (
 // it is a member of and the threads that it follows.
 func receives(e Event, account uint64, rooms map[uint64]bool) bool {
 	switch {
-	case e.Kind == SessionEnded:
+	case e.Kind == SessionEnded, e.Kind == MemberChanged && e.Account == account && e.Object.(Member).Archived:
 		return false
 	case e.Kind.Private() || e.Kind == MemberChanged && e.Account == account:
 		return e.Account == account
@@ -36,7 +36,10 @@ func (h *harness) liveEvents(account uint64) (events []Event) {
 			events = append(events, e)
 		}
 		if m, ok := e.Object.(Member); ok && m.Account == account {
-			rooms[e.Room] = m.Role >= RoleReader
+			rooms[e.Room] = m.Role >= RoleReader && !m.Archived
+		}
+		if e.Kind == ArchiveChanged && e.Account == account {
+			rooms[e.Room] = !e.Object.(bool)
 		}
 		if s, ok := e.Object.(*NotificationSettings); ok && e.Account == account && e.Parent != 0 {
 			rooms[e.Room] = s.GetLevel() != NotifyNone
@@ -59,10 +62,11 @@ type clientState struct {
 	objects map[uint64]map[string]string // by room: messages, members and the room itself
 	private map[string]string            // settings, profile and blocks
 	parents map[uint64]uint64            // by thread
+	archive map[uint64]bool
 }
 
 func newClientState(account uint64, events ...Event) *clientState {
-	c := &clientState{account, map[uint64]Role{}, map[uint64]uint64{}, map[string]bool{}, map[uint64]map[string]string{}, map[string]string{}, map[uint64]uint64{}}
+	c := &clientState{account, map[uint64]Role{}, map[uint64]uint64{}, map[string]bool{}, map[uint64]map[string]string{}, map[string]string{}, map[uint64]uint64{}, map[uint64]bool{}}
 	c.add(events)
 	return c
 }
@@ -94,6 +98,14 @@ func (c *clientState) add(events []Event) {
 			if e.Parent != 0 {
 				c.discardThreads(e.Room)
 			}
+		case ArchiveChanged:
+			delete(c.roles, e.Room)
+			delete(c.read, e.Room)
+			delete(c.objects, e.Room)
+			c.discardThreads(e.Room)
+			if delete(c.archive, e.Room); e.Object.(bool) {
+				c.archive[e.Room] = true
+			}
 		case AccountChanged:
 			c.private["profile"] = e.Object.(Account).DisplayName
 		case MessageSent:
@@ -108,6 +120,7 @@ func (c *clientState) add(events []Event) {
 			objects[fmt.Sprint("member ", m.Account)] = fmt.Sprint(m.Name, m.Role)
 			if m.Account == c.account {
 				c.objects[e.Room], c.roles[e.Room], c.read[e.Room] = nil, m.Role, m.ReadSeq
+				delete(c.archive, e.Room)
 				c.discardThreads(e.Room)
 			}
 		case RoomChanged:
@@ -138,6 +151,9 @@ func (c *clientState) add(events []Event) {
 			delete(c.objects, room)
 			delete(c.read, room)
 		}
+	}
+	for room := range c.archive { // only the account's own markers have events
+		delete(c.read, room)
 	}
 	maps.DeleteFunc(c.objects, func(_ uint64, objects map[string]string) bool { return len(objects) == 0 })
 }
@@ -216,6 +232,7 @@ func (h *harness) eventsSince(account uint64, from Position, page int) (events [
 // subscriber would have received live. It returns each message once, and each
 // other changed object once in its current state.
 func TestEventsSince_EqualsLive(t *testing.T) {
+	limitActiveRooms(t, 3)
 	h, g := newHarness(t), statetest.NewGenerator(1)
 	g.KeepAccounts = true // the events of a deleted account have no name
 	h.applyRandom(g, 1300)
@@ -247,6 +264,7 @@ func formatEvents(events []Event) (lines []string) {
 func TestEventsSince_ChangesBetweenPages(t *testing.T) {
 	received := 0
 	for seed := range uint64(5) {
+		limitActiveRooms(t, int(seed))
 		h, g := newHarness(t), statetest.NewGenerator(seed)
 		g.KeepAccounts = true
 		h.applyRandom(g, 20)
@@ -275,14 +293,14 @@ func TestEventsSince_ChangesBetweenPages(t *testing.T) {
 	}
 }
 
-// TestEventsSince_ManyLeft: a read of many pages examines the memberships of an
-// account once for every 2,048 rooms that it has left, and not for each page.
+// TestEventsSince_ManyLeft: a read of many pages examines the rooms that an
+// account has left once, and not for each page.
 func TestEventsSince_ManyLeft(t *testing.T) {
 	h := newHarness(t)
 	u := h.addUser("user")
 	from := cursor.EndOf(h.index)
 	const count, page = 2200, 100
-	for left := 0; left < count; { // 550 at a time: the limit is 1,000
+	for left := 0; left < count; { // 550 at a time, so that none is archived
 		var create, leave []*Command
 		for range 550 {
 			left++

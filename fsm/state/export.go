@@ -138,6 +138,7 @@ func (e *exportPage) addRoom() (done bool) {
 		r := Room{
 			ID: e.at.ID, Kind: rec.Kind, Parent: rec.Parent, RootSeq: rec.RootSeq,
 			Role: roleOf(parent, e.owner, parentMember), ReadSeq: m.ReadSeq, Settings: m.Settings,
+			Archived: parentMember.Archived,
 		}
 		if slices.Contains(rec.Pair, e.owner) {
 			r.Peer = e.accountName(directPeer(rec, e.owner))

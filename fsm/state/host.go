@@ -70,7 +70,7 @@ func (t *tx) ensureMember(room uint64, rec *fsmpb.Room, account, unread uint64) 
 	if role := roleOf(rec, account, former); role == RoleBanned || role >= RoleReader {
 		return nil
 	}
-	if !t.incrementRoomCount(account) {
+	if !t.mayJoin(account, rec) {
 		return newRefusal(fsmpb.Reason_REASON_LIMIT)
 	}
 	t.addMemberAt(room, rec, account, former, rec.LastSeq-min(unread, rec.LastSeq))

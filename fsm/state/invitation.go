@@ -27,6 +27,9 @@ func (t *tx) invite(room uint64, rec *fsmpb.Room, inviter *fsmpb.Member, account
 // isVoid reports whether the inviter has lost the right to invite since the
 // invitation m.
 func (r *reader) isVoid(room uint64, m *fsmpb.Member) bool {
+	if a := r.activeAccount(m.Inviter); a == nil || a.Disabled {
+		return true // revokeInRooms may not have reached the room yet
+	}
 	return m.InvitationGeneration != r.inviterGeneration(room, r.storedMember(m.Inviter, room))
 }
 
@@ -69,17 +72,6 @@ func (t *tx) voidInvitations(room uint64, m *fsmpb.Member) {
 	t.setInviterRole(room, m, 0)
 	m.InviterOffset++
 	t.revoke(revocation{room: room})
-}
-
-// voidAllInvitations voids the invitations that an account has sent in all its
-// rooms.
-func (t *tx) voidAllInvitations(account uint64) {
-	for _, room := range t.roomIDs(account, false) {
-		if m := t.member(account, room); m.GetInviterRole() != 0 {
-			t.voidInvitations(room, m)
-			t.putMemberRecord(key(keyMember, account, room), m)
-		}
-	}
 }
 
 // voidInvitationsByRule voids the invitations from the roles that may invite by
@@ -152,12 +144,8 @@ func (t *tx) limitInvitations(account uint64) {
 }
 
 // invitations returns the rooms to which an account has an open invitation.
-func (t *tx) invitations(account uint64) (rooms []uint64) {
-	t.scanPrefix(key(keyInvitation, account), func(k, _ []byte) bool {
-		rooms = append(rooms, keyNumber(k, 1))
-		return true
-	})
-	return rooms
+func (r *reader) invitations(account uint64) []uint64 {
+	return r.lastNumbers(key(keyInvitation, account))
 }
 
 // endInvitation ends the open invitation of an account to a room.

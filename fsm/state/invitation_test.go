@@ -164,7 +164,7 @@ func (r *team) checkNotInvited(user Actor) {
 	v, shown := r.newView(), []any{}
 	addRoom := func(room Room) bool { shown = append(shown, room); return true }
 	// v.err has the errors.
-	_, _ = v.Rooms(user.Account, 0, 10, addRoom)
+	_, _ = v.Rooms(user.Account, roomOrder(v, user.Account), 10, addRoom)
 	_, _ = v.ManagedRooms(user.Account, 0, 10, addRoom)
 	_, _ = v.Members(r.room, user.Account-1, RoleInvited, 10, func(m Member) bool { shown = append(shown, m); return true })
 	if room, err := v.VisibleRoom(user.Account, r.room); err == nil || v.err != nil || len(shown) > 0 {

@@ -374,6 +374,8 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		r.Room = p.Room
 	case *LeaveRoom:
 		r.Room = p.Room
+	case *ArchiveRoom:
+		r.Room = p.Room
 	case *HideMessages:
 		r.Room = p.Room
 	case *MarkRead:
@@ -558,7 +560,7 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		return fsmpb.Reason_REASON_NO_SUCH_ROOM
 	}
 	switch payload.(type) {
-	case *JoinRoom, *LeaveRoom, *SetRole, *DeleteRoom, *UpdateRoom:
+	case *JoinRoom, *LeaveRoom, *SetRole, *DeleteRoom, *UpdateRoom, *ArchiveRoom:
 		if room.parent != nil {
 			return fsmpb.Reason_REASON_NO_SUCH_ROOM
 		}
@@ -602,11 +604,11 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 	switch p := payload.(type) {
 	case *UpdateNotificationSettings:
 		return room.updateSettings(account, p.Settings)
+	case *ArchiveRoom: // it changes no result; see checkArchive
 	case *LeaveRoom:
-		if room.isDirect() {
-			return fsmpb.Reason_REASON_DIRECT_ROOM
+		if !room.isDirect() {
+			room.setRole(account, RoleNone)
 		}
-		room.setRole(account, RoleNone)
 	case *SetRole:
 		return m.setRole(room, account, p)
 	case *DeleteRoom:
@@ -1014,6 +1016,7 @@ func (m *model) checkMessages(h *harness, v *View, account, id uint64, last *Mes
 func TestModel(t *testing.T) {
 	for seed := range heavy.Choose[uint64](5, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			limitActiveRooms(t, int(seed%3))
 			h, m, g := newHarness(t), newModel(), statetest.NewGenerator(seed)
 			for i := range 1000 {
 				h.nowMS += g.Int64N(10_000)
@@ -1029,7 +1032,7 @@ func TestModel(t *testing.T) {
 					m.index = h.index
 					g.Learn([]*Command{c}, results)
 					got, want := proto.CloneOf(results[0]), m.apply(actor, op, payload)
-					got.Index, got.Number, got.TimeMs, got.FreedSpace = 0, 0, 0, false
+					got.Index, got.Number, got.TimeMs, got.FreedSpace, got.ExtraBytes = 0, 0, 0, false, 0
 					if !proto.Equal(got, want) {
 						t.Fatalf("command %d, %T %v by %v: got %v, want %v", i, payload, payload, actor, got, want)
 					}

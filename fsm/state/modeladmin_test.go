@@ -128,8 +128,13 @@ func (m *model) manageRoom(room *modelRoom, payload proto.Message) fsmpb.Reason 
 		}
 	}
 	room.setRole(account, role)
-	if room.restrict(account, roleOperator); old < RoleReader {
-		room.members[account].read = uint64(len(room.messages))
+	if room.restrict(account, roleOperator); old < RoleReader && role >= RoleReader {
+		room.members[account].markRead(uint64(len(room.messages)))
+		for _, thread := range m.rooms {
+			if thread.parent == room && thread.member(account).role != RoleNone {
+				thread.member(account).markRead(uint64(len(thread.messages)))
+			}
+		}
 	}
 	return 0
 }

@@ -107,7 +107,7 @@ func (m *model) acceptsContact(account, from uint64) bool {
 
 func (m *model) isBlockedByPeer(room *modelRoom, account uint64) bool {
 	for peer := range room.top().members {
-		if room.isDirect() && m.accounts[peer].blocks[account] {
+		if room.isDirect() && room.role(peer) >= RoleReader && m.accounts[peer].blocks[account] {
 			return true
 		}
 	}
@@ -148,15 +148,14 @@ func (m *model) checkAccounts(h *harness, v *View) {
 		if got, _, err := v.Account(account); err != nil || got.DisplayName != a.displayName || got.Kind != a.kind || got.Operator != a.operator || got.Disabled != a.disabled {
 			h.t.Fatalf("account %d is %+v, %v, want %+v", account, got, err, a)
 		}
-		if got, want := v.account(account).Rooms, len(v.roomIDs(account, false)); int(got) != want {
-			h.t.Fatalf("account %d counts %d rooms, want %d", account, got, want)
-		}
+		h.checkArchive(v, account)
 		if got, err := v.Sessions(account); err != nil || !slices.EqualFunc(got, a.sessions, func(s Session, id uint64) bool { return s.ID == id }) {
 			h.t.Fatalf("account %d has the sessions %v, %v, want %v", account, got, err, a.sessions)
 		}
 		want := slices.DeleteFunc(slices.Sorted(maps.Keys(m.rooms)), func(id uint64) bool {
 			r := m.rooms[id]
-			return r.parent == nil || !r.isVisible(account) || r.role(account) < RoleReader || r.member(account).role == RoleNone
+			return r.parent == nil || !r.isVisible(account) || r.role(account) < RoleReader || r.member(account).role == RoleNone ||
+				v.member(account, v.room(id).Parent).Archived
 		})
 		var got []uint64
 		for next, more := uint64(0), true; more; more = next != 0 {

@@ -342,9 +342,9 @@ func (v *View) pushTokens(account uint64) (tokens []string) {
 }
 
 // Badge returns the number of unread messages that the notification settings of
-// an account select at the time nowMS. It stops counting at 100. It can miss
-// rooms of an account that has very many rooms, and replaces the function that
-// [View.StopWhen] has set.
+// an account select at the time nowMS. It stops counting at 100, and omits
+// archived rooms. It can miss rooms if very many messages do not count, and
+// replaces the function that [View.StopWhen] has set.
 func (v *View) Badge(account uint64, nowMS int64) (int, error) {
 	badge := uint64(0)
 	v.eachConversation(account, func(a *access) bool {
@@ -364,20 +364,22 @@ func (v *View) Badge(account uint64, nowMS int64) (int, error) {
 	return int(min(badge, maxBadge)), v.err
 }
 
-// eachConversation calls f for the rooms of an account and for the threads that
-// it follows, until f returns false or maxBadgeReads records or KiB are
-// read.
+// eachConversation calls f for the active rooms of an account and for the
+// threads that it follows in them, until f returns false or maxBadgeReads
+// records or KiB are read.
 func (v *View) eachConversation(account uint64, f func(*access) (more bool)) {
 	reads, costBefore, more := 0, v.countCost, true
 	v.StopWhen(func() error { reads++; return nil })
 	visit := func(room uint64) bool {
 		if more = more && max(reads, v.countCost-costBefore) < maxBadgeReads; more {
 			a, refusal := v.access(account, room)
-			more = refusal != nil || f(&a)
+			more = refusal != nil || a.parentMember.Archived || f(&a)
 		}
 		return more
 	}
-	v.scanPrefix(key(keyMember, account), func(k, _ []byte) bool { return visit(lastNumber(k)) })
+	for _, room := range slices.Backward(v.activeRoomIDs(account)) {
+		visit(room)
+	}
 	v.scanPrefix(key(keyFollowed, account), func(_, thread []byte) bool {
 		return visit(binary.BigEndian.Uint64(thread))
 	})

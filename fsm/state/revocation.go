@@ -4,7 +4,8 @@ package state
 // reactions of a banned account or, without an account, the void invitations.
 // Their number has no limit. So the command that ends the right removes the
 // first of them, which are nearly always all, and the leader removes the others
-// with CleanRevocation.
+// with CleanRevocation. Without a room, it stands for the rooms of a disabled
+// or deleted account that revokeInRooms has not reached.
 type revocation struct{ room, account uint64 }
 
 // maxRevoked is the number of invitations, and that of messages, which one
@@ -34,10 +35,50 @@ func (t *tx) startRevocations() {
 // cleanRevocation carries out the next step of a revocation. It has no effect
 // if the revocation is finished.
 func (t *tx) cleanRevocation(c *CleanRevocation) *Result {
-	if r := (revocation{c.Room, c.Account}); t.has(r.key()) {
+	switch r := (revocation{c.Room, c.Account}); {
+	case !t.has(r.key()):
+	case r.room != 0:
 		t.advanceRevocation(r, t.details(c.Room).NextInvited, maxRevoked)
+	default:
+		if a := t.reader.account(r.account); a != nil {
+			a.NextRevokedRoom = t.revokeInRooms(r.account, a.NextRevokedRoom, a.Deleted)
+			t.put(key(keyAccount, r.account), a)
+		}
 	}
 	return &Result{}
+}
+
+// maxRevokedRooms is the number of rooms that one call of revokeInRooms
+// examines.
+const maxRevokedRooms = 1000
+
+// revokeInRooms ends the memberships of a deleted account in public and private
+// rooms, or else voids the invitations of a disabled account. It begins with
+// the room first. If rooms are left, it lists a revocation and returns the next
+// room, which the caller stores in the record of the account.
+func (t *tx) revokeInRooms(account, first uint64, isDeleted bool) (next uint64) {
+	var rooms []uint64
+	prefix := key(keyList, account, listRooms)
+	t.scan(key(keyList, account, listRooms, first), prefixEnd(prefix), func(k, _ []byte) bool {
+		if len(rooms) == maxRevokedRooms {
+			next = lastNumber(k)
+			return false
+		}
+		rooms = append(rooms, lastNumber(k))
+		return true
+	})
+	for _, room := range rooms {
+		switch rec, m := t.room(room), t.member(account, room); {
+		case rec == nil || m == nil: // t.err has the reason
+		case isDeleted:
+			t.removeMember(room, rec, account, m, RoleNone)
+		case m.InviterRole != 0:
+			t.voidInvitations(room, m)
+			t.putMemberRecord(key(keyMember, account, room), m)
+		}
+	}
+	t.listRevocation(revocation{account: account}, next != 0)
+	return next
 }
 
 // advanceRevocation examines up to limit messages, or invitations from the
@@ -49,18 +90,24 @@ func (t *tx) advanceRevocation(r revocation, firstInvited uint64, limit int) (ex
 	} else {
 		examined, more = t.removeBannedReactions(r.room, r.account, limit)
 	}
-	if more {
+	t.listRevocation(r, more)
+	return examined
+}
+
+// listRevocation records whether the leader must continue a revocation.
+func (t *tx) listRevocation(r revocation, isUnfinished bool) {
+	if isUnfinished {
 		t.set(r.key(), nil)
 	} else if t.has(r.key()) {
 		t.remove(r.key())
 	}
-	return examined
 }
 
 func (r revocation) key() []byte { return key(keyList, 0, listRevocations, r.room, r.account) }
 
 // Revocations returns the next command for each unfinished revocation: rooms
-// that still have void invitations, or reactions of a banned account.
+// that still have void invitations, or reactions of a banned account, and
+// disabled or deleted accounts with many rooms.
 func (v *View) Revocations() (commands []*CleanRevocation, err error) {
 	v.scanPrefix(key(keyList, 0, listRevocations), func(k, _ []byte) bool {
 		commands = append(commands, &CleanRevocation{Room: keyNumber(k, 2), Account: keyNumber(k, 3)})

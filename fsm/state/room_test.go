@@ -2,7 +2,6 @@ package state
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +17,7 @@ func TestOpenDirectRoom(t *testing.T) {
 		t.Errorf("bob's room is %d, alice's %d", again, room)
 	}
 	h.checkRefused(alice, nil, &OpenDirectRoom{Name: "nobody"}, chaterr.ErrNoSuchUser)
-	h.checkRefused(alice, nil, &LeaveRoom{Room: room}, chaterr.ErrDirectRoom)
+	h.checkRefused(alice, nil, &DeleteRoom{Room: room}, chaterr.ErrDirectRoom)
 	// For other accounts, the room does not exist.
 	h.checkRefused(carol, nil, &JoinRoom{Room: room}, chaterr.ErrNoSuchRoom)
 	h.checkRefused(carol, nil, &SendMessage{Target: ToRoom(room), Text: "x"}, chaterr.ErrNoSuchRoom)
@@ -84,23 +83,6 @@ func TestJoinAndLeaveRoom(t *testing.T) {
 	}
 }
 
-// TestRooms_Limit: an account can create and join a limited number of rooms.
-// Direct rooms do not count.
-func TestRooms_Limit(t *testing.T) {
-	h := newHarness(t)
-	alice, bob := h.addUser("alice"), h.addUser("bob")
-	var cs []*Command
-	for i := range MaxRooms {
-		cs = append(cs, h.newCommand(alice, nil, &CreateRoom{Name: fmt.Sprintf("room %d", i)}))
-	}
-	rooms := h.applyEntry(cs...)
-	h.checkRefused(alice, nil, &CreateRoom{Name: "one more"}, chaterr.ErrLimit)
-	h.checkRefused(alice, nil, &JoinRoom{Room: h.mustApply(bob, &CreateRoom{Name: "bob's"}).Room}, chaterr.ErrLimit)
-	h.mustApply(alice, &SendMessage{Target: ToUser("bob"), Text: "x"})
-	h.mustApply(alice, &LeaveRoom{Room: rooms[0].Room})
-	h.mustApply(alice, &CreateRoom{Name: "one more"})
-}
-
 func TestView_Rooms(t *testing.T) {
 	h := newHarness(t)
 	alice, bob := h.addUser("alice"), h.addUser("bob")
@@ -109,17 +91,17 @@ func TestView_Rooms(t *testing.T) {
 	c := h.mustApply(bob, &CreateRoom{Name: "c"}).Room
 	d := h.mustApply(bob, &OpenDirectRoom{Name: "alice"}).Room
 	h.mustApply(alice, &LeaveRoom{Room: b})
-	list := func(above uint64) (ids []uint64) {
-		if _, err := h.newView().Rooms(alice.Account, above, 9, func(r Room) bool { ids = append(ids, r.ID); return true }); err != nil {
+	list := func(order ...uint64) (ids []uint64) {
+		if _, err := h.newView().Rooms(alice.Account, order, 9, func(r Room) bool { ids = append(ids, r.ID); return true }); err != nil {
 			t.Fatal(err)
 		}
 		return ids
 	}
-	if got, want := list(0), []uint64{a, d}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+	if got, want := roomOrder(h.newView(), alice.Account), []uint64{d, a}; !slices.Equal(got, want) {
+		t.Errorf("the order is %v, want %v", got, want)
 	}
-	if got, want := list(a), []uint64{d}; !slices.Equal(got, want) {
-		t.Errorf("above %d: got %v, want %v", a, got, want)
+	if got, want := list(a, b, c, d, 999), []uint64{a, d}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 	var public []Room
 	if _, err := h.newView().PublicRooms(alice.Account, "a", 9, anyName, func(r Room) bool { public = append(public, r); return true }); err != nil {

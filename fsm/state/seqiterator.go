@@ -68,6 +68,17 @@ func (s *seqIterator) seek(seq uint64) ([]byte, bool) {
 	return s.value, s.value != nil && s.seq == seq
 }
 
+// skipDown moves a descending iterator to the highest number that is at most
+// seq. The current number must be higher. Unlike seek, it does not read the
+// records in between.
+func (s *seqIterator) skipDown(seq uint64) {
+	if s.move(s.iter.Prev); s.value != nil && s.seq > seq { // a step is cheaper, and often enough
+		k := s.iter.Key()
+		bound := binary.BigEndian.AppendUint64(slices.Clone(k[:len(k)-8]), seq+1)
+		s.move(func() bool { return s.iter.SeekLT(bound) })
+	}
+}
+
 // close also accepts nil.
 func (s *seqIterator) close() {
 	if s == nil || s.iter == nil {

@@ -213,9 +213,9 @@ func TestUnread_Cost(t *testing.T) {
 		r.send(r.ada, maxCountCost/16, &SendMessage{Target: ToRoom(room), Text: strings.Repeat("x", MaxText-1)})
 	}
 	var pages []int
-	for v, next, more := r.newView(), uint64(0), true; more; more = next != 0 {
+	for v, rest := r.newView(), roomOrder(r.newView(), r.ben.Account); len(rest) > 0; {
 		n := 0
-		next, _ = v.Rooms(r.ben.Account, next, 100, func(Room) bool { n++; return true })
+		rest, _ = v.Rooms(r.ben.Account, rest, 100, func(Room) bool { n++; return true })
 		pages = append(pages, n)
 	}
 	if want := []int{rooms - 1, 1}; !slices.Equal(pages, want) {

@@ -22,6 +22,8 @@ func TestView_ListLimit(t *testing.T) {
 		h.mustApply(h.addUser(fmt.Sprint("user", i)), &JoinRoom{Room: lobby})
 		if room := h.mustApply(alice, &CreateRoom{Name: fmt.Sprint("room", i)}).Room; i%15 != 7 {
 			h.mustApply(alice, &LeaveRoom{Room: room})
+		} else {
+			h.mustApply(alice, &ArchiveRoom{Room: room})
 		}
 	}
 	hasSeven := func(name, _ string) bool { return strings.Contains(name, "7") }
@@ -33,10 +35,10 @@ func TestView_ListLimit(t *testing.T) {
 		page func(*View) error
 		want []string
 	}{
-		"rooms": {func(v *View) (err error) {
-			number, err = v.Rooms(alice.Account, number, limit, addRoom)
+		"archived rooms": {func(v *View) (err error) {
+			number, err = v.ArchivedRooms(alice.Account, number, limit, addRoom)
 			return err
-		}, []string{"lobby", "room7", "room22"}},
+		}, []string{"room22", "room7"}},
 		"public rooms": {func(v *View) (err error) {
 			name, err = v.PublicRooms(alice.Account, name, limit, hasSeven, addRoom)
 			return err
@@ -95,7 +97,7 @@ func TestView_StopWhen(t *testing.T) {
 	stopped := errors.New("stopped")
 	for what, read := range map[string]func(v *View) error{
 		"rooms": func(v *View) error {
-			_, err := v.Rooms(alice.Account, 0, 99, func(Room) bool { return true })
+			_, err := v.Rooms(alice.Account, roomOrder(v, alice.Account), 99, func(Room) bool { return true })
 			return err
 		},
 		"public rooms": func(v *View) error {
@@ -114,8 +116,8 @@ func TestView_StopWhen(t *testing.T) {
 			_, err := v.Messages(alice.Account, room, 1, 5, AllMessages, true, 99, func(Message) bool { return true })
 			return err
 		},
-		"ids of rooms": func(v *View) error {
-			_, err := v.RoomsOf(alice.Account)
+		"archived rooms": func(v *View) error {
+			_, err := v.ArchivedRooms(alice.Account, 0, 99, func(Room) bool { return true })
 			return err
 		},
 		"events": func(v *View) error {

@@ -1,6 +1,9 @@
 package state
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // Viewer decides what one account may know about other accounts. Anybody can
 // create an account and guess names, so strangers learn only what they need to
@@ -9,9 +12,6 @@ type Viewer struct {
 	view    *View
 	account uint64
 	isHost  bool
-
-	rooms    []uint64 // of the viewer, sorted; valid if hasRooms is true
-	hasRooms bool
 
 	knownRooms []uint64 // of the viewer; nil until HasMet needs them
 }
@@ -50,27 +50,37 @@ func (w *Viewer) sharesDirectRoom(account uint64) bool {
 	return v.member(account, room).GetReadSeq() > 0 || v.room(room).GetCreator() == account
 }
 
+// maxSharedRoomSteps limits the work of sharesNamedRoom.
+const maxSharedRoomSteps = 2 * MaxActiveRooms
+
 // sharesNamedRoom reports whether the viewer and an account are members of the
-// same public or private room. It reads at most MaxRooms adjacent keys of the
-// account, however many direct and former rooms the two have.
-func (w *Viewer) sharesNamedRoom(account uint64) (found bool) {
+// same public or private room. Both can have any number of rooms, so each list
+// skips to the current room of the other, newest first. The work thus depends
+// on the shorter list. If both have more than MaxActiveRooms rooms, only the
+// newest rooms count.
+func (w *Viewer) sharesNamedRoom(account uint64) bool {
 	v := w.view
-	if !w.hasRooms {
-		w.rooms, w.hasRooms = v.roomIDs(w.account, false), true
+	a := v.newSeqIterator(key(keyList, w.account, listRooms), 0, math.MaxUint64, true)
+	defer a.close()
+	b := v.newSeqIterator(key(keyList, account, listRooms), 0, math.MaxUint64, true)
+	defer b.close()
+	for step := 0; step <= maxSharedRoomSteps && a.value != nil && b.value != nil; step++ {
+		switch {
+		case a.seq > b.seq:
+			a.skipDown(b.seq)
+		case b.seq > a.seq:
+			b.skipDown(a.seq)
+		case v.room(a.seq).GetDeleteTimeMs() == 0:
+			return true
+		default:
+			a.move(a.iter.Prev)
+		}
 	}
-	if len(w.rooms) == 0 {
-		return false
-	}
-	v.scanPrefix(key(keyList, account, listRooms), func(k, _ []byte) bool {
-		_, isCommon := slices.BinarySearch(w.rooms, lastNumber(k))
-		found = isCommon && v.room(lastNumber(k)).GetDeleteTimeMs() == 0
-		return !found
-	})
-	return found
+	return false
 }
 
 // maxExaminedMemberships limits the work of [Viewer.HasMet].
-const maxExaminedMemberships = MaxRooms
+const maxExaminedMemberships = MaxActiveRooms
 
 // HasMet reports whether the viewer and an account share a room, or have shared
 // one. A former member counts, because its messages remain in the room. If both

@@ -36,9 +36,9 @@ type Limiter struct {
 const (
 	// minChangesPerSecond is the rate of each kind of change, unless the rate
 	// of messages is higher. The burst lets an account make one change in each
-	// of its rooms.
+	// of its active rooms.
 	minChangesPerSecond = 50
-	changeBurst         = state.MaxRooms / minChangesPerSecond * time.Second
+	changeBurst         = state.MaxActiveRooms / minChangesPerSecond * time.Second
 
 	// A large command counts as one more change for each bytesPerChange of its
 	// payload, and for each extraBytesPerChange of Result.ExtraBytes.

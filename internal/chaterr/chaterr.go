@@ -142,8 +142,7 @@ var (
 	ErrSlowDown = errors.New("the room has a slow mode; wait before you send another message")
 
 	// ErrDirectRoom means that the call does not apply to a direct room. Direct
-	// rooms have no roles, names or rules, and users cannot leave or delete
-	// them.
+	// rooms have no roles, names or rules, and users cannot delete them.
 	ErrDirectRoom = errors.New("not possible in a direct room")
 
 	// ErrNoSuchMessage means that the room has no message with the number.

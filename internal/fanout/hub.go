@@ -69,8 +69,8 @@ type Subscription struct {
 	// wakePending is true while the subscription is in hub.toWake.
 	wakePending bool
 
-	// changedRooms are the rooms that the account has joined or left between
-	// Subscribe and Follow. The map is nil after Follow.
+	// changedRooms are the rooms that the account has joined, left, archived or
+	// restored between Subscribe and Follow. The map is nil after Follow.
 	changedRooms map[uint64]struct{}
 
 	wantsSignals bool
@@ -210,7 +210,10 @@ func (h *Hub) publishBatchLocked(events []state.Event) {
 		}
 		return
 	case first.Kind == state.SettingsChanged && first.Parent != 0:
-		h.deliverFollowLocked(events)
+		h.deliverFollowLocked(events, first.Object.(*state.NotificationSettings).GetLevel() != state.NotifyNone)
+		return
+	case first.Kind == state.ArchiveChanged:
+		h.deliverFollowLocked(events, !first.Object.(bool))
 		return
 	case first.Kind.Private():
 		h.deliverLocked(h.accounts[first.Account], events)
@@ -233,9 +236,14 @@ func (h *Hub) publishBatchLocked(events []state.Event) {
 // deliverMemberChangeLocked delivers the change of a membership to the members
 // of the room, and to the account that the change concerns. Afterwards the
 // subscriptions of that account receive the events of the room only if the
-// account may read them.
+// account may read them. An account that has archived the room receives
+// nothing.
 func (h *Hub) deliverMemberChangeLocked(events []state.Event) {
 	first := &events[0]
+	if first.Object.(state.Member).Archived {
+		h.deliverLocked(h.rooms[first.Room], events)
+		return
+	}
 	for s := range h.accounts[first.Account] {
 		s.recordChangeLocked(first.Room)
 		s.addRoomLocked(first.Room)
@@ -249,16 +257,16 @@ func (h *Hub) deliverMemberChangeLocked(events []state.Event) {
 	}
 }
 
-// deliverFollowLocked delivers the event with which an account follows a
-// thread, or stops following it.
-func (h *Hub) deliverFollowLocked(events []state.Event) {
+// deliverFollowLocked delivers the event with which an account begins or stops
+// to receive the events of a thread, or of a room of which it stays a member.
+func (h *Hub) deliverFollowLocked(events []state.Event, follows bool) {
 	first := &events[0]
 	for s := range h.accounts[first.Account] {
 		s.recordChangeLocked(first.Room)
-		if first.Object.(*state.NotificationSettings).GetLevel() == state.NotifyNone {
-			s.removeRoomLocked(first.Room)
-		} else {
+		if follows {
 			s.addRoomLocked(first.Room)
+		} else {
+			s.removeRoomLocked(first.Room)
 		}
 	}
 	h.deliverLocked(h.accounts[first.Account], events)

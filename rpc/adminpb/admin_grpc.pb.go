@@ -173,8 +173,7 @@ type AdminServiceClient interface {
 	//
 	//   - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
 	//     (FAILED_PRECONDITION).
-	//   - LIMIT (RESOURCE_EXHAUSTED) if the user is already a member of 1,000
-	//     public and private rooms.
+	//   - LIMIT (RESOURCE_EXHAUSTED) as for RoomService.JoinRoom.
 	//   - INVALID (INVALID_ARGUMENT) if the owner would remain a member with a
 	//     lower role. Name another owner first. A room with a key has no owner,
 	//     so OWNER is invalid there.
@@ -547,8 +546,7 @@ type AdminServiceServer interface {
 	//
 	//   - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
 	//     (FAILED_PRECONDITION).
-	//   - LIMIT (RESOURCE_EXHAUSTED) if the user is already a member of 1,000
-	//     public and private rooms.
+	//   - LIMIT (RESOURCE_EXHAUSTED) as for RoomService.JoinRoom.
 	//   - INVALID (INVALID_ARGUMENT) if the owner would remain a member with a
 	//     lower role. Name another owner first. A room with a key has no owner,
 	//     so OWNER is invalid there.

@@ -820,6 +820,7 @@ type Event struct {
 	//	*Event_SettingsChanged
 	//	*Event_AccountChanged
 	//	*Event_BlocksChanged
+	//	*Event_ArchiveChanged
 	//	*Event_MessageReported
 	//	*Event_AccountDeleted
 	//	*Event_EventsSkipped
@@ -965,6 +966,15 @@ func (x *Event) GetBlocksChanged() *BlocksChanged {
 	return nil
 }
 
+func (x *Event) GetArchiveChanged() *ArchiveChanged {
+	if x != nil {
+		if x, ok := x.Kind.(*Event_ArchiveChanged); ok {
+			return x.ArchiveChanged
+		}
+	}
+	return nil
+}
+
 func (x *Event) GetMessageReported() *Report {
 	if x != nil {
 		if x, ok := x.Kind.(*Event_MessageReported); ok {
@@ -1069,6 +1079,12 @@ type Event_BlocksChanged struct {
 	BlocksChanged *BlocksChanged `protobuf:"bytes,14,opt,name=blocks_changed,json=blocksChanged,proto3,oneof"`
 }
 
+type Event_ArchiveChanged struct {
+	// A room of the caller was archived, or has become active again; see
+	// RoomService.ArchiveRoom. Sinks do not receive this event.
+	ArchiveChanged *ArchiveChanged `protobuf:"bytes,15,opt,name=archive_changed,json=archiveChanged,proto3,oneof"`
+}
+
 type Event_MessageReported struct {
 	// Only for sinks of the host program: a user has reported a message.
 	MessageReported *Report `protobuf:"bytes,30,opt,name=message_reported,json=messageReported,proto3,oneof"`
@@ -1102,6 +1118,8 @@ func (*Event_SettingsChanged) isEvent_Kind() {}
 func (*Event_AccountChanged) isEvent_Kind() {}
 
 func (*Event_BlocksChanged) isEvent_Kind() {}
+
+func (*Event_ArchiveChanged) isEvent_Kind() {}
 
 func (*Event_MessageReported) isEvent_Kind() {}
 
@@ -1173,7 +1191,7 @@ type RoomChanged struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The current state of the room, without the fields that belong to the
 	// caller: peer, read_seq, unread, unread_mentions, role, inviter,
-	// last_message and notification_settings. Keep their stored values.
+	// last_message, notification_settings and archived. Keep their stored values.
 	Room          *Room `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1270,6 +1288,59 @@ func (x *MemberChanged) GetMember() *Member {
 	return nil
 }
 
+type ArchiveChanged struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// The current state.
+	Archived      bool `protobuf:"varint,2,opt,name=archived,proto3" json:"archived,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiveChanged) Reset() {
+	*x = ArchiveChanged{}
+	mi := &file_chat_v1_event_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveChanged) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveChanged) ProtoMessage() {}
+
+func (x *ArchiveChanged) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_event_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveChanged.ProtoReflect.Descriptor instead.
+func (*ArchiveChanged) Descriptor() ([]byte, []int) {
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ArchiveChanged) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *ArchiveChanged) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
+}
+
 type SettingsChanged struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
@@ -1281,7 +1352,7 @@ type SettingsChanged struct {
 
 func (x *SettingsChanged) Reset() {
 	*x = SettingsChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[15]
+	mi := &file_chat_v1_event_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1364,7 @@ func (x *SettingsChanged) String() string {
 func (*SettingsChanged) ProtoMessage() {}
 
 func (x *SettingsChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[15]
+	mi := &file_chat_v1_event_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1377,7 @@ func (x *SettingsChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsChanged.ProtoReflect.Descriptor instead.
 func (*SettingsChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{15}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SettingsChanged) GetRoomId() string {
@@ -1331,7 +1402,7 @@ type BlocksChanged struct {
 
 func (x *BlocksChanged) Reset() {
 	*x = BlocksChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[16]
+	mi := &file_chat_v1_event_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1343,7 +1414,7 @@ func (x *BlocksChanged) String() string {
 func (*BlocksChanged) ProtoMessage() {}
 
 func (x *BlocksChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[16]
+	mi := &file_chat_v1_event_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1356,7 +1427,7 @@ func (x *BlocksChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksChanged.ProtoReflect.Descriptor instead.
 func (*BlocksChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{16}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{17}
 }
 
 type EventsSkipped struct {
@@ -1367,7 +1438,7 @@ type EventsSkipped struct {
 
 func (x *EventsSkipped) Reset() {
 	*x = EventsSkipped{}
-	mi := &file_chat_v1_event_proto_msgTypes[17]
+	mi := &file_chat_v1_event_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1379,7 +1450,7 @@ func (x *EventsSkipped) String() string {
 func (*EventsSkipped) ProtoMessage() {}
 
 func (x *EventsSkipped) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[17]
+	mi := &file_chat_v1_event_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1392,7 +1463,7 @@ func (x *EventsSkipped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsSkipped.ProtoReflect.Descriptor instead.
 func (*EventsSkipped) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{17}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{18}
 }
 
 type MarkerMoved struct {
@@ -1405,7 +1476,7 @@ type MarkerMoved struct {
 
 func (x *MarkerMoved) Reset() {
 	*x = MarkerMoved{}
-	mi := &file_chat_v1_event_proto_msgTypes[18]
+	mi := &file_chat_v1_event_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1417,7 +1488,7 @@ func (x *MarkerMoved) String() string {
 func (*MarkerMoved) ProtoMessage() {}
 
 func (x *MarkerMoved) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[18]
+	mi := &file_chat_v1_event_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1430,7 +1501,7 @@ func (x *MarkerMoved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkerMoved.ProtoReflect.Descriptor instead.
 func (*MarkerMoved) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{18}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *MarkerMoved) GetRoomId() string {
@@ -1457,7 +1528,7 @@ type MessagesHidden struct {
 
 func (x *MessagesHidden) Reset() {
 	*x = MessagesHidden{}
-	mi := &file_chat_v1_event_proto_msgTypes[19]
+	mi := &file_chat_v1_event_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1469,7 +1540,7 @@ func (x *MessagesHidden) String() string {
 func (*MessagesHidden) ProtoMessage() {}
 
 func (x *MessagesHidden) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[19]
+	mi := &file_chat_v1_event_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1482,7 +1553,7 @@ func (x *MessagesHidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessagesHidden.ProtoReflect.Descriptor instead.
 func (*MessagesHidden) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{19}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MessagesHidden) GetRoomId() string {
@@ -1554,7 +1625,7 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\v2\x0f.chat.v1.TargetR\x06target\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"\x14\n" +
-	"\x12SendSignalResponse\"\xfc\x06\n" +
+	"\x12SendSignalResponse\"\xc0\a\n" +
 	"\x05Event\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12,\n" +
@@ -1567,7 +1638,8 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x0emember_changed\x18\v \x01(\v2\x16.chat.v1.MemberChangedH\x00R\rmemberChanged\x12E\n" +
 	"\x10settings_changed\x18\f \x01(\v2\x18.chat.v1.SettingsChangedH\x00R\x0fsettingsChanged\x12;\n" +
 	"\x0faccount_changed\x18\r \x01(\v2\x10.chat.v1.AccountH\x00R\x0eaccountChanged\x12?\n" +
-	"\x0eblocks_changed\x18\x0e \x01(\v2\x16.chat.v1.BlocksChangedH\x00R\rblocksChanged\x12<\n" +
+	"\x0eblocks_changed\x18\x0e \x01(\v2\x16.chat.v1.BlocksChangedH\x00R\rblocksChanged\x12B\n" +
+	"\x0farchive_changed\x18\x0f \x01(\v2\x17.chat.v1.ArchiveChangedH\x00R\x0earchiveChanged\x12<\n" +
 	"\x10message_reported\x18\x1e \x01(\v2\x0f.chat.v1.ReportH\x00R\x0fmessageReported\x12;\n" +
 	"\x0faccount_deleted\x18\x1f \x01(\v2\x10.chat.v1.AccountH\x00R\x0eaccountDeleted\x12?\n" +
 	"\x0eevents_skipped\x18  \x01(\v2\x16.chat.v1.EventsSkippedH\x00R\reventsSkipped\x12!\n" +
@@ -1581,7 +1653,10 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"Q\n" +
 	"\rMemberChanged\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12'\n" +
-	"\x06member\x18\x02 \x01(\v2\x0f.chat.v1.MemberR\x06member\"~\n" +
+	"\x06member\x18\x02 \x01(\v2\x0f.chat.v1.MemberR\x06member\"E\n" +
+	"\x0eArchiveChanged\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x1a\n" +
+	"\barchived\x18\x02 \x01(\bR\barchived\"~\n" +
 	"\x0fSettingsChanged\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12R\n" +
 	"\x15notification_settings\x18\x02 \x01(\v2\x1d.chat.v1.NotificationSettingsR\x14notificationSettings\"\x0f\n" +
@@ -1611,7 +1686,7 @@ func file_chat_v1_event_proto_rawDescGZIP() []byte {
 	return file_chat_v1_event_proto_rawDescData
 }
 
-var file_chat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_chat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_chat_v1_event_proto_goTypes = []any{
 	(*ConnectRequest)(nil),        // 0: chat.v1.ConnectRequest
 	(*ConnectResponse)(nil),       // 1: chat.v1.ConnectResponse
@@ -1628,68 +1703,70 @@ var file_chat_v1_event_proto_goTypes = []any{
 	(*MessageChanged)(nil),        // 12: chat.v1.MessageChanged
 	(*RoomChanged)(nil),           // 13: chat.v1.RoomChanged
 	(*MemberChanged)(nil),         // 14: chat.v1.MemberChanged
-	(*SettingsChanged)(nil),       // 15: chat.v1.SettingsChanged
-	(*BlocksChanged)(nil),         // 16: chat.v1.BlocksChanged
-	(*EventsSkipped)(nil),         // 17: chat.v1.EventsSkipped
-	(*MarkerMoved)(nil),           // 18: chat.v1.MarkerMoved
-	(*MessagesHidden)(nil),        // 19: chat.v1.MessagesHidden
-	(*SendRequest)(nil),           // 20: chat.v1.SendRequest
-	(*Receipt)(nil),               // 21: chat.v1.Receipt
-	(*durationpb.Duration)(nil),   // 22: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 23: google.protobuf.Timestamp
-	(*Presence)(nil),              // 24: chat.v1.Presence
-	(*Target)(nil),                // 25: chat.v1.Target
-	(*Message)(nil),               // 26: chat.v1.Message
-	(*Account)(nil),               // 27: chat.v1.Account
-	(*Report)(nil),                // 28: chat.v1.Report
-	(*Room)(nil),                  // 29: chat.v1.Room
-	(*UserReactions)(nil),         // 30: chat.v1.UserReactions
-	(*Member)(nil),                // 31: chat.v1.Member
-	(*NotificationSettings)(nil),  // 32: chat.v1.NotificationSettings
+	(*ArchiveChanged)(nil),        // 15: chat.v1.ArchiveChanged
+	(*SettingsChanged)(nil),       // 16: chat.v1.SettingsChanged
+	(*BlocksChanged)(nil),         // 17: chat.v1.BlocksChanged
+	(*EventsSkipped)(nil),         // 18: chat.v1.EventsSkipped
+	(*MarkerMoved)(nil),           // 19: chat.v1.MarkerMoved
+	(*MessagesHidden)(nil),        // 20: chat.v1.MessagesHidden
+	(*SendRequest)(nil),           // 21: chat.v1.SendRequest
+	(*Receipt)(nil),               // 22: chat.v1.Receipt
+	(*durationpb.Duration)(nil),   // 23: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
+	(*Presence)(nil),              // 25: chat.v1.Presence
+	(*Target)(nil),                // 26: chat.v1.Target
+	(*Message)(nil),               // 27: chat.v1.Message
+	(*Account)(nil),               // 28: chat.v1.Account
+	(*Report)(nil),                // 29: chat.v1.Report
+	(*Room)(nil),                  // 30: chat.v1.Room
+	(*UserReactions)(nil),         // 31: chat.v1.UserReactions
+	(*Member)(nil),                // 32: chat.v1.Member
+	(*NotificationSettings)(nil),  // 33: chat.v1.NotificationSettings
 }
 var file_chat_v1_event_proto_depIdxs = []int32{
-	20, // 0: chat.v1.ConnectRequest.sends:type_name -> chat.v1.SendRequest
+	21, // 0: chat.v1.ConnectRequest.sends:type_name -> chat.v1.SendRequest
 	2,  // 1: chat.v1.ConnectResponse.outcomes:type_name -> chat.v1.SendOutcome
-	21, // 2: chat.v1.SendOutcome.receipt:type_name -> chat.v1.Receipt
+	22, // 2: chat.v1.SendOutcome.receipt:type_name -> chat.v1.Receipt
 	3,  // 3: chat.v1.SendOutcome.failure:type_name -> chat.v1.Failure
-	22, // 4: chat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
+	23, // 4: chat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
 	11, // 5: chat.v1.SubscribeResponse.events:type_name -> chat.v1.Event
-	23, // 6: chat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
+	24, // 6: chat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
 	6,  // 7: chat.v1.SubscribeResponse.signals:type_name -> chat.v1.Signal
-	24, // 8: chat.v1.Signal.presence:type_name -> chat.v1.Presence
+	25, // 8: chat.v1.Signal.presence:type_name -> chat.v1.Presence
 	7,  // 9: chat.v1.Signal.user_signal:type_name -> chat.v1.UserSignal
 	8,  // 10: chat.v1.Signal.read_marker:type_name -> chat.v1.ReadMarker
-	25, // 11: chat.v1.SendSignalRequest.target:type_name -> chat.v1.Target
-	23, // 12: chat.v1.Event.time:type_name -> google.protobuf.Timestamp
-	26, // 13: chat.v1.Event.message:type_name -> chat.v1.Message
-	18, // 14: chat.v1.Event.marker_moved:type_name -> chat.v1.MarkerMoved
-	19, // 15: chat.v1.Event.messages_hidden:type_name -> chat.v1.MessagesHidden
+	26, // 11: chat.v1.SendSignalRequest.target:type_name -> chat.v1.Target
+	24, // 12: chat.v1.Event.time:type_name -> google.protobuf.Timestamp
+	27, // 13: chat.v1.Event.message:type_name -> chat.v1.Message
+	19, // 14: chat.v1.Event.marker_moved:type_name -> chat.v1.MarkerMoved
+	20, // 15: chat.v1.Event.messages_hidden:type_name -> chat.v1.MessagesHidden
 	12, // 16: chat.v1.Event.message_changed:type_name -> chat.v1.MessageChanged
 	13, // 17: chat.v1.Event.room_changed:type_name -> chat.v1.RoomChanged
 	14, // 18: chat.v1.Event.member_changed:type_name -> chat.v1.MemberChanged
-	15, // 19: chat.v1.Event.settings_changed:type_name -> chat.v1.SettingsChanged
-	27, // 20: chat.v1.Event.account_changed:type_name -> chat.v1.Account
-	16, // 21: chat.v1.Event.blocks_changed:type_name -> chat.v1.BlocksChanged
-	28, // 22: chat.v1.Event.message_reported:type_name -> chat.v1.Report
-	27, // 23: chat.v1.Event.account_deleted:type_name -> chat.v1.Account
-	17, // 24: chat.v1.Event.events_skipped:type_name -> chat.v1.EventsSkipped
-	29, // 25: chat.v1.Event.room:type_name -> chat.v1.Room
-	26, // 26: chat.v1.MessageChanged.message:type_name -> chat.v1.Message
-	30, // 27: chat.v1.MessageChanged.user_reactions:type_name -> chat.v1.UserReactions
-	29, // 28: chat.v1.RoomChanged.room:type_name -> chat.v1.Room
-	31, // 29: chat.v1.MemberChanged.member:type_name -> chat.v1.Member
-	32, // 30: chat.v1.SettingsChanged.notification_settings:type_name -> chat.v1.NotificationSettings
-	4,  // 31: chat.v1.EventService.Subscribe:input_type -> chat.v1.SubscribeRequest
-	0,  // 32: chat.v1.EventService.Connect:input_type -> chat.v1.ConnectRequest
-	9,  // 33: chat.v1.EventService.SendSignal:input_type -> chat.v1.SendSignalRequest
-	5,  // 34: chat.v1.EventService.Subscribe:output_type -> chat.v1.SubscribeResponse
-	1,  // 35: chat.v1.EventService.Connect:output_type -> chat.v1.ConnectResponse
-	10, // 36: chat.v1.EventService.SendSignal:output_type -> chat.v1.SendSignalResponse
-	34, // [34:37] is the sub-list for method output_type
-	31, // [31:34] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	16, // 19: chat.v1.Event.settings_changed:type_name -> chat.v1.SettingsChanged
+	28, // 20: chat.v1.Event.account_changed:type_name -> chat.v1.Account
+	17, // 21: chat.v1.Event.blocks_changed:type_name -> chat.v1.BlocksChanged
+	15, // 22: chat.v1.Event.archive_changed:type_name -> chat.v1.ArchiveChanged
+	29, // 23: chat.v1.Event.message_reported:type_name -> chat.v1.Report
+	28, // 24: chat.v1.Event.account_deleted:type_name -> chat.v1.Account
+	18, // 25: chat.v1.Event.events_skipped:type_name -> chat.v1.EventsSkipped
+	30, // 26: chat.v1.Event.room:type_name -> chat.v1.Room
+	27, // 27: chat.v1.MessageChanged.message:type_name -> chat.v1.Message
+	31, // 28: chat.v1.MessageChanged.user_reactions:type_name -> chat.v1.UserReactions
+	30, // 29: chat.v1.RoomChanged.room:type_name -> chat.v1.Room
+	32, // 30: chat.v1.MemberChanged.member:type_name -> chat.v1.Member
+	33, // 31: chat.v1.SettingsChanged.notification_settings:type_name -> chat.v1.NotificationSettings
+	4,  // 32: chat.v1.EventService.Subscribe:input_type -> chat.v1.SubscribeRequest
+	0,  // 33: chat.v1.EventService.Connect:input_type -> chat.v1.ConnectRequest
+	9,  // 34: chat.v1.EventService.SendSignal:input_type -> chat.v1.SendSignalRequest
+	5,  // 35: chat.v1.EventService.Subscribe:output_type -> chat.v1.SubscribeResponse
+	1,  // 36: chat.v1.EventService.Connect:output_type -> chat.v1.ConnectResponse
+	10, // 37: chat.v1.EventService.SendSignal:output_type -> chat.v1.SendSignalResponse
+	35, // [35:38] is the sub-list for method output_type
+	32, // [32:35] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_chat_v1_event_proto_init() }
@@ -1719,6 +1796,7 @@ func file_chat_v1_event_proto_init() {
 		(*Event_SettingsChanged)(nil),
 		(*Event_AccountChanged)(nil),
 		(*Event_BlocksChanged)(nil),
+		(*Event_ArchiveChanged)(nil),
 		(*Event_MessageReported)(nil),
 		(*Event_AccountDeleted)(nil),
 		(*Event_EventsSkipped)(nil),
@@ -1729,7 +1807,7 @@ func file_chat_v1_event_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_event_proto_rawDesc), len(file_chat_v1_event_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

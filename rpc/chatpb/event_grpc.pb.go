@@ -50,6 +50,9 @@ type EventServiceClient interface {
 	//     After a settings_changed for a thread, discard and read that thread in
 	//     the same way. These two events are also the only notice of a new room
 	//     or a newly followed thread.
+	//   - After each archive_changed, discard the room and its threads. Read them
+	//     again if the room is active. Keep no room that has Room.archived,
+	//     because no events would update it.
 	//   - Call GetRoom if an event names an unknown room. After a resumption,
 	//     each object is sent at the position of its last change, so the messages
 	//     of a room can arrive before the event of the caller's membership.
@@ -65,7 +68,7 @@ type EventServiceClient interface {
 	// the caller has left, the stream has only the caller's new role. For a room
 	// that the caller has left and joined again, it has only the events since the
 	// new join. The same applies to a thread that the caller has stopped
-	// following.
+	// following. For an archived room, it has the events up to the archiving.
 	//
 	// If another account is deleted, the stream reports only that the account has
 	// left its rooms, and reports nothing for a direct room. No event reports
@@ -243,6 +246,9 @@ type EventServiceServer interface {
 	//     After a settings_changed for a thread, discard and read that thread in
 	//     the same way. These two events are also the only notice of a new room
 	//     or a newly followed thread.
+	//   - After each archive_changed, discard the room and its threads. Read them
+	//     again if the room is active. Keep no room that has Room.archived,
+	//     because no events would update it.
 	//   - Call GetRoom if an event names an unknown room. After a resumption,
 	//     each object is sent at the position of its last change, so the messages
 	//     of a room can arrive before the event of the caller's membership.
@@ -258,7 +264,7 @@ type EventServiceServer interface {
 	// the caller has left, the stream has only the caller's new role. For a room
 	// that the caller has left and joined again, it has only the events since the
 	// new join. The same applies to a thread that the caller has stopped
-	// following.
+	// following. For an archived room, it has the events up to the archiving.
 	//
 	// If another account is deleted, the stream reports only that the account has
 	// left its rooms, and reports nothing for a direct room. No event reports

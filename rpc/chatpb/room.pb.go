@@ -314,7 +314,10 @@ type Room struct {
 	// "order:4711". Empty for the rooms of users, who cannot set it. A room with
 	// a key has no owner, stays when its members leave, and has the key as its
 	// name.
-	Key           string `protobuf:"bytes,45,opt,name=key,proto3" json:"key,omitempty"`
+	Key string `protobuf:"bytes,45,opt,name=key,proto3" json:"key,omitempty"`
+	// The caller has this room, or the parent of this thread, in the archive; see
+	// RoomService.ArchiveRoom. Not set in events.
+	Archived      bool `protobuf:"varint,50,opt,name=archived,proto3" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -508,6 +511,13 @@ func (x *Room) GetKey() string {
 		return x.Key
 	}
 	return ""
+}
+
+func (x *Room) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
 }
 
 // NotificationSettings determine which messages of a room notify one user. They
@@ -1655,18 +1665,199 @@ func (*LeaveRoomResponse) Descriptor() ([]byte, []int) {
 	return file_chat_v1_room_proto_rawDescGZIP(), []int{18}
 }
 
+type ArchiveRoomRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// Make the room active instead.
+	Restore       bool `protobuf:"varint,3,opt,name=restore,proto3" json:"restore,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiveRoomRequest) Reset() {
+	*x = ArchiveRoomRequest{}
+	mi := &file_chat_v1_room_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveRoomRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveRoomRequest) ProtoMessage() {}
+
+func (x *ArchiveRoomRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_room_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveRoomRequest.ProtoReflect.Descriptor instead.
+func (*ArchiveRoomRequest) Descriptor() ([]byte, []int) {
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *ArchiveRoomRequest) GetOperationId() string {
+	if x != nil {
+		return x.OperationId
+	}
+	return ""
+}
+
+func (x *ArchiveRoomRequest) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *ArchiveRoomRequest) GetRestore() bool {
+	if x != nil {
+		return x.Restore
+	}
+	return false
+}
+
+type ArchiveRoomResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiveRoomResponse) Reset() {
+	*x = ArchiveRoomResponse{}
+	mi := &file_chat_v1_room_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveRoomResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveRoomResponse) ProtoMessage() {}
+
+func (x *ArchiveRoomResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_room_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveRoomResponse.ProtoReflect.Descriptor instead.
+func (*ArchiveRoomResponse) Descriptor() ([]byte, []int) {
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{20}
+}
+
+type GetUnreadCountRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetUnreadCountRequest) Reset() {
+	*x = GetUnreadCountRequest{}
+	mi := &file_chat_v1_room_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetUnreadCountRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetUnreadCountRequest) ProtoMessage() {}
+
+func (x *GetUnreadCountRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_room_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetUnreadCountRequest.ProtoReflect.Descriptor instead.
+func (*GetUnreadCountRequest) Descriptor() ([]byte, []int) {
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{21}
+}
+
+type GetUnreadCountResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It stops at 100, so show "99+" then.
+	Unread        uint32 `protobuf:"varint,1,opt,name=unread,proto3" json:"unread,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetUnreadCountResponse) Reset() {
+	*x = GetUnreadCountResponse{}
+	mi := &file_chat_v1_room_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetUnreadCountResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetUnreadCountResponse) ProtoMessage() {}
+
+func (x *GetUnreadCountResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_room_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetUnreadCountResponse.ProtoReflect.Descriptor instead.
+func (*GetUnreadCountResponse) Descriptor() ([]byte, []int) {
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *GetUnreadCountResponse) GetUnread() uint32 {
+	if x != nil {
+		return x.Unread
+	}
+	return 0
+}
+
 type ListRoomsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// See ListAccountsRequest for page_size and page_token, here and below.
-	PageSize      int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// A token of the active rooms can have 32 KiB.
+	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// List the archived rooms instead of the active ones.
+	Archived      bool `protobuf:"varint,3,opt,name=archived,proto3" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListRoomsRequest) Reset() {
 	*x = ListRoomsRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[19]
+	mi := &file_chat_v1_room_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1678,7 +1869,7 @@ func (x *ListRoomsRequest) String() string {
 func (*ListRoomsRequest) ProtoMessage() {}
 
 func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[19]
+	mi := &file_chat_v1_room_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1691,7 +1882,7 @@ func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsRequest.ProtoReflect.Descriptor instead.
 func (*ListRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{19}
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListRoomsRequest) GetPageSize() int32 {
@@ -1708,6 +1899,13 @@ func (x *ListRoomsRequest) GetPageToken() string {
 	return ""
 }
 
+func (x *ListRoomsRequest) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
+}
+
 type ListRoomsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Rooms []*Room                `protobuf:"bytes,1,rep,name=rooms,proto3" json:"rooms,omitempty"`
@@ -1720,7 +1918,7 @@ type ListRoomsResponse struct {
 
 func (x *ListRoomsResponse) Reset() {
 	*x = ListRoomsResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[20]
+	mi := &file_chat_v1_room_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1732,7 +1930,7 @@ func (x *ListRoomsResponse) String() string {
 func (*ListRoomsResponse) ProtoMessage() {}
 
 func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[20]
+	mi := &file_chat_v1_room_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1745,7 +1943,7 @@ func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsResponse.ProtoReflect.Descriptor instead.
 func (*ListRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{20}
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListRoomsResponse) GetRooms() []*Room {
@@ -1774,7 +1972,7 @@ type SearchRoomsRequest struct {
 
 func (x *SearchRoomsRequest) Reset() {
 	*x = SearchRoomsRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[21]
+	mi := &file_chat_v1_room_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1786,7 +1984,7 @@ func (x *SearchRoomsRequest) String() string {
 func (*SearchRoomsRequest) ProtoMessage() {}
 
 func (x *SearchRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[21]
+	mi := &file_chat_v1_room_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1799,7 +1997,7 @@ func (x *SearchRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRoomsRequest.ProtoReflect.Descriptor instead.
 func (*SearchRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{21}
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SearchRoomsRequest) GetPattern() string {
@@ -1836,7 +2034,7 @@ type SearchRoomsResponse struct {
 
 func (x *SearchRoomsResponse) Reset() {
 	*x = SearchRoomsResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[22]
+	mi := &file_chat_v1_room_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1848,7 +2046,7 @@ func (x *SearchRoomsResponse) String() string {
 func (*SearchRoomsResponse) ProtoMessage() {}
 
 func (x *SearchRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[22]
+	mi := &file_chat_v1_room_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1861,7 +2059,7 @@ func (x *SearchRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRoomsResponse.ProtoReflect.Descriptor instead.
 func (*SearchRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{22}
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SearchRoomsResponse) GetRooms() []*Room {
@@ -1896,7 +2094,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[23]
+	mi := &file_chat_v1_room_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1908,7 +2106,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[23]
+	mi := &file_chat_v1_room_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1921,7 +2119,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{23}
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListMembersRequest) GetRoomId() string {
@@ -1971,7 +2169,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[24]
+	mi := &file_chat_v1_room_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1983,7 +2181,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[24]
+	mi := &file_chat_v1_room_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1996,7 +2194,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{24}
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -2027,7 +2225,7 @@ type ListThreadsRequest struct {
 
 func (x *ListThreadsRequest) Reset() {
 	*x = ListThreadsRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[25]
+	mi := &file_chat_v1_room_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2039,7 +2237,7 @@ func (x *ListThreadsRequest) String() string {
 func (*ListThreadsRequest) ProtoMessage() {}
 
 func (x *ListThreadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[25]
+	mi := &file_chat_v1_room_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2052,7 +2250,7 @@ func (x *ListThreadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListThreadsRequest.ProtoReflect.Descriptor instead.
 func (*ListThreadsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{25}
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListThreadsRequest) GetRoomId() string {
@@ -2095,7 +2293,7 @@ type ListThreadsResponse struct {
 
 func (x *ListThreadsResponse) Reset() {
 	*x = ListThreadsResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[26]
+	mi := &file_chat_v1_room_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2107,7 +2305,7 @@ func (x *ListThreadsResponse) String() string {
 func (*ListThreadsResponse) ProtoMessage() {}
 
 func (x *ListThreadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[26]
+	mi := &file_chat_v1_room_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2120,7 +2318,7 @@ func (x *ListThreadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListThreadsResponse.ProtoReflect.Descriptor instead.
 func (*ListThreadsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{26}
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListThreadsResponse) GetThreads() []*Room {
@@ -2148,7 +2346,7 @@ type UpdateNotificationSettingsRequest struct {
 
 func (x *UpdateNotificationSettingsRequest) Reset() {
 	*x = UpdateNotificationSettingsRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[27]
+	mi := &file_chat_v1_room_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2160,7 +2358,7 @@ func (x *UpdateNotificationSettingsRequest) String() string {
 func (*UpdateNotificationSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateNotificationSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[27]
+	mi := &file_chat_v1_room_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2173,7 +2371,7 @@ func (x *UpdateNotificationSettingsRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use UpdateNotificationSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{27}
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UpdateNotificationSettingsRequest) GetOperationId() string {
@@ -2206,7 +2404,7 @@ type UpdateNotificationSettingsResponse struct {
 
 func (x *UpdateNotificationSettingsResponse) Reset() {
 	*x = UpdateNotificationSettingsResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[28]
+	mi := &file_chat_v1_room_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2218,7 +2416,7 @@ func (x *UpdateNotificationSettingsResponse) String() string {
 func (*UpdateNotificationSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateNotificationSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[28]
+	mi := &file_chat_v1_room_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2231,7 +2429,7 @@ func (x *UpdateNotificationSettingsResponse) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use UpdateNotificationSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{28}
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UpdateNotificationSettingsResponse) GetRoom() *Room {
@@ -2258,7 +2456,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_chat_v1_room_proto_msgTypes[29]
+	mi := &file_chat_v1_room_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2270,7 +2468,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[29]
+	mi := &file_chat_v1_room_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2283,7 +2481,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{29}
+	return file_chat_v1_room_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Member) GetName() string {
@@ -2311,7 +2509,7 @@ var File_chat_v1_room_proto protoreflect.FileDescriptor
 
 const file_chat_v1_room_proto_rawDesc = "" +
 	"\n" +
-	"\x12chat/v1/room.proto\x12\achat.v1\x1a\x15chat/v1/message.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb2\x06\n" +
+	"\x12chat/v1/room.proto\x12\achat.v1\x1a\x15chat/v1/message.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xce\x06\n" +
 	"\x04Room\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12%\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x11.chat.v1.RoomKindR\x04kind\x12\x12\n" +
@@ -2340,7 +2538,8 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"\vthread_root\x18\x10 \x01(\v2\x12.chat.v1.MessageIdR\n" +
 	"threadRoot\x12R\n" +
 	"\x15notification_settings\x18\x14 \x01(\v2\x1d.chat.v1.NotificationSettingsR\x14notificationSettings\x12\x10\n" +
-	"\x03key\x18- \x01(\tR\x03key\"\xc9\x01\n" +
+	"\x03key\x18- \x01(\tR\x03key\x12\x1a\n" +
+	"\barchived\x182 \x01(\bR\barchived\"\xc9\x01\n" +
 	"\x14NotificationSettings\x120\n" +
 	"\x05level\x18\x01 \x01(\x0e2\x1a.chat.v1.NotificationLevelR\x05level\x12>\n" +
 	"\rmute_end_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vmuteEndTime\x12#\n" +
@@ -2419,11 +2618,20 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"\x10LeaveRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\"\x13\n" +
-	"\x11LeaveRoomResponse\"N\n" +
+	"\x11LeaveRoomResponse\"j\n" +
+	"\x12ArchiveRoomRequest\x12!\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
+	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x18\n" +
+	"\arestore\x18\x03 \x01(\bR\arestore\"\x15\n" +
+	"\x13ArchiveRoomResponse\"\x17\n" +
+	"\x15GetUnreadCountRequest\"0\n" +
+	"\x16GetUnreadCountResponse\x12\x16\n" +
+	"\x06unread\x18\x01 \x01(\rR\x06unread\"j\n" +
 	"\x10ListRoomsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x02 \x01(\tR\tpageToken\"`\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\x12\x1a\n" +
+	"\barchived\x18\x03 \x01(\bR\barchived\"`\n" +
 	"\x11ListRoomsResponse\x12#\n" +
 	"\x05rooms\x18\x01 \x03(\v2\r.chat.v1.RoomR\x05rooms\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"j\n" +
@@ -2485,7 +2693,7 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"\x12MEMBER_ROLE_MEMBER\x10\x05\x12\x19\n" +
 	"\x15MEMBER_ROLE_MODERATOR\x10\x06\x12\x15\n" +
 	"\x11MEMBER_ROLE_OWNER\x10\a\x12\x16\n" +
-	"\x12MEMBER_ROLE_NOBODY\x10\b2\xcf\a\n" +
+	"\x12MEMBER_ROLE_NOBODY\x10\b2\xec\b\n" +
 	"\vRoomService\x12Q\n" +
 	"\x0eOpenDirectRoom\x12\x1e.chat.v1.OpenDirectRoomRequest\x1a\x1f.chat.v1.OpenDirectRoomResponse\x12E\n" +
 	"\n" +
@@ -2496,9 +2704,11 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"\n" +
 	"DeleteRoom\x12\x1a.chat.v1.DeleteRoomRequest\x1a\x1b.chat.v1.DeleteRoomResponse\x12?\n" +
 	"\bJoinRoom\x12\x18.chat.v1.JoinRoomRequest\x1a\x19.chat.v1.JoinRoomResponse\x12B\n" +
-	"\tLeaveRoom\x12\x19.chat.v1.LeaveRoomRequest\x1a\x1a.chat.v1.LeaveRoomResponse\x12<\n" +
+	"\tLeaveRoom\x12\x19.chat.v1.LeaveRoomRequest\x1a\x1a.chat.v1.LeaveRoomResponse\x12H\n" +
+	"\vArchiveRoom\x12\x1b.chat.v1.ArchiveRoomRequest\x1a\x1c.chat.v1.ArchiveRoomResponse\x12<\n" +
 	"\aSetRole\x12\x17.chat.v1.SetRoleRequest\x1a\x18.chat.v1.SetRoleResponse\x12B\n" +
-	"\tListRooms\x12\x19.chat.v1.ListRoomsRequest\x1a\x1a.chat.v1.ListRoomsResponse\x12H\n" +
+	"\tListRooms\x12\x19.chat.v1.ListRoomsRequest\x1a\x1a.chat.v1.ListRoomsResponse\x12Q\n" +
+	"\x0eGetUnreadCount\x12\x1e.chat.v1.GetUnreadCountRequest\x1a\x1f.chat.v1.GetUnreadCountResponse\x12H\n" +
 	"\vSearchRooms\x12\x1b.chat.v1.SearchRoomsRequest\x1a\x1c.chat.v1.SearchRoomsResponse\x12H\n" +
 	"\vListMembers\x12\x1b.chat.v1.ListMembersRequest\x1a\x1c.chat.v1.ListMembersResponse\x12H\n" +
 	"\vListThreads\x12\x1b.chat.v1.ListThreadsRequest\x1a\x1c.chat.v1.ListThreadsResponse\x12u\n" +
@@ -2517,7 +2727,7 @@ func file_chat_v1_room_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_v1_room_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_chat_v1_room_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_chat_v1_room_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_chat_v1_room_proto_goTypes = []any{
 	(NotificationLevel)(0),                     // 0: chat.v1.NotificationLevel
 	(RoomKind)(0),                              // 1: chat.v1.RoomKind
@@ -2541,41 +2751,45 @@ var file_chat_v1_room_proto_goTypes = []any{
 	(*JoinRoomResponse)(nil),                   // 19: chat.v1.JoinRoomResponse
 	(*LeaveRoomRequest)(nil),                   // 20: chat.v1.LeaveRoomRequest
 	(*LeaveRoomResponse)(nil),                  // 21: chat.v1.LeaveRoomResponse
-	(*ListRoomsRequest)(nil),                   // 22: chat.v1.ListRoomsRequest
-	(*ListRoomsResponse)(nil),                  // 23: chat.v1.ListRoomsResponse
-	(*SearchRoomsRequest)(nil),                 // 24: chat.v1.SearchRoomsRequest
-	(*SearchRoomsResponse)(nil),                // 25: chat.v1.SearchRoomsResponse
-	(*ListMembersRequest)(nil),                 // 26: chat.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),                // 27: chat.v1.ListMembersResponse
-	(*ListThreadsRequest)(nil),                 // 28: chat.v1.ListThreadsRequest
-	(*ListThreadsResponse)(nil),                // 29: chat.v1.ListThreadsResponse
-	(*UpdateNotificationSettingsRequest)(nil),  // 30: chat.v1.UpdateNotificationSettingsRequest
-	(*UpdateNotificationSettingsResponse)(nil), // 31: chat.v1.UpdateNotificationSettingsResponse
-	(*Member)(nil),                             // 32: chat.v1.Member
-	(*timestamppb.Timestamp)(nil),              // 33: google.protobuf.Timestamp
-	(*Message)(nil),                            // 34: chat.v1.Message
-	(*MessageId)(nil),                          // 35: chat.v1.MessageId
-	(*durationpb.Duration)(nil),                // 36: google.protobuf.Duration
+	(*ArchiveRoomRequest)(nil),                 // 22: chat.v1.ArchiveRoomRequest
+	(*ArchiveRoomResponse)(nil),                // 23: chat.v1.ArchiveRoomResponse
+	(*GetUnreadCountRequest)(nil),              // 24: chat.v1.GetUnreadCountRequest
+	(*GetUnreadCountResponse)(nil),             // 25: chat.v1.GetUnreadCountResponse
+	(*ListRoomsRequest)(nil),                   // 26: chat.v1.ListRoomsRequest
+	(*ListRoomsResponse)(nil),                  // 27: chat.v1.ListRoomsResponse
+	(*SearchRoomsRequest)(nil),                 // 28: chat.v1.SearchRoomsRequest
+	(*SearchRoomsResponse)(nil),                // 29: chat.v1.SearchRoomsResponse
+	(*ListMembersRequest)(nil),                 // 30: chat.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),                // 31: chat.v1.ListMembersResponse
+	(*ListThreadsRequest)(nil),                 // 32: chat.v1.ListThreadsRequest
+	(*ListThreadsResponse)(nil),                // 33: chat.v1.ListThreadsResponse
+	(*UpdateNotificationSettingsRequest)(nil),  // 34: chat.v1.UpdateNotificationSettingsRequest
+	(*UpdateNotificationSettingsResponse)(nil), // 35: chat.v1.UpdateNotificationSettingsResponse
+	(*Member)(nil),                             // 36: chat.v1.Member
+	(*timestamppb.Timestamp)(nil),              // 37: google.protobuf.Timestamp
+	(*Message)(nil),                            // 38: chat.v1.Message
+	(*MessageId)(nil),                          // 39: chat.v1.MessageId
+	(*durationpb.Duration)(nil),                // 40: google.protobuf.Duration
 }
 var file_chat_v1_room_proto_depIdxs = []int32{
 	1,  // 0: chat.v1.Room.kind:type_name -> chat.v1.RoomKind
-	33, // 1: chat.v1.Room.create_time:type_name -> google.protobuf.Timestamp
+	37, // 1: chat.v1.Room.create_time:type_name -> google.protobuf.Timestamp
 	5,  // 2: chat.v1.Room.rules:type_name -> chat.v1.Rules
-	33, // 3: chat.v1.Room.delete_time:type_name -> google.protobuf.Timestamp
+	37, // 3: chat.v1.Room.delete_time:type_name -> google.protobuf.Timestamp
 	2,  // 4: chat.v1.Room.role:type_name -> chat.v1.MemberRole
-	34, // 5: chat.v1.Room.last_message:type_name -> chat.v1.Message
-	35, // 6: chat.v1.Room.thread_root:type_name -> chat.v1.MessageId
+	38, // 5: chat.v1.Room.last_message:type_name -> chat.v1.Message
+	39, // 6: chat.v1.Room.thread_root:type_name -> chat.v1.MessageId
 	4,  // 7: chat.v1.Room.notification_settings:type_name -> chat.v1.NotificationSettings
 	0,  // 8: chat.v1.NotificationSettings.level:type_name -> chat.v1.NotificationLevel
-	33, // 9: chat.v1.NotificationSettings.mute_end_time:type_name -> google.protobuf.Timestamp
+	37, // 9: chat.v1.NotificationSettings.mute_end_time:type_name -> google.protobuf.Timestamp
 	2,  // 10: chat.v1.Rules.send:type_name -> chat.v1.MemberRole
 	2,  // 11: chat.v1.Rules.invite:type_name -> chat.v1.MemberRole
 	2,  // 12: chat.v1.Rules.update:type_name -> chat.v1.MemberRole
 	2,  // 13: chat.v1.Rules.react:type_name -> chat.v1.MemberRole
 	2,  // 14: chat.v1.Rules.mention_everyone:type_name -> chat.v1.MemberRole
 	2,  // 15: chat.v1.Rules.pin:type_name -> chat.v1.MemberRole
-	36, // 16: chat.v1.Rules.slow_mode:type_name -> google.protobuf.Duration
-	36, // 17: chat.v1.Rules.retention:type_name -> google.protobuf.Duration
+	40, // 16: chat.v1.Rules.slow_mode:type_name -> google.protobuf.Duration
+	40, // 17: chat.v1.Rules.retention:type_name -> google.protobuf.Duration
 	2,  // 18: chat.v1.Rules.thread_reply:type_name -> chat.v1.MemberRole
 	3,  // 19: chat.v1.OpenDirectRoomResponse.room:type_name -> chat.v1.Room
 	1,  // 20: chat.v1.CreateRoomRequest.kind:type_name -> chat.v1.RoomKind
@@ -2589,7 +2803,7 @@ var file_chat_v1_room_proto_depIdxs = []int32{
 	3,  // 28: chat.v1.ListRoomsResponse.rooms:type_name -> chat.v1.Room
 	3,  // 29: chat.v1.SearchRoomsResponse.rooms:type_name -> chat.v1.Room
 	2,  // 30: chat.v1.ListMembersRequest.role:type_name -> chat.v1.MemberRole
-	32, // 31: chat.v1.ListMembersResponse.members:type_name -> chat.v1.Member
+	36, // 31: chat.v1.ListMembersResponse.members:type_name -> chat.v1.Member
 	3,  // 32: chat.v1.ListThreadsResponse.threads:type_name -> chat.v1.Room
 	4,  // 33: chat.v1.UpdateNotificationSettingsRequest.notification_settings:type_name -> chat.v1.NotificationSettings
 	3,  // 34: chat.v1.UpdateNotificationSettingsResponse.room:type_name -> chat.v1.Room
@@ -2601,27 +2815,31 @@ var file_chat_v1_room_proto_depIdxs = []int32{
 	16, // 40: chat.v1.RoomService.DeleteRoom:input_type -> chat.v1.DeleteRoomRequest
 	18, // 41: chat.v1.RoomService.JoinRoom:input_type -> chat.v1.JoinRoomRequest
 	20, // 42: chat.v1.RoomService.LeaveRoom:input_type -> chat.v1.LeaveRoomRequest
-	14, // 43: chat.v1.RoomService.SetRole:input_type -> chat.v1.SetRoleRequest
-	22, // 44: chat.v1.RoomService.ListRooms:input_type -> chat.v1.ListRoomsRequest
-	24, // 45: chat.v1.RoomService.SearchRooms:input_type -> chat.v1.SearchRoomsRequest
-	26, // 46: chat.v1.RoomService.ListMembers:input_type -> chat.v1.ListMembersRequest
-	28, // 47: chat.v1.RoomService.ListThreads:input_type -> chat.v1.ListThreadsRequest
-	30, // 48: chat.v1.RoomService.UpdateNotificationSettings:input_type -> chat.v1.UpdateNotificationSettingsRequest
-	7,  // 49: chat.v1.RoomService.OpenDirectRoom:output_type -> chat.v1.OpenDirectRoomResponse
-	9,  // 50: chat.v1.RoomService.CreateRoom:output_type -> chat.v1.CreateRoomResponse
-	11, // 51: chat.v1.RoomService.GetRoom:output_type -> chat.v1.GetRoomResponse
-	13, // 52: chat.v1.RoomService.UpdateRoom:output_type -> chat.v1.UpdateRoomResponse
-	17, // 53: chat.v1.RoomService.DeleteRoom:output_type -> chat.v1.DeleteRoomResponse
-	19, // 54: chat.v1.RoomService.JoinRoom:output_type -> chat.v1.JoinRoomResponse
-	21, // 55: chat.v1.RoomService.LeaveRoom:output_type -> chat.v1.LeaveRoomResponse
-	15, // 56: chat.v1.RoomService.SetRole:output_type -> chat.v1.SetRoleResponse
-	23, // 57: chat.v1.RoomService.ListRooms:output_type -> chat.v1.ListRoomsResponse
-	25, // 58: chat.v1.RoomService.SearchRooms:output_type -> chat.v1.SearchRoomsResponse
-	27, // 59: chat.v1.RoomService.ListMembers:output_type -> chat.v1.ListMembersResponse
-	29, // 60: chat.v1.RoomService.ListThreads:output_type -> chat.v1.ListThreadsResponse
-	31, // 61: chat.v1.RoomService.UpdateNotificationSettings:output_type -> chat.v1.UpdateNotificationSettingsResponse
-	49, // [49:62] is the sub-list for method output_type
-	36, // [36:49] is the sub-list for method input_type
+	22, // 43: chat.v1.RoomService.ArchiveRoom:input_type -> chat.v1.ArchiveRoomRequest
+	14, // 44: chat.v1.RoomService.SetRole:input_type -> chat.v1.SetRoleRequest
+	26, // 45: chat.v1.RoomService.ListRooms:input_type -> chat.v1.ListRoomsRequest
+	24, // 46: chat.v1.RoomService.GetUnreadCount:input_type -> chat.v1.GetUnreadCountRequest
+	28, // 47: chat.v1.RoomService.SearchRooms:input_type -> chat.v1.SearchRoomsRequest
+	30, // 48: chat.v1.RoomService.ListMembers:input_type -> chat.v1.ListMembersRequest
+	32, // 49: chat.v1.RoomService.ListThreads:input_type -> chat.v1.ListThreadsRequest
+	34, // 50: chat.v1.RoomService.UpdateNotificationSettings:input_type -> chat.v1.UpdateNotificationSettingsRequest
+	7,  // 51: chat.v1.RoomService.OpenDirectRoom:output_type -> chat.v1.OpenDirectRoomResponse
+	9,  // 52: chat.v1.RoomService.CreateRoom:output_type -> chat.v1.CreateRoomResponse
+	11, // 53: chat.v1.RoomService.GetRoom:output_type -> chat.v1.GetRoomResponse
+	13, // 54: chat.v1.RoomService.UpdateRoom:output_type -> chat.v1.UpdateRoomResponse
+	17, // 55: chat.v1.RoomService.DeleteRoom:output_type -> chat.v1.DeleteRoomResponse
+	19, // 56: chat.v1.RoomService.JoinRoom:output_type -> chat.v1.JoinRoomResponse
+	21, // 57: chat.v1.RoomService.LeaveRoom:output_type -> chat.v1.LeaveRoomResponse
+	23, // 58: chat.v1.RoomService.ArchiveRoom:output_type -> chat.v1.ArchiveRoomResponse
+	15, // 59: chat.v1.RoomService.SetRole:output_type -> chat.v1.SetRoleResponse
+	27, // 60: chat.v1.RoomService.ListRooms:output_type -> chat.v1.ListRoomsResponse
+	25, // 61: chat.v1.RoomService.GetUnreadCount:output_type -> chat.v1.GetUnreadCountResponse
+	29, // 62: chat.v1.RoomService.SearchRooms:output_type -> chat.v1.SearchRoomsResponse
+	31, // 63: chat.v1.RoomService.ListMembers:output_type -> chat.v1.ListMembersResponse
+	33, // 64: chat.v1.RoomService.ListThreads:output_type -> chat.v1.ListThreadsResponse
+	35, // 65: chat.v1.RoomService.UpdateNotificationSettings:output_type -> chat.v1.UpdateNotificationSettingsResponse
+	51, // [51:66] is the sub-list for method output_type
+	36, // [36:51] is the sub-list for method input_type
 	36, // [36:36] is the sub-list for extension type_name
 	36, // [36:36] is the sub-list for extension extendee
 	0,  // [0:36] is the sub-list for field type_name
@@ -2644,7 +2862,7 @@ func file_chat_v1_room_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_room_proto_rawDesc), len(file_chat_v1_room_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   30,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

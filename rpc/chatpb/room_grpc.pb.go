@@ -26,8 +26,10 @@ const (
 	RoomService_DeleteRoom_FullMethodName                 = "/chat.v1.RoomService/DeleteRoom"
 	RoomService_JoinRoom_FullMethodName                   = "/chat.v1.RoomService/JoinRoom"
 	RoomService_LeaveRoom_FullMethodName                  = "/chat.v1.RoomService/LeaveRoom"
+	RoomService_ArchiveRoom_FullMethodName                = "/chat.v1.RoomService/ArchiveRoom"
 	RoomService_SetRole_FullMethodName                    = "/chat.v1.RoomService/SetRole"
 	RoomService_ListRooms_FullMethodName                  = "/chat.v1.RoomService/ListRooms"
+	RoomService_GetUnreadCount_FullMethodName             = "/chat.v1.RoomService/GetUnreadCount"
 	RoomService_SearchRooms_FullMethodName                = "/chat.v1.RoomService/SearchRooms"
 	RoomService_ListMembers_FullMethodName                = "/chat.v1.RoomService/ListMembers"
 	RoomService_ListThreads_FullMethodName                = "/chat.v1.RoomService/ListThreads"
@@ -46,8 +48,9 @@ const (
 type RoomServiceClient interface {
 	// OpenDirectRoom returns the direct room of the caller and another user, and
 	// creates it if necessary. Each pair of users has one direct room, which they
-	// cannot leave. Both have the role MEMBER, so neither can mention everyone.
-	// Users can also open a direct room with themselves.
+	// can only archive. Both have the role MEMBER, so neither can mention
+	// everyone. Users can also open a direct room with themselves. If the room is
+	// archived, it becomes active.
 	//
 	// Callers: users; a guest can only open a direct room that exists.
 	//
@@ -71,8 +74,6 @@ type RoomServiceClient interface {
 	//     has the name or one that looks like it. After a public room is deleted
 	//     or renamed, only its owner can use the name in the next 30 days, unless
 	//     an operator releases it.
-	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
-	//     public and private rooms.
 	//   - RATE_LIMITED by default after 100 rooms per day.
 	//
 	// Retry: safe.
@@ -106,7 +107,8 @@ type RoomServiceClient interface {
 	// Retry: safe.
 	DeleteRoom(ctx context.Context, in *DeleteRoomRequest, opts ...grpc.CallOption) (*DeleteRoomResponse, error)
 	// JoinRoom makes the caller a member of a public room, or accepts the
-	// invitation to a room. It has no effect if the caller is already a member.
+	// invitation to a room. If the caller is already a member, it only makes an
+	// archived room active.
 	//
 	// If the room has no owner, the caller becomes the owner, with two
 	// exceptions. A guest never becomes the owner, nor does a user whom an
@@ -127,7 +129,8 @@ type RoomServiceClient interface {
 	//     ended; see SetRole.
 	//   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
 	//     needs an invitation and has none.
-	//   - LIMIT as for CreateRoom.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the room has 100 members or more, and the
+	//     caller has 1,000 such rooms already; see ArchiveRoom.
 	//
 	// Retry: safe.
 	JoinRoom(ctx context.Context, in *JoinRoomRequest, opts ...grpc.CallOption) (*JoinRoomResponse, error)
@@ -141,16 +144,47 @@ type RoomServiceClient interface {
 	// guest never inherits a room, nor does a user whom an operator has made a
 	// READER. A private room is deleted when its last member leaves.
 	//
+	// A direct room always has both its members, so LeaveRoom archives it. To
+	// keep the other user from bringing it back with a message, block that user.
+	//
 	// Callers: users.
 	//
-	// Reasons:
-	//
-	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-	//   - DIRECT_ROOM (FAILED_PRECONDITION) because users cannot leave direct
-	//     rooms.
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	//
 	// Retry: safe.
 	LeaveRoom(ctx context.Context, in *LeaveRoomRequest, opts ...grpc.CallOption) (*LeaveRoomResponse, error)
+	// ArchiveRoom archives a room for the caller, or makes it active again.
+	//
+	// A user can have any number of rooms, each of which is active or archived.
+	// The user can read and search an archived room, and send to it. But the room
+	// is missing from ListRooms and from GetUnreadCount, and the user receives no
+	// events of its members, messages and threads. A new message in the room or
+	// in one of its threads makes the room active for all members, and so does an
+	// edit that adds a mention. So no message is missed. Read markers and
+	// settings stay as they are, and other members notice nothing.
+	//
+	// A user has at most 1,000 active rooms. For each further room, the cluster
+	// archives one of the eight that have been active longest: the one with the
+	// oldest last message, if possible one that is read and not a favorite. Two
+	// kinds of rooms count separately, with 1,000 each:
+	//
+	//   - Direct rooms that other users have opened, until the user opens them or
+	//     sends a message. So strangers cannot displace the rooms of a user.
+	//   - Rooms with more than 100 members, which cannot be archived. If more
+	//     than 1,000 rooms of a user grow to this size, the cluster archives them
+	//     after all, and each message makes a room active for 100 members.
+	//
+	// Callers: members of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND) also for a thread, NOT_MEMBER
+	//     (PERMISSION_DENIED).
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the room has more than 100 members. Mute
+	//     the room or leave it.
+	//
+	// Retry: safe.
+	ArchiveRoom(ctx context.Context, in *ArchiveRoomRequest, opts ...grpc.CallOption) (*ArchiveRoomResponse, error)
 	// SetRole sets the role of a user in a room:
 	//
 	//   - INVITED invites a user who is not a member. The user accepts with
@@ -206,12 +240,25 @@ type RoomServiceClient interface {
 	//
 	// Retry: safe.
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
-	// ListRooms lists the rooms of the caller with their unread counts and last
-	// messages, oldest room first. The list includes the rooms to which the
-	// caller is invited, but no threads.
+	// ListRooms lists the active rooms of the caller with their unread counts and
+	// last messages, but no threads. The rooms to which the caller is invited are
+	// first. The others are sorted by the time of their last message or else of
+	// their creation, newest first. The first page fixes the rooms and their
+	// order, so new messages do not make later pages skip or repeat a room.
+	//
+	// With archived, it lists the archived rooms instead, newest room first; see
+	// ArchiveRoom.
 	//
 	// Callers: users.
 	ListRooms(ctx context.Context, in *ListRoomsRequest, opts ...grpc.CallOption) (*ListRoomsResponse, error)
+	// GetUnreadCount returns the number for a badge: the unread messages in the
+	// active rooms of the caller and in their followed threads. Only the messages
+	// that the NotificationSettings select count, so a muted room adds nothing,
+	// and a large room by default only its mentions. The number includes rooms
+	// that the host program hides from the caller.
+	//
+	// Callers: users.
+	GetUnreadCount(ctx context.Context, in *GetUnreadCountRequest, opts ...grpc.CallOption) (*GetUnreadCountResponse, error)
 	// SearchRooms lists the public rooms whose names match a pattern, sorted by
 	// name. Without a public directory (see AccountService.ListAccounts), the
 	// pattern must be the exact name of a room.
@@ -228,7 +275,7 @@ type RoomServiceClient interface {
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
 	// ListThreads lists the threads of a room, in the order of their root
 	// messages. With only_followed, it lists the threads that the caller follows,
-	// oldest thread first.
+	// oldest thread first. Without a room, it omits those of archived rooms.
 	//
 	// Callers: members of the room.
 	//
@@ -325,6 +372,16 @@ func (c *roomServiceClient) LeaveRoom(ctx context.Context, in *LeaveRoomRequest,
 	return out, nil
 }
 
+func (c *roomServiceClient) ArchiveRoom(ctx context.Context, in *ArchiveRoomRequest, opts ...grpc.CallOption) (*ArchiveRoomResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ArchiveRoomResponse)
+	err := c.cc.Invoke(ctx, RoomService_ArchiveRoom_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *roomServiceClient) SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SetRoleResponse)
@@ -339,6 +396,16 @@ func (c *roomServiceClient) ListRooms(ctx context.Context, in *ListRoomsRequest,
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListRoomsResponse)
 	err := c.cc.Invoke(ctx, RoomService_ListRooms_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *roomServiceClient) GetUnreadCount(ctx context.Context, in *GetUnreadCountRequest, opts ...grpc.CallOption) (*GetUnreadCountResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetUnreadCountResponse)
+	err := c.cc.Invoke(ctx, RoomService_GetUnreadCount_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -397,8 +464,9 @@ func (c *roomServiceClient) UpdateNotificationSettings(ctx context.Context, in *
 type RoomServiceServer interface {
 	// OpenDirectRoom returns the direct room of the caller and another user, and
 	// creates it if necessary. Each pair of users has one direct room, which they
-	// cannot leave. Both have the role MEMBER, so neither can mention everyone.
-	// Users can also open a direct room with themselves.
+	// can only archive. Both have the role MEMBER, so neither can mention
+	// everyone. Users can also open a direct room with themselves. If the room is
+	// archived, it becomes active.
 	//
 	// Callers: users; a guest can only open a direct room that exists.
 	//
@@ -422,8 +490,6 @@ type RoomServiceServer interface {
 	//     has the name or one that looks like it. After a public room is deleted
 	//     or renamed, only its owner can use the name in the next 30 days, unless
 	//     an operator releases it.
-	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
-	//     public and private rooms.
 	//   - RATE_LIMITED by default after 100 rooms per day.
 	//
 	// Retry: safe.
@@ -457,7 +523,8 @@ type RoomServiceServer interface {
 	// Retry: safe.
 	DeleteRoom(context.Context, *DeleteRoomRequest) (*DeleteRoomResponse, error)
 	// JoinRoom makes the caller a member of a public room, or accepts the
-	// invitation to a room. It has no effect if the caller is already a member.
+	// invitation to a room. If the caller is already a member, it only makes an
+	// archived room active.
 	//
 	// If the room has no owner, the caller becomes the owner, with two
 	// exceptions. A guest never becomes the owner, nor does a user whom an
@@ -478,7 +545,8 @@ type RoomServiceServer interface {
 	//     ended; see SetRole.
 	//   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
 	//     needs an invitation and has none.
-	//   - LIMIT as for CreateRoom.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the room has 100 members or more, and the
+	//     caller has 1,000 such rooms already; see ArchiveRoom.
 	//
 	// Retry: safe.
 	JoinRoom(context.Context, *JoinRoomRequest) (*JoinRoomResponse, error)
@@ -492,16 +560,47 @@ type RoomServiceServer interface {
 	// guest never inherits a room, nor does a user whom an operator has made a
 	// READER. A private room is deleted when its last member leaves.
 	//
+	// A direct room always has both its members, so LeaveRoom archives it. To
+	// keep the other user from bringing it back with a message, block that user.
+	//
 	// Callers: users.
 	//
-	// Reasons:
-	//
-	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-	//   - DIRECT_ROOM (FAILED_PRECONDITION) because users cannot leave direct
-	//     rooms.
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	//
 	// Retry: safe.
 	LeaveRoom(context.Context, *LeaveRoomRequest) (*LeaveRoomResponse, error)
+	// ArchiveRoom archives a room for the caller, or makes it active again.
+	//
+	// A user can have any number of rooms, each of which is active or archived.
+	// The user can read and search an archived room, and send to it. But the room
+	// is missing from ListRooms and from GetUnreadCount, and the user receives no
+	// events of its members, messages and threads. A new message in the room or
+	// in one of its threads makes the room active for all members, and so does an
+	// edit that adds a mention. So no message is missed. Read markers and
+	// settings stay as they are, and other members notice nothing.
+	//
+	// A user has at most 1,000 active rooms. For each further room, the cluster
+	// archives one of the eight that have been active longest: the one with the
+	// oldest last message, if possible one that is read and not a favorite. Two
+	// kinds of rooms count separately, with 1,000 each:
+	//
+	//   - Direct rooms that other users have opened, until the user opens them or
+	//     sends a message. So strangers cannot displace the rooms of a user.
+	//   - Rooms with more than 100 members, which cannot be archived. If more
+	//     than 1,000 rooms of a user grow to this size, the cluster archives them
+	//     after all, and each message makes a room active for 100 members.
+	//
+	// Callers: members of the room.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND) also for a thread, NOT_MEMBER
+	//     (PERMISSION_DENIED).
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the room has more than 100 members. Mute
+	//     the room or leave it.
+	//
+	// Retry: safe.
+	ArchiveRoom(context.Context, *ArchiveRoomRequest) (*ArchiveRoomResponse, error)
 	// SetRole sets the role of a user in a room:
 	//
 	//   - INVITED invites a user who is not a member. The user accepts with
@@ -557,12 +656,25 @@ type RoomServiceServer interface {
 	//
 	// Retry: safe.
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)
-	// ListRooms lists the rooms of the caller with their unread counts and last
-	// messages, oldest room first. The list includes the rooms to which the
-	// caller is invited, but no threads.
+	// ListRooms lists the active rooms of the caller with their unread counts and
+	// last messages, but no threads. The rooms to which the caller is invited are
+	// first. The others are sorted by the time of their last message or else of
+	// their creation, newest first. The first page fixes the rooms and their
+	// order, so new messages do not make later pages skip or repeat a room.
+	//
+	// With archived, it lists the archived rooms instead, newest room first; see
+	// ArchiveRoom.
 	//
 	// Callers: users.
 	ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error)
+	// GetUnreadCount returns the number for a badge: the unread messages in the
+	// active rooms of the caller and in their followed threads. Only the messages
+	// that the NotificationSettings select count, so a muted room adds nothing,
+	// and a large room by default only its mentions. The number includes rooms
+	// that the host program hides from the caller.
+	//
+	// Callers: users.
+	GetUnreadCount(context.Context, *GetUnreadCountRequest) (*GetUnreadCountResponse, error)
 	// SearchRooms lists the public rooms whose names match a pattern, sorted by
 	// name. Without a public directory (see AccountService.ListAccounts), the
 	// pattern must be the exact name of a room.
@@ -579,7 +691,7 @@ type RoomServiceServer interface {
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
 	// ListThreads lists the threads of a room, in the order of their root
 	// messages. With only_followed, it lists the threads that the caller follows,
-	// oldest thread first.
+	// oldest thread first. Without a room, it omits those of archived rooms.
 	//
 	// Callers: members of the room.
 	//
@@ -627,11 +739,17 @@ func (UnimplementedRoomServiceServer) JoinRoom(context.Context, *JoinRoomRequest
 func (UnimplementedRoomServiceServer) LeaveRoom(context.Context, *LeaveRoomRequest) (*LeaveRoomResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method LeaveRoom not implemented")
 }
+func (UnimplementedRoomServiceServer) ArchiveRoom(context.Context, *ArchiveRoomRequest) (*ArchiveRoomResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ArchiveRoom not implemented")
+}
 func (UnimplementedRoomServiceServer) SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetRole not implemented")
 }
 func (UnimplementedRoomServiceServer) ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListRooms not implemented")
+}
+func (UnimplementedRoomServiceServer) GetUnreadCount(context.Context, *GetUnreadCountRequest) (*GetUnreadCountResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetUnreadCount not implemented")
 }
 func (UnimplementedRoomServiceServer) SearchRooms(context.Context, *SearchRoomsRequest) (*SearchRoomsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SearchRooms not implemented")
@@ -792,6 +910,24 @@ func _RoomService_LeaveRoom_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _RoomService_ArchiveRoom_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ArchiveRoomRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RoomServiceServer).ArchiveRoom(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RoomService_ArchiveRoom_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RoomServiceServer).ArchiveRoom(ctx, req.(*ArchiveRoomRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _RoomService_SetRole_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SetRoleRequest)
 	if err := dec(in); err != nil {
@@ -824,6 +960,24 @@ func _RoomService_ListRooms_Handler(srv interface{}, ctx context.Context, dec fu
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(RoomServiceServer).ListRooms(ctx, req.(*ListRoomsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _RoomService_GetUnreadCount_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetUnreadCountRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RoomServiceServer).GetUnreadCount(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RoomService_GetUnreadCount_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RoomServiceServer).GetUnreadCount(ctx, req.(*GetUnreadCountRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -936,12 +1090,20 @@ var RoomService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _RoomService_LeaveRoom_Handler,
 		},
 		{
+			MethodName: "ArchiveRoom",
+			Handler:    _RoomService_ArchiveRoom_Handler,
+		},
+		{
 			MethodName: "SetRole",
 			Handler:    _RoomService_SetRole_Handler,
 		},
 		{
 			MethodName: "ListRooms",
 			Handler:    _RoomService_ListRooms_Handler,
+		},
+		{
+			MethodName: "GetUnreadCount",
+			Handler:    _RoomService_GetUnreadCount_Handler,
 		},
 		{
 			MethodName: "SearchRooms",

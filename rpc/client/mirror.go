@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/rpc/chatpb"
 )
 
 // maxRoomLoads is the number of rooms that Client.Mirror loads at the same
@@ -26,6 +27,10 @@ type MirrorOptions struct {
 	// Recent is the number of newest messages that the mirror holds for each
 	// room. Zero means 50. [Mirror.Load] changes the number for one room.
 	Recent int
+
+	// Rooms is the number of rooms that the mirror loads at the start, and with
+	// each call of [Mirror.LoadRooms]. Zero means 50, and the maximum is 500.
+	Rooms int
 
 	// User is the name of this user, in the form of [Account.Name]. It is
 	// necessary only if this client has not logged in itself, as with
@@ -48,9 +53,13 @@ type MirrorOptions struct {
 	Away bool
 }
 
-// Mirror is a local copy of the rooms and followed threads of this user, and of
-// their newest messages. It saves a program with a chat window the work of
-// combining lists and events. Create it with [Client.Mirror].
+// Mirror is a local copy of the active rooms and followed threads of this user,
+// and of their newest messages. It saves a program with a chat window the work
+// of combining lists and events. Create it with [Client.Mirror].
+//
+// The mirror starts with the first page of [Client.Rooms]. It adds each other
+// room at its next event, or with [Mirror.LoadRooms]. It drops a room that is
+// archived, and reads the room again when it becomes active.
 //
 // The copy changes only in [Mirror.Next] and [Mirror.All], which apply the
 // events of a subscription. A program that iterates over All thus has a current
@@ -73,6 +82,7 @@ type Mirror struct {
 	client *Client
 	user   string
 	recent int
+	page   int32 // MirrorOptions.Rooms
 	events *Subscription
 	turn   chan struct{} // one slot; full while Next runs
 
@@ -82,6 +92,8 @@ type Mirror struct {
 	// stale has the rooms that must be read again. The value says whether their
 	// messages must be read, too.
 	stale map[string]bool
+
+	nextPage string // token of the rooms that are not loaded; empty if there are none
 }
 
 type mirroredRoom struct {
@@ -90,9 +102,9 @@ type mirroredRoom struct {
 	limit    int       // maximum number of messages
 }
 
-// Mirror loads the rooms of this user and their newest messages into a new
-// [Mirror]. The mirror lasts until [Mirror.Close], or until the session ends.
-// ctx limits only the call of this method.
+// Mirror loads the first rooms of this user and their newest messages into a
+// new [Mirror]. The mirror lasts until [Mirror.Close], or until the session
+// ends. ctx limits only the call of this method.
 //
 // Errors: as for [Client.Subscribe], and [ErrInvalid] if [MirrorOptions.User]
 // is necessary and empty.
@@ -101,6 +113,7 @@ func (c *Client) Mirror(ctx context.Context, opts MirrorOptions) (*Mirror, error
 		client: c,
 		user:   cmp.Or(opts.User, c.userName()),
 		recent: cmp.Or(max(opts.Recent, 0), 50),
+		page:   int32(min(max(opts.Rooms, 0), 500)),
 		turn:   make(chan struct{}, 1),
 		rooms:  map[string]*mirroredRoom{},
 		stale:  map[string]bool{},
@@ -215,8 +228,9 @@ func (m *Mirror) Messages(roomID string) []Message {
 	return nil
 }
 
-// Unread returns the number of unread messages in all rooms and threads that
-// are not muted, and how many of them mention this user or everyone.
+// Unread returns the number of unread messages in the rooms and threads of the
+// mirror that are not muted, and how many of them mention this user or
+// everyone. [Client.UnreadCount] also counts the rooms that are not loaded.
 func (m *Mirror) Unread() (messages, mentions uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -243,10 +257,53 @@ func (m *Mirror) Load(roomID string, n int) {
 	}
 }
 
-// loadAll reads all rooms of the user.
+// HasMoreRooms reports whether [Mirror.LoadRooms] may find further rooms.
+func (m *Mirror) HasMoreRooms() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.nextPage != ""
+}
+
+// LoadRooms adds the next [MirrorOptions.Rooms] rooms to the mirror, for
+// example when the user scrolls down. It only waits for their list:
+// [Mirror.Next] reads each room and then returns [RoomChanged]. LoadRooms has
+// no effect unless [Mirror.HasMoreRooms] is true. After an error, it may be
+// called again.
+func (m *Mirror) LoadRooms(ctx context.Context) error {
+	m.mu.Lock()
+	token := m.nextPage
+	m.mu.Unlock()
+	if token == "" {
+		return nil
+	}
+	return m.markPageStale(ctx, token)
+}
+
+// markPageStale makes the mirror read the rooms of a page that it lacks.
+func (m *Mirror) markPageStale(ctx context.Context, token string) error {
+	resp, err := callUnary(WithConsistency(ctx, ReadYourWrites), m.client, chatpb.NewRoomServiceClient,
+		chatpb.RoomServiceClient.ListRooms, &chatpb.ListRoomsRequest{PageSize: m.page, PageToken: token})
+	if err != nil {
+		return err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, room := range resp.Rooms {
+		if m.rooms[room.Id] == nil {
+			m.stale[room.Id] = true
+		}
+	}
+	if m.nextPage == token { // otherwise a concurrent call was faster
+		m.nextPage = resp.NextPageToken
+	}
+	signal(m.events.queue.ready)
+	return nil
+}
+
+// loadAll reads the first page of rooms, and all followed threads.
 func (m *Mirror) loadAll(ctx context.Context) error {
 	ctx = WithConsistency(ctx, ReadYourWrites)
-	if err := cmp.Or(m.markStale(m.client.Rooms(ctx)), m.markThreadsStale(ctx, "")); err != nil {
+	if err := cmp.Or(m.markPageStale(ctx, ""), m.markThreadsStale(ctx, "")); err != nil {
 		return err
 	}
 	var workers sync.WaitGroup
@@ -306,7 +363,7 @@ func (m *Mirror) loadStaleRoom(ctx context.Context, withThreads bool) (id string
 	}
 	r := m.rooms[id]
 	if r == nil {
-		r = &mirroredRoom{limit: m.recent}
+		r, withMessages = &mirroredRoom{limit: m.recent}, true
 	}
 	old := *r
 	m.mu.Unlock()
@@ -316,8 +373,8 @@ func (m *Mirror) loadStaleRoom(ctx context.Context, withThreads bool) (id string
 	ctx = WithConsistency(ctx, ReadYourWrites)
 	room, err := m.client.Room(ctx, id) // before the messages, so that they include LastSeq
 	withMessages = withMessages || room.Rules.HideHistory != old.Rules.HideHistory || room.FirstSeq != old.FirstSeq
-	if room.Kind == Thread && room.Notifications.Level == NotifyNone {
-		err = chaterr.ErrNotMember
+	if room.Archived || room.Kind == Thread && room.Notifications.Level == NotifyNone {
+		err = chaterr.ErrNotMember // no events would update the room
 	}
 	var messages []Message
 	if err == nil && withMessages && room.Role >= RoleReader {
@@ -370,7 +427,13 @@ func (m *Mirror) apply(e *Event) {
 		return
 	case e.RoomID == "", e.Kind.IsSignal():
 		return
-	case r == nil, e.Kind == MessagesHidden,
+	case e.Kind == ArchiveChanged && e.Room.Archived:
+		delete(m.stale, e.RoomID)
+		maps.DeleteFunc(m.rooms, func(id string, r *mirroredRoom) bool {
+			return id == e.RoomID || r.ParentID == e.RoomID
+		})
+		return
+	case r == nil, e.Kind == MessagesHidden, e.Kind == ArchiveChanged,
 		e.Kind == RoomChanged, // it lacks the fields of this user, and may stand for imported messages
 		e.Kind == MemberChanged && e.User == m.user,
 		e.Kind == SettingsChanged && r.Kind == Thread:

@@ -150,6 +150,8 @@ func requests(room string) []proto.Message {
 		&chatpb.ExportAccountRequest{},
 		&chatpb.ListThreadsRequest{RoomId: room},
 		&chatpb.UpdateNotificationSettingsRequest{OperationId: id(), RoomId: room, NotificationSettings: &chatpb.NotificationSettings{Favorite: true}},
+		&chatpb.ArchiveRoomRequest{OperationId: id(), RoomId: room, Restore: true},
+		&chatpb.GetUnreadCountRequest{},
 		&chatpb.UpdateAccountRequest{OperationId: id(), DisplayName: new("Alice")},
 		&chatpb.GetOwnAccountRequest{},
 		&chatpb.BatchGetAccountsRequest{Names: []string{"bob"}},

@@ -1237,8 +1237,9 @@ paths:
       summary: |-
         OpenDirectRoom returns the direct room of the caller and another user, and
         creates it if necessary. Each pair of users has one direct room, which they
-        cannot leave. Both have the role MEMBER, so neither can mention everyone.
-        Users can also open a direct room with themselves.
+        can only archive. Both have the role MEMBER, so neither can mention
+        everyone. Users can also open a direct room with themselves. If the room is
+        archived, it becomes active.
       description: |-
         Callers: users; a guest can only open a direct room that exists.
 
@@ -1282,8 +1283,6 @@ paths:
             has the name or one that looks like it. After a public room is deleted
             or renamed, only its owner can use the name in the next 30 days, unless
             an operator releases it.
-          - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
-            public and private rooms.
           - RATE_LIMITED by default after 100 rooms per day.
 
         Retry: safe.
@@ -1400,7 +1399,8 @@ paths:
     post:
       summary: |-
         JoinRoom makes the caller a member of a public room, or accepts the
-        invitation to a room. It has no effect if the caller is already a member.
+        invitation to a room. If the caller is already a member, it only makes an
+        archived room active.
       description: |-
         If the room has no owner, the caller becomes the owner, with two
         exceptions. A guest never becomes the owner, nor does a user whom an
@@ -1421,7 +1421,8 @@ paths:
             ended; see SetRole.
           - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
             needs an invitation and has none.
-          - LIMIT as for CreateRoom.
+          - LIMIT (RESOURCE_EXHAUSTED) if the room has 100 members or more, and the
+            caller has 1,000 such rooms already; see ArchiveRoom.
 
         Retry: safe.
       operationId: RoomService_JoinRoom
@@ -1455,13 +1456,12 @@ paths:
         guest never inherits a room, nor does a user whom an operator has made a
         READER. A private room is deleted when its last member leaves.
 
+        A direct room always has both its members, so LeaveRoom archives it. To
+        keep the other user from bringing it back with a message, block that user.
+
         Callers: users.
 
-        Reasons:
-
-          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-          - DIRECT_ROOM (FAILED_PRECONDITION) because users cannot leave direct
-            rooms.
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 
         Retry: safe.
       operationId: RoomService_LeaveRoom
@@ -1480,6 +1480,57 @@ paths:
           required: true
           schema:
             $ref: '#/definitions/LeaveRoomRequest'
+      tags:
+        - RoomService
+  /chat.v1.RoomService/ArchiveRoom:
+    post:
+      summary: ArchiveRoom archives a room for the caller, or makes it active again.
+      description: |-
+        A user can have any number of rooms, each of which is active or archived.
+        The user can read and search an archived room, and send to it. But the room
+        is missing from ListRooms and from GetUnreadCount, and the user receives no
+        events of its members, messages and threads. A new message in the room or
+        in one of its threads makes the room active for all members, and so does an
+        edit that adds a mention. So no message is missed. Read markers and
+        settings stay as they are, and other members notice nothing.
+
+        A user has at most 1,000 active rooms. For each further room, the cluster
+        archives one of the eight that have been active longest: the one with the
+        oldest last message, if possible one that is read and not a favorite. Two
+        kinds of rooms count separately, with 1,000 each:
+
+          - Direct rooms that other users have opened, until the user opens them or
+            sends a message. So strangers cannot displace the rooms of a user.
+          - Rooms with more than 100 members, which cannot be archived. If more
+            than 1,000 rooms of a user grow to this size, the cluster archives them
+            after all, and each message makes a room active for 100 members.
+
+        Callers: members of the room.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND) also for a thread, NOT_MEMBER
+            (PERMISSION_DENIED).
+          - LIMIT (RESOURCE_EXHAUSTED) if the room has more than 100 members. Mute
+            the room or leave it.
+
+        Retry: safe.
+      operationId: RoomService_ArchiveRoom
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ArchiveRoomResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ArchiveRoomRequest'
       tags:
         - RoomService
   /chat.v1.RoomService/SetRole:
@@ -1559,10 +1610,16 @@ paths:
   /chat.v1.RoomService/ListRooms:
     post:
       summary: |-
-        ListRooms lists the rooms of the caller with their unread counts and last
-        messages, oldest room first. The list includes the rooms to which the
-        caller is invited, but no threads.
-      description: 'Callers: users.'
+        ListRooms lists the active rooms of the caller with their unread counts and
+        last messages, but no threads. The rooms to which the caller is invited are
+        first. The others are sorted by the time of their last message or else of
+        their creation, newest first. The first page fixes the rooms and their
+        order, so new messages do not make later pages skip or repeat a room.
+      description: |-
+        With archived, it lists the archived rooms instead, newest room first; see
+        ArchiveRoom.
+
+        Callers: users.
       operationId: RoomService_ListRooms
       responses:
         "200":
@@ -1579,6 +1636,33 @@ paths:
           required: true
           schema:
             $ref: '#/definitions/ListRoomsRequest'
+      tags:
+        - RoomService
+  /chat.v1.RoomService/GetUnreadCount:
+    post:
+      summary: |-
+        GetUnreadCount returns the number for a badge: the unread messages in the
+        active rooms of the caller and in their followed threads. Only the messages
+        that the NotificationSettings select count, so a muted room adds nothing,
+        and a large room by default only its mentions. The number includes rooms
+        that the host program hides from the caller.
+      description: 'Callers: users.'
+      operationId: RoomService_GetUnreadCount
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/GetUnreadCountResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/GetUnreadCountRequest'
       tags:
         - RoomService
   /chat.v1.RoomService/SearchRooms:
@@ -1638,7 +1722,7 @@ paths:
       summary: |-
         ListThreads lists the threads of a room, in the order of their root
         messages. With only_followed, it lists the threads that the caller follows,
-        oldest thread first.
+        oldest thread first. Without a room, it omits those of archived rooms.
       description: |-
         Callers: members of the room.
 
@@ -1843,6 +1927,18 @@ definitions:
       PERSON.
        - ACCOUNT_KIND_GUEST: A person who has not registered, see CreateGuest.
        - ACCOUNT_KIND_BOT: A program. Only operators create such accounts.
+  ArchiveRoomRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      roomId:
+        type: string
+      restore:
+        type: boolean
+        description: Make the room active instead.
+  ArchiveRoomResponse:
+    type: object
   Attachment:
     type: object
     properties:
@@ -2178,6 +2274,15 @@ definitions:
       clusterId:
         type: string
         description: Empty before the node belongs to a cluster.
+  GetUnreadCountRequest:
+    type: object
+  GetUnreadCountResponse:
+    type: object
+    properties:
+      unread:
+        type: integer
+        format: int64
+        description: It stops at 100, so show "99+" then.
   HideMessagesRequest:
     type: object
     properties:
@@ -2369,6 +2474,10 @@ definitions:
           below.
       pageToken:
         type: string
+        description: A token of the active rooms can have 32 KiB.
+      archived:
+        type: boolean
+        description: List the archived rooms instead of the active ones.
   ListRoomsResponse:
     type: object
     properties:
@@ -3031,6 +3140,11 @@ definitions:
           "order:4711". Empty for the rooms of users, who cannot set it. A room with
           a key has no owner, stays when its members leave, and has the key as its
           name.
+      archived:
+        type: boolean
+        description: |-
+          The caller has this room, or the parent of this thread, in the archive; see
+          RoomService.ArchiveRoom. Not set in events.
     description: Room is a conversation.
   RoomKind:
     type: string

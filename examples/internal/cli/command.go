@@ -120,6 +120,9 @@ func init() {
 
 		{"Rooms", "rooms", "[PATTERN]",
 			"list your rooms and invitations, or find public rooms as list finds users", reads, listRooms},
+		{"Rooms", "archive", "NAME|#ROOM [--remove]",
+			"take a conversation out of your lists until its next message, or bring it back", changes, archiveRoom},
+		{"Rooms", "archived", "", "list your archived conversations", reads, listArchived},
 		{"Rooms", "create", "ROOM [--private]",
 			"create a room, which users can join freely or only after an invitation", changes, createRoom},
 		{"Rooms", "delete_room", "ROOM [--yes]",

@@ -223,6 +223,8 @@ func changeObject(e client.Event, r client.Room) map[string]any {
 		return settingsObject(r)
 	case client.AccountChanged:
 		return profileObject(e.Account)
+	case client.ArchiveChanged:
+		return map[string]any{"conversation": placeName(r), "archived": e.Room.Archived}
 	case client.BlocksChanged:
 		return nil
 	default:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"regexp"
 	"strconv"
 	"strings"
@@ -39,10 +40,43 @@ var endsWithNumber = regexp.MustCompile(`.:[1-9]\d*$`)
 // findConversation returns the conversation of this user that has the given
 // name or ID. It accepts all forms of placeName, and the name of a room without
 // roomMark if no direct room has that name.
-func (s *session) findConversation(ctx context.Context, name string) (found client.Room, err error) {
-	for r, err := range s.client.Rooms(ctx) {
+func (s *session) findConversation(ctx context.Context, name string) (client.Room, error) {
+	found, err := findInList(s.client.Rooms(ctx), name)
+	if err != nil || found.ID != "" {
+		return found, err
+	}
+	if endsWithNumber.MatchString(name) {
+		return s.findThread(ctx, name)
+	}
+	// The list of rooms has no threads, so the name may be the ID of a thread.
+	if r, err := s.client.Room(ctx, strings.TrimPrefix(name, roomMark)); err == nil {
+		return s.nameThread(ctx, r), nil
+	}
+	if found, err = findInList(s.client.ArchivedRooms(ctx), name); err != nil || found.ID != "" {
+		return found, err
+	}
+	if strings.HasPrefix(name, roomMark) {
+		return found, client.ErrNotMember
+	}
+	if r, err := s.findConversation(ctx, roomMark+name); err == nil {
+		return r, nil // the user has omitted the mark
+	}
+	return found, client.ErrNoSuchRoom
+}
+
+// maxSearchedRooms is the number of rooms among which findInList looks for a
+// name. An archive can be much larger, and its older rooms need their IDs.
+const maxSearchedRooms = 5000
+
+// findInList returns the room of a list with a name or an ID, or the zero Room.
+func findInList(rooms iter.Seq2[client.Room, error], name string) (found client.Room, err error) {
+	searched := 0
+	for r, err := range rooms {
 		if err != nil || r.ID == strings.TrimPrefix(name, roomMark) {
 			return r, err
+		}
+		if searched++; searched > maxSearchedRooms {
+			break
 		}
 		if !client.SameName(placeName(r), name) {
 			continue
@@ -52,23 +86,7 @@ func (s *session) findConversation(ctx context.Context, name string) (found clie
 		}
 		found = r
 	}
-	if found.ID != "" {
-		return found, nil
-	}
-	if endsWithNumber.MatchString(name) {
-		return s.findThread(ctx, name)
-	}
-	// The list of rooms has no threads, so the name may be the ID of a thread.
-	if r, err := s.client.Room(ctx, strings.TrimPrefix(name, roomMark)); err == nil {
-		return s.nameThread(ctx, r), nil
-	}
-	if strings.HasPrefix(name, roomMark) {
-		return found, client.ErrNotMember
-	}
-	if r, err := s.findConversation(ctx, roomMark+name); err == nil {
-		return r, nil // the user has omitted the mark
-	}
-	return found, client.ErrNoSuchRoom
+	return found, nil
 }
 
 // findRoom returns the room of this user with a name. The name may lack
@@ -104,6 +122,8 @@ func joinRoom(ctx context.Context, s *session, in arguments) error {
 		r, err = s.client.JoinRoom(ctx, strings.TrimPrefix(in.args[0], roomMark))
 	case r.Role == client.RoleInvited:
 		r, err = s.client.AcceptInvitation(ctx, r.ID)
+	case r.Archived:
+		err = s.client.Unarchive(ctx, r.ID)
 	}
 	if err != nil {
 		return err

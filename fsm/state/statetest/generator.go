@@ -289,7 +289,7 @@ func (g *Generator) payload(account uint64) proto.Message {
 	// sometimes a wrong number
 	seq := func() uint64 { return min(g.Uint64N(g.messages[room]+2), 1+g.Uint64N(100)) }
 	text := fmt.Sprint(g.Uint32())
-	switch g.IntN(78) {
+	switch g.IntN(83) {
 	case 0:
 		return &fsmpb.RevokeSession{All: g.IntN(2) == 0, Session: g.Uint64N(2) * pick(g, g.sessions).id}
 	case 1:
@@ -384,6 +384,8 @@ func (g *Generator) payload(account uint64) proto.Message {
 		return &fsmpb.SendMessage{
 			Target: &fsmpb.SendMessage_RoomKey{RoomKey: g.roomKey()}, Text: text, Type: pick(g, []string{"", "card"}),
 		}
+	case 78, 79, 80:
+		return &fsmpb.ArchiveRoom{Room: room, Restore: g.IntN(3) == 0}
 	default:
 		return &fsmpb.SendMessage{Target: &fsmpb.SendMessage_Room{Room: room}, Text: text}
 	}

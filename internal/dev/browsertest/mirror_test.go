@@ -95,3 +95,31 @@ func TestMirror_Counts(t *testing.T) {
 		return eval[bool](t, other, `alice.rooms.getRoom({ roomId }).then(({ room }) => !room.unread)`)
 	})
 }
+
+// TestMirror_Archive: the mirror drops an archived room. It has the room again
+// after a new message, with an edit for which it has received no event. A
+// watched room stays readable, and pages add the older rooms.
+func TestMirror_Archive(t *testing.T) {
+	tab, other, texts := openMirror(t)
+	const isListed = `mirror.rooms.some((r) => r.key === roomId)`
+	const archive = `alice.rooms.archiveRoom({ roomId }).then(() => 0)`
+	eval[any](t, other, archive)
+	waitFor(t, tab, `!mirror.get(roomId)`)
+	eval[any](t, tab, `void (globalThis.unwatch = mirror.watch(roomId))`)
+	waitFor(t, tab, texts+` === "one,two" && !`+isListed)
+	eval[any](t, other, `bob.messages.updateMessage({ roomId, seq: 1n, text: "edited" }).then(() => say("three")).then(() => 0)`)
+	waitFor(t, tab, texts+` === "edited,two,three" && mirror.get(roomId).room.unread === 3n && `+isListed)
+
+	eval[any](t, tab, `void unwatch()`)
+	setOffline(t, tab, true)
+	waitFor(t, tab, `mirror.state === "lost"`)
+	eval[any](t, other, `say("four").then(() => `+archive+`)`)
+	setOffline(t, tab, false)
+	waitFor(t, tab, `mirror.state === "live" && !mirror.get(roomId)`)
+
+	eval[any](t, other, `say("five").then(() => alice.rooms.createRoom({ name: "newer", kind: 3 /* PRIVATE */ })).then(() => 0)`)
+	eval[any](t, tab, `void (mirror.close(), globalThis.mirror = new Mirror(chat, { user: "alice", rooms: 1 }))`)
+	waitFor(t, tab, `mirror.state === "live" && mirror.rooms.length === 1 && mirror.hasMoreRooms`)
+	eval[any](t, tab, `(async () => { while (mirror.hasMoreRooms) await mirror.loadRooms(); })()`)
+	waitFor(t, tab, texts+` === "five"`)
+}

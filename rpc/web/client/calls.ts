@@ -23,16 +23,6 @@ export async function repeat<T>(signal: AbortSignal, call: () => Promise<T>): Pr
   }
 }
 
-/** listRooms returns all rooms of the user. */
-export async function listRooms(client: Client): Promise<Room[]> {
-  const rooms: Room[] = [];
-  for (let pageToken = ""; ;) {
-    const page = await client.rooms.listRooms({ pageSize, pageToken });
-    rooms.push(...page.rooms);
-    if (!(pageToken = page.nextPageToken)) return rooms;
-  }
-}
-
 /**
  * listThreads returns the threads that the user follows in a room. If roomId is
  * empty, it returns the followed threads of all rooms.

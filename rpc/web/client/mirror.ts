@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { getMessages, listMessages, listRooms, listThreads, repeat } from "./calls.ts";
+import { getMessages, listMessages, listThreads, repeat } from "./calls.ts";
 import type { Client, Subscription } from "./client.ts";
 import { reason } from "./errors.ts";
 import type { Account, Presence } from "./gen/chat/v1/account_pb.ts";
@@ -8,9 +8,9 @@ import type { Message } from "./gen/chat/v1/message_pb.ts";
 import { MemberRole, NotificationSettingsSchema, type NotificationSettings } from "./gen/chat/v1/room_pb.ts";
 import {
   canRead,
+  hasEvents,
   hasSameAccess,
   insertMessages,
-  isFollowed,
   mayChangeCounts,
   parseThreadKey,
   roomKey,
@@ -59,6 +59,12 @@ export interface MirrorOptions {
   recent?: number;
 
   /**
+   * The number of rooms that the mirror loads at the start, and with each call
+   * of {@link Mirror.loadRooms}. The default is 50, and the maximum 500.
+   */
+  rooms?: number;
+
+  /**
    * The place where the mirror stores unsent messages, so that it can send them
    * after a reload of the page. Without a storage, a reload loses them. Use
    * sessionStorage, because the tabs would overwrite each other's messages in
@@ -73,6 +79,10 @@ export interface MirrorOptions {
  *
  *     const mirror = new Mirror(chat, { user: "alice" });
  *     mirror.subscribe(() => draw(mirror.rooms));
+ *
+ * The mirror starts with the rooms that have the newest messages. It adds each
+ * other active room at its next event, or with {@link loadRooms}. It drops a
+ * room that is archived, and reads the room again when it becomes active.
  *
  * The mirror never modifies an object that it has returned. It replaces the
  * object, as React and other frameworks expect:
@@ -106,6 +116,8 @@ export class Mirror {
 
   #client: Client;
   #recent: number;
+  #pageSize: number; // MirrorOptions.rooms
+  #nextPage = ""; // token of the rooms that are not loaded
   #closed = new AbortController();
   #listeners = new Set<(event?: Event) => void>();
   #events: Subscription;
@@ -138,6 +150,7 @@ export class Mirror {
     this.#client = client;
     this.user = o.user;
     this.#recent = o.recent || 50;
+    this.#pageSize = o.rooms || 50;
     this.#outbox = new Outbox(client, { ...o, signal, onChange: (key, sent) => this.#updateOutgoing(key, sent) });
     this.#store = new RoomStore(this.#outbox);
     this.#typing = new TypingTracker(client, (roomId, typing) => this.#publish(roomId, { typing }));
@@ -163,11 +176,33 @@ export class Mirror {
   };
 
   /**
-   * The rooms of the user, including the rooms to which the user is invited.
-   * The room with the newest message is first.
+   * The active rooms of the user that are loaded, including the rooms to which
+   * the user is invited. The room with the newest message is first.
+   * RoomService.GetUnreadCount also counts the messages of the other active
+   * rooms.
    */
   get rooms(): readonly MirroredRoom[] {
     return this.#store.rooms;
+  }
+
+  /** Whether {@link loadRooms} may find further rooms. */
+  get hasMoreRooms(): boolean {
+    return this.#nextPage !== "";
+  }
+
+  /**
+   * loadRooms adds the next page to {@link rooms}, for example when the user
+   * scrolls down. It fails if the cluster cannot be reached for 30 seconds, and
+   * may then be called again.
+   */
+  loadRooms(): Promise<void> {
+    return this.#exclusive(async () => {
+      if (!this.#nextPage) return;
+      const page = await this.#client.rooms.listRooms({ pageSize: this.#pageSize, pageToken: this.#nextPage });
+      this.#nextPage = page.nextPageToken;
+      for (const room of page.rooms) if (!this.get(room.id)) this.#store.setRoom(room, true);
+      this.#notify();
+    });
   }
 
   /**
@@ -226,16 +261,22 @@ export class Mirror {
    *
    * A watched room has {@link MirroredRoom.readMarkers}. A watched thread is in
    * the mirror even if the user does not follow it, or if it has no replies
-   * yet.
+   * yet. The mirror reads a watched room that it has not loaded. If the room is
+   * archived, {@link get} returns it, but it is not in {@link rooms}.
    *
    * The user receives no events from a thread without following it. The mirror
    * reads such a thread again when a reply is added or deleted. Edits and
-   * reactions in the thread appear only then, or after {@link refresh}.
+   * reactions in the thread appear only then, or after {@link refresh}. An
+   * archived room has no events either, until a new message makes it active.
    */
   watch(key: string): () => void {
     key = this.#store.toKey(key);
     this.#store.watched.push(key);
     if (this.#store.addThread(key)) this.#reload(key);
+    const roomId = parseThreadKey(key)?.roomId ?? key;
+    // The key may come from an address, so a refusal must not end the mirror.
+    if (roomId && !this.get(roomId) && this.state !== "loading")
+      void this.#exclusive(() => this.#repeatOptional(() => this.#loadRoom(roomId, true))).then(() => this.#notify());
     this.#loadReadMarkers([key]);
     this.#notify();
     let isWatching = true;
@@ -247,13 +288,13 @@ export class Mirror {
   }
 
   /**
-   * refresh reads a thread again if the user does not follow it. Such a thread
-   * has no events, so call refresh after the program has changed one of the
-   * thread's messages.
+   * refresh reads an archived room again, or a thread that the user does not
+   * follow. They have no events, so call refresh after the program has changed
+   * one of their messages.
    */
   refresh(key: string) {
     const r = this.get(key);
-    if (r && !isFollowed(r.room)) this.#reload(r.key, true);
+    if (r && !hasEvents(r.room)) this.#reload(r.key, true);
   }
 
   /** close ends the subscription. The copy remains readable. */
@@ -451,6 +492,14 @@ export class Mirror {
         if (!room || room.threadRoot) return this.#reload(roomId, true);
         return this.#store.update(roomId, { room: { ...room, notificationSettings } });
       }
+      case "archiveChanged": {
+        // The room may have changed while it was archived.
+        const { roomId, archived } = kind.value;
+        if (!archived) return this.#reload(roomId, true);
+        this.#store.setArchived(roomId);
+        if (!this.get(roomId)) this.#stale.delete(roomId);
+        return;
+      }
       case "accountChanged":
         this.#account = kind.value;
         // New privacy settings may hide or show the read markers.
@@ -534,13 +583,15 @@ export class Mirror {
   // Calls
 
   /**
-   * #loadAll reads the whole state. The mirror needs that at the start, and
-   * after a change of the blocked users, which affects all rooms.
+   * #loadAll reads the first page of rooms and everything else that the mirror
+   * holds. The mirror needs that at the start, and after a change of the
+   * blocked users, which affects all rooms.
    */
   async #loadAll() {
     const { accounts } = this.#client;
-    const [rooms, threads, own, blocked] = await Promise.all([
-      this.#repeat(() => listRooms(this.#client)),
+    const loaded = new Set(this.rooms.map((r) => r.key));
+    const [{ rooms, nextPageToken }, threads, own, blocked] = await Promise.all([
+      this.#repeat(() => this.#client.rooms.listRooms({ pageSize: Math.max(this.#pageSize, loaded.size) })),
       this.#repeatOptional(() => listThreads(this.#client, "")),
       this.#repeatOptional(() => accounts.getOwnAccount({})),
       this.#repeatOptional(() => accounts.listBlockedAccounts({})),
@@ -548,7 +599,9 @@ export class Mirror {
     this.#account = own?.account;
     this.blocked = blocked?.users ?? [];
     for (const room of [...rooms, ...(threads ?? [])]) this.#store.setRoom(room, true);
-    for (const key of this.#store.watched) this.#reload(key, true);
+    this.#nextPage = nextPageToken;
+    for (const { id } of rooms) loaded.delete(id);
+    for (const key of [...loaded, ...this.#store.watched]) this.#reload(key, true);
     if (this.state === "loading") {
       this.#setState("live");
       this.#outbox.restore();
@@ -591,6 +644,8 @@ export class Mirror {
 
   /** #loadThread reads a thread whose ID may be unknown. */
   async #loadThread(key: string, withMessages: boolean) {
+    const { roomId } = parseThreadKey(key)!;
+    if (!this.get(roomId) && this.#store.watched.includes(key)) await this.#loadRoom(roomId, true);
     this.#store.addThread(key);
     let r = this.get(key);
     if (r && !r.room.id) await this.#loadRoots(r.room.threadRoot!.roomId, [r]);
@@ -617,6 +672,8 @@ export class Mirror {
       if (r && !r.root) await this.#loadRoots(room.threadRoot.roomId, [r]);
       return;
     }
+    if (room.archived) this.#store.setArchived(key);
+    if (!this.get(key)) return;
     this.#loadReadMarkers([key]);
     // The user gains or loses threads together with a room or its history. No
     // events report that, so the threads are read again.

@@ -221,3 +221,6 @@ export function compareRooms(a: MirroredRoom, b: MirroredRoom): number {
   const time = ({ room, messages }: MirroredRoom) => (messages.at(-1)?.createTime ?? room.createTime)?.seconds ?? 0n;
   return Number(time(b) - time(a)) || (a.key < b.key ? -1 : 1);
 }
+
+/** hasEvents reports whether events keep a room or a thread current. */
+export const hasEvents = (room: Room): boolean => isFollowed(room) && !room.archived;

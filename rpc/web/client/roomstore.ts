@@ -3,9 +3,9 @@ import {
   compareRooms,
   createMirroredRoom,
   createThread,
+  hasEvents,
   hasSameAccess,
   initialMessages,
-  isFollowed,
   parseThreadKey,
   roomKey,
   withPendingMarker,
@@ -43,11 +43,11 @@ export class RoomStore {
   }
 
   get rooms(): readonly MirroredRoom[] {
-    return (this.#sorted.rooms ??= this.#select((room) => !room.threadRoot).sort(compareRooms));
+    return (this.#sorted.rooms ??= this.#select((room) => !room.threadRoot && hasEvents(room)).sort(compareRooms));
   }
 
   get threads(): readonly MirroredRoom[] {
-    return (this.#sorted.threads ??= this.#select((room) => !!room.threadRoot && isFollowed(room)).sort(compareRooms));
+    return (this.#sorted.threads ??= this.#select((room) => !!room.threadRoot && hasEvents(room)).sort(compareRooms));
   }
 
   get(keyOrId: string): MirroredRoom | undefined {
@@ -114,13 +114,25 @@ export class RoomStore {
     this.#sorted = {};
   }
 
+  /** setArchived marks a room and its threads as archived. */
+  setArchived(roomId: string) {
+    const all = [...this.selectThreads(roomId), this.get(roomId)].filter((r) => !!r);
+    for (const { key, room } of all) this.update(key, { room: { ...room, archived: true } });
+    for (const { key } of all) this.removeIfUnused(key);
+  }
+
   /**
-   * removeIfUnused removes a thread that the user neither follows nor watches,
-   * unless the thread has outgoing messages.
+   * removeIfUnused removes a room or thread for which the user receives no
+   * events, unless it or one of its threads is watched or has outgoing
+   * messages.
    */
   removeIfUnused(key: string) {
     const r = this.get(key);
-    if (r && !isFollowed(r.room) && !r.outgoing.length && !this.watched.includes(key)) this.remove(key);
+    if (!r || hasEvents(r.room)) return;
+    const isUsed = (k: string) => k === key || parseThreadKey(k)?.roomId === key;
+    if (this.watched.some(isUsed) || [r, ...this.selectThreads(key)].some((r) => r.outgoing.length)) return;
+    this.remove(key);
+    if (r.room.threadRoot) this.removeIfUnused(r.room.threadRoot.roomId);
   }
 
   remove(key: string) {

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/v1/event.proto.
  */
 export const file_chat_v1_event: GenFile = /*@__PURE__*/
-  fileDesc("ChNjaGF0L3YxL2V2ZW50LnByb3RvEgdjaGF0LnYxIjUKDkNvbm5lY3RSZXF1ZXN0EiMKBXNlbmRzGAEgAygLMhQuY2hhdC52MS5TZW5kUmVxdWVzdCJfCg9Db25uZWN0UmVzcG9uc2USJgoIb3V0Y29tZXMYASADKAsyFC5jaGF0LnYxLlNlbmRPdXRjb21lEg0KBWluZGV4GAIgASgEEhUKDW1heF9pbl9mbGlnaHQYAyABKA0icgoLU2VuZE91dGNvbWUSDgoGbnVtYmVyGAEgASgEEiMKB3JlY2VpcHQYAiABKAsyEC5jaGF0LnYxLlJlY2VpcHRIABIjCgdmYWlsdXJlGAMgASgLMhAuY2hhdC52MS5GYWlsdXJlSABCCQoHb3V0Y29tZSJoCgdGYWlsdXJlEgwKBGNvZGUYASABKAUSDgoGcmVhc29uGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSLgoLcmV0cnlfZGVsYXkYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iXgoQU3Vic2NyaWJlUmVxdWVzdBIOCgZjdXJzb3IYASABKAkSFgoOcHJlc2VuY2VfdXNlcnMYAyADKAkSDAoEYXdheRgEIAEoCBIUCgxyb29tX3NpZ25hbHMYBSABKAgilgEKEVN1YnNjcmliZVJlc3BvbnNlEh4KBmV2ZW50cxgBIAMoCzIOLmNoYXQudjEuRXZlbnQSDgoGY3Vyc29yGAIgASgJEi8KC3NlcnZlcl90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIgCgdzaWduYWxzGAUgAygLMg8uY2hhdC52MS5TaWduYWwijwEKBlNpZ25hbBIlCghwcmVzZW5jZRgBIAEoCzIRLmNoYXQudjEuUHJlc2VuY2VIABIqCgt1c2VyX3NpZ25hbBgCIAEoCzITLmNoYXQudjEuVXNlclNpZ25hbEgAEioKC3JlYWRfbWFya2VyGAMgASgLMhMuY2hhdC52MS5SZWFkTWFya2VySABCBgoEa2luZCJHCgpVc2VyU2lnbmFsEg8KB3Jvb21faWQYASABKAkSDAoEdXNlchgCIAEoCRIMCgRuYW1lGAMgASgJEgwKBGRhdGEYBCABKAwiOAoKUmVhZE1hcmtlchIPCgdyb29tX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSCwoDc2VxGAMgASgEIlAKEVNlbmRTaWduYWxSZXF1ZXN0Eh8KBnRhcmdldBgBIAEoCzIPLmNoYXQudjEuVGFyZ2V0EgwKBG5hbWUYAiABKAkSDAoEZGF0YRgDIAEoDCIUChJTZW5kU2lnbmFsUmVzcG9uc2UisAUKBUV2ZW50Eg4KBmN1cnNvchgBIAEoCRIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIjCgdtZXNzYWdlGAMgASgLMhAuY2hhdC52MS5NZXNzYWdlSAASLAoMbWFya2VyX21vdmVkGAYgASgLMhQuY2hhdC52MS5NYXJrZXJNb3ZlZEgAEjIKD21lc3NhZ2VzX2hpZGRlbhgHIAEoCzIXLmNoYXQudjEuTWVzc2FnZXNIaWRkZW5IABIyCg9tZXNzYWdlX2NoYW5nZWQYCCABKAsyFy5jaGF0LnYxLk1lc3NhZ2VDaGFuZ2VkSAASLAoMcm9vbV9jaGFuZ2VkGAogASgLMhQuY2hhdC52MS5Sb29tQ2hhbmdlZEgAEjAKDm1lbWJlcl9jaGFuZ2VkGAsgASgLMhYuY2hhdC52MS5NZW1iZXJDaGFuZ2VkSAASNAoQc2V0dGluZ3NfY2hhbmdlZBgMIAEoCzIYLmNoYXQudjEuU2V0dGluZ3NDaGFuZ2VkSAASKwoPYWNjb3VudF9jaGFuZ2VkGA0gASgLMhAuY2hhdC52MS5BY2NvdW50SAASMAoOYmxvY2tzX2NoYW5nZWQYDiABKAsyFi5jaGF0LnYxLkJsb2Nrc0NoYW5nZWRIABIrChBtZXNzYWdlX3JlcG9ydGVkGB4gASgLMg8uY2hhdC52MS5SZXBvcnRIABIrCg9hY2NvdW50X2RlbGV0ZWQYHyABKAsyEC5jaGF0LnYxLkFjY291bnRIABIwCg5ldmVudHNfc2tpcHBlZBggIAEoCzIWLmNoYXQudjEuRXZlbnRzU2tpcHBlZEgAEhsKBHJvb20YISABKAsyDS5jaGF0LnYxLlJvb20SDAoEdXNlchgiIAEoCUIGCgRraW5kImMKDk1lc3NhZ2VDaGFuZ2VkEiEKB21lc3NhZ2UYASABKAsyEC5jaGF0LnYxLk1lc3NhZ2USLgoOdXNlcl9yZWFjdGlvbnMYAiABKAsyFi5jaGF0LnYxLlVzZXJSZWFjdGlvbnMiKgoLUm9vbUNoYW5nZWQSGwoEcm9vbRgBIAEoCzINLmNoYXQudjEuUm9vbSJBCg1NZW1iZXJDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSHwoGbWVtYmVyGAIgASgLMg8uY2hhdC52MS5NZW1iZXIiYAoPU2V0dGluZ3NDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGAIgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyIPCg1CbG9ja3NDaGFuZ2VkIg8KDUV2ZW50c1NraXBwZWQiKwoLTWFya2VyTW92ZWQSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQiLwoOTWVzc2FnZXNIaWRkZW4SDwoHcm9vbV9pZBgBIAEoCRIMCgRzZXFzGAIgAygEMt0BCgxFdmVudFNlcnZpY2USRAoJU3Vic2NyaWJlEhkuY2hhdC52MS5TdWJzY3JpYmVSZXF1ZXN0GhouY2hhdC52MS5TdWJzY3JpYmVSZXNwb25zZTABEkAKB0Nvbm5lY3QSFy5jaGF0LnYxLkNvbm5lY3RSZXF1ZXN0GhguY2hhdC52MS5Db25uZWN0UmVzcG9uc2UoATABEkUKClNlbmRTaWduYWwSGi5jaGF0LnYxLlNlbmRTaWduYWxSZXF1ZXN0GhsuY2hhdC52MS5TZW5kU2lnbmFsUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_chat_v1_account, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChNjaGF0L3YxL2V2ZW50LnByb3RvEgdjaGF0LnYxIjUKDkNvbm5lY3RSZXF1ZXN0EiMKBXNlbmRzGAEgAygLMhQuY2hhdC52MS5TZW5kUmVxdWVzdCJfCg9Db25uZWN0UmVzcG9uc2USJgoIb3V0Y29tZXMYASADKAsyFC5jaGF0LnYxLlNlbmRPdXRjb21lEg0KBWluZGV4GAIgASgEEhUKDW1heF9pbl9mbGlnaHQYAyABKA0icgoLU2VuZE91dGNvbWUSDgoGbnVtYmVyGAEgASgEEiMKB3JlY2VpcHQYAiABKAsyEC5jaGF0LnYxLlJlY2VpcHRIABIjCgdmYWlsdXJlGAMgASgLMhAuY2hhdC52MS5GYWlsdXJlSABCCQoHb3V0Y29tZSJoCgdGYWlsdXJlEgwKBGNvZGUYASABKAUSDgoGcmVhc29uGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSLgoLcmV0cnlfZGVsYXkYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iXgoQU3Vic2NyaWJlUmVxdWVzdBIOCgZjdXJzb3IYASABKAkSFgoOcHJlc2VuY2VfdXNlcnMYAyADKAkSDAoEYXdheRgEIAEoCBIUCgxyb29tX3NpZ25hbHMYBSABKAgilgEKEVN1YnNjcmliZVJlc3BvbnNlEh4KBmV2ZW50cxgBIAMoCzIOLmNoYXQudjEuRXZlbnQSDgoGY3Vyc29yGAIgASgJEi8KC3NlcnZlcl90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIgCgdzaWduYWxzGAUgAygLMg8uY2hhdC52MS5TaWduYWwijwEKBlNpZ25hbBIlCghwcmVzZW5jZRgBIAEoCzIRLmNoYXQudjEuUHJlc2VuY2VIABIqCgt1c2VyX3NpZ25hbBgCIAEoCzITLmNoYXQudjEuVXNlclNpZ25hbEgAEioKC3JlYWRfbWFya2VyGAMgASgLMhMuY2hhdC52MS5SZWFkTWFya2VySABCBgoEa2luZCJHCgpVc2VyU2lnbmFsEg8KB3Jvb21faWQYASABKAkSDAoEdXNlchgCIAEoCRIMCgRuYW1lGAMgASgJEgwKBGRhdGEYBCABKAwiOAoKUmVhZE1hcmtlchIPCgdyb29tX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSCwoDc2VxGAMgASgEIlAKEVNlbmRTaWduYWxSZXF1ZXN0Eh8KBnRhcmdldBgBIAEoCzIPLmNoYXQudjEuVGFyZ2V0EgwKBG5hbWUYAiABKAkSDAoEZGF0YRgDIAEoDCIUChJTZW5kU2lnbmFsUmVzcG9uc2Ui5AUKBUV2ZW50Eg4KBmN1cnNvchgBIAEoCRIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIjCgdtZXNzYWdlGAMgASgLMhAuY2hhdC52MS5NZXNzYWdlSAASLAoMbWFya2VyX21vdmVkGAYgASgLMhQuY2hhdC52MS5NYXJrZXJNb3ZlZEgAEjIKD21lc3NhZ2VzX2hpZGRlbhgHIAEoCzIXLmNoYXQudjEuTWVzc2FnZXNIaWRkZW5IABIyCg9tZXNzYWdlX2NoYW5nZWQYCCABKAsyFy5jaGF0LnYxLk1lc3NhZ2VDaGFuZ2VkSAASLAoMcm9vbV9jaGFuZ2VkGAogASgLMhQuY2hhdC52MS5Sb29tQ2hhbmdlZEgAEjAKDm1lbWJlcl9jaGFuZ2VkGAsgASgLMhYuY2hhdC52MS5NZW1iZXJDaGFuZ2VkSAASNAoQc2V0dGluZ3NfY2hhbmdlZBgMIAEoCzIYLmNoYXQudjEuU2V0dGluZ3NDaGFuZ2VkSAASKwoPYWNjb3VudF9jaGFuZ2VkGA0gASgLMhAuY2hhdC52MS5BY2NvdW50SAASMAoOYmxvY2tzX2NoYW5nZWQYDiABKAsyFi5jaGF0LnYxLkJsb2Nrc0NoYW5nZWRIABIyCg9hcmNoaXZlX2NoYW5nZWQYDyABKAsyFy5jaGF0LnYxLkFyY2hpdmVDaGFuZ2VkSAASKwoQbWVzc2FnZV9yZXBvcnRlZBgeIAEoCzIPLmNoYXQudjEuUmVwb3J0SAASKwoPYWNjb3VudF9kZWxldGVkGB8gASgLMhAuY2hhdC52MS5BY2NvdW50SAASMAoOZXZlbnRzX3NraXBwZWQYICABKAsyFi5jaGF0LnYxLkV2ZW50c1NraXBwZWRIABIbCgRyb29tGCEgASgLMg0uY2hhdC52MS5Sb29tEgwKBHVzZXIYIiABKAlCBgoEa2luZCJjCg5NZXNzYWdlQ2hhbmdlZBIhCgdtZXNzYWdlGAEgASgLMhAuY2hhdC52MS5NZXNzYWdlEi4KDnVzZXJfcmVhY3Rpb25zGAIgASgLMhYuY2hhdC52MS5Vc2VyUmVhY3Rpb25zIioKC1Jvb21DaGFuZ2VkEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20iQQoNTWVtYmVyQ2hhbmdlZBIPCgdyb29tX2lkGAEgASgJEh8KBm1lbWJlchgCIAEoCzIPLmNoYXQudjEuTWVtYmVyIjMKDkFyY2hpdmVDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSEAoIYXJjaGl2ZWQYAiABKAgiYAoPU2V0dGluZ3NDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGAIgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyIPCg1CbG9ja3NDaGFuZ2VkIg8KDUV2ZW50c1NraXBwZWQiKwoLTWFya2VyTW92ZWQSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQiLwoOTWVzc2FnZXNIaWRkZW4SDwoHcm9vbV9pZBgBIAEoCRIMCgRzZXFzGAIgAygEMt0BCgxFdmVudFNlcnZpY2USRAoJU3Vic2NyaWJlEhkuY2hhdC52MS5TdWJzY3JpYmVSZXF1ZXN0GhouY2hhdC52MS5TdWJzY3JpYmVSZXNwb25zZTABEkAKB0Nvbm5lY3QSFy5jaGF0LnYxLkNvbm5lY3RSZXF1ZXN0GhguY2hhdC52MS5Db25uZWN0UmVzcG9uc2UoATABEkUKClNlbmRTaWduYWwSGi5jaGF0LnYxLlNlbmRTaWduYWxSZXF1ZXN0GhsuY2hhdC52MS5TZW5kU2lnbmFsUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_chat_v1_account, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * ConnectRequest is a frame of the client.
@@ -529,6 +529,15 @@ export type Event = Message<"chat.v1.Event"> & {
     case: "blocksChanged";
   } | {
     /**
+     * A room of the caller was archived, or has become active again; see
+     * RoomService.ArchiveRoom. Sinks do not receive this event.
+     *
+     * @generated from field: chat.v1.ArchiveChanged archive_changed = 15;
+     */
+    value: ArchiveChanged;
+    case: "archiveChanged";
+  } | {
+    /**
      * Only for sinks of the host program: a user has reported a message.
      *
      * @generated from field: chat.v1.Report message_reported = 30;
@@ -616,7 +625,7 @@ export type RoomChanged = Message<"chat.v1.RoomChanged"> & {
   /**
    * The current state of the room, without the fields that belong to the
    * caller: peer, read_seq, unread, unread_mentions, role, inviter,
-   * last_message and notification_settings. Keep their stored values.
+   * last_message, notification_settings and archived. Keep their stored values.
    *
    * @generated from field: chat.v1.Room room = 1;
    */
@@ -656,6 +665,30 @@ export const MemberChangedSchema: GenMessage<MemberChanged> = /*@__PURE__*/
   messageDesc(file_chat_v1_event, 14);
 
 /**
+ * @generated from message chat.v1.ArchiveChanged
+ */
+export type ArchiveChanged = Message<"chat.v1.ArchiveChanged"> & {
+  /**
+   * @generated from field: string room_id = 1;
+   */
+  roomId: string;
+
+  /**
+   * The current state.
+   *
+   * @generated from field: bool archived = 2;
+   */
+  archived: boolean;
+};
+
+/**
+ * Describes the message chat.v1.ArchiveChanged.
+ * Use `create(ArchiveChangedSchema)` to create a new message.
+ */
+export const ArchiveChangedSchema: GenMessage<ArchiveChanged> = /*@__PURE__*/
+  messageDesc(file_chat_v1_event, 15);
+
+/**
  * @generated from message chat.v1.SettingsChanged
  */
 export type SettingsChanged = Message<"chat.v1.SettingsChanged"> & {
@@ -677,7 +710,7 @@ export type SettingsChanged = Message<"chat.v1.SettingsChanged"> & {
  * Use `create(SettingsChangedSchema)` to create a new message.
  */
 export const SettingsChangedSchema: GenMessage<SettingsChanged> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 15);
+  messageDesc(file_chat_v1_event, 16);
 
 /**
  * @generated from message chat.v1.BlocksChanged
@@ -690,7 +723,7 @@ export type BlocksChanged = Message<"chat.v1.BlocksChanged"> & {
  * Use `create(BlocksChangedSchema)` to create a new message.
  */
 export const BlocksChangedSchema: GenMessage<BlocksChanged> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 16);
+  messageDesc(file_chat_v1_event, 17);
 
 /**
  * @generated from message chat.v1.EventsSkipped
@@ -703,7 +736,7 @@ export type EventsSkipped = Message<"chat.v1.EventsSkipped"> & {
  * Use `create(EventsSkippedSchema)` to create a new message.
  */
 export const EventsSkippedSchema: GenMessage<EventsSkipped> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 17);
+  messageDesc(file_chat_v1_event, 18);
 
 /**
  * @generated from message chat.v1.MarkerMoved
@@ -725,7 +758,7 @@ export type MarkerMoved = Message<"chat.v1.MarkerMoved"> & {
  * Use `create(MarkerMovedSchema)` to create a new message.
  */
 export const MarkerMovedSchema: GenMessage<MarkerMoved> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 18);
+  messageDesc(file_chat_v1_event, 19);
 
 /**
  * @generated from message chat.v1.MessagesHidden
@@ -747,7 +780,7 @@ export type MessagesHidden = Message<"chat.v1.MessagesHidden"> & {
  * Use `create(MessagesHiddenSchema)` to create a new message.
  */
 export const MessagesHiddenSchema: GenMessage<MessagesHidden> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 19);
+  messageDesc(file_chat_v1_event, 20);
 
 /**
  * EventService has the long-lived streams of a client: one for events, and one
@@ -776,6 +809,9 @@ export const EventService: GenService<{
    *     After a settings_changed for a thread, discard and read that thread in
    *     the same way. These two events are also the only notice of a new room
    *     or a newly followed thread.
+   *   - After each archive_changed, discard the room and its threads. Read them
+   *     again if the room is active. Keep no room that has Room.archived,
+   *     because no events would update it.
    *   - Call GetRoom if an event names an unknown room. After a resumption,
    *     each object is sent at the position of its last change, so the messages
    *     of a room can arrive before the event of the caller's membership.
@@ -791,7 +827,7 @@ export const EventService: GenService<{
    * the caller has left, the stream has only the caller's new role. For a room
    * that the caller has left and joined again, it has only the events since the
    * new join. The same applies to a thread that the caller has stopped
-   * following.
+   * following. For an archived room, it has the events up to the archiving.
    *
    * If another account is deleted, the stream reports only that the account has
    * left its rooms, and reports nothing for a direct room. No event reports

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/v1/room.proto.
  */
 export const file_chat_v1_room: GenFile = /*@__PURE__*/
-  fileDesc("ChJjaGF0L3YxL3Jvb20ucHJvdG8SB2NoYXQudjEi2AQKBFJvb20SCgoCaWQYASABKAkSHwoEa2luZBgCIAEoDjIRLmNoYXQudjEuUm9vbUtpbmQSDAoEbmFtZRgDIAEoCRIMCgRwZWVyGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdtZW1iZXJzGAYgASgEEhAKCGxhc3Rfc2VxGAcgASgEEhAKCHJlYWRfc2VxGAggASgEEg4KBnVucmVhZBgJIAEoBBINCgV0b3BpYxgKIAEoCRISCgphdmF0YXJfdXJpGAsgASgJEgwKBGRhdGEYDCABKAkSHQoFcnVsZXMYDiABKAsyDi5jaGF0LnYxLlJ1bGVzEhEKCWZpcnN0X3NlcRgPIAEoBBIvCgtkZWxldGVfdGltZRgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoEcm9sZRgSIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIXCg91bnJlYWRfbWVudGlvbnMYEyABKAQSFAoMZGlzcGxheV9uYW1lGBUgASgJEiYKDGxhc3RfbWVzc2FnZRgWIAEoCzIQLmNoYXQudjEuTWVzc2FnZRIPCgdpbnZpdGVyGBcgASgJEicKC3RocmVhZF9yb290GBAgASgLMhIuY2hhdC52MS5NZXNzYWdlSWQSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGBQgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncxILCgNrZXkYLSABKAkinQEKFE5vdGlmaWNhdGlvblNldHRpbmdzEikKBWxldmVsGAEgASgOMhouY2hhdC52MS5Ob3RpZmljYXRpb25MZXZlbBIxCg1tdXRlX2VuZF90aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIVCg1tYXJrZWRfdW5yZWFkGAMgASgIEhAKCGZhdm9yaXRlGAQgASgIIp4DCgVSdWxlcxIhCgRzZW5kGAEgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEiMKBmludml0ZRgCIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIjCgZ1cGRhdGUYAyABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSIgoFcmVhY3QYBCABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSLQoQbWVudGlvbl9ldmVyeW9uZRgFIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIgCgNwaW4YBiABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSLAoJc2xvd19tb2RlGAcgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhQKDGhpZGVfaGlzdG9yeRgIIAEoCBIsCglyZXRlbnRpb24YCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKQoMdGhyZWFkX3JlcGx5GAogASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEhYKDmd1ZXN0c19hbGxvd2VkGAsgASgIIjsKFU9wZW5EaXJlY3RSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCSI1ChZPcGVuRGlyZWN0Um9vbVJlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20ivgEKEUNyZWF0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEh8KBGtpbmQYAyABKA4yES5jaGF0LnYxLlJvb21LaW5kEg0KBXRvcGljGAQgASgJEhIKCmF2YXRhcl91cmkYBSABKAkSDAoEZGF0YRgGIAEoCRIdCgVydWxlcxgHIAEoCzIOLmNoYXQudjEuUnVsZXMSFAoMZGlzcGxheV9uYW1lGAggASgJIjEKEkNyZWF0ZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIjMKDkdldFJvb21SZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEAoIcm9vbV9rZXkYLSABKAkiLgoPR2V0Um9vbVJlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20igwIKEVVwZGF0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEhEKBG5hbWUYAyABKAlIAIgBARISCgV0b3BpYxgEIAEoCUgBiAEBEhcKCmF2YXRhcl91cmkYBSABKAlIAogBARIRCgRkYXRhGAYgASgJSAOIAQESHQoFcnVsZXMYByABKAsyDi5jaGF0LnYxLlJ1bGVzEhkKDGRpc3BsYXlfbmFtZRgIIAEoCUgEiAEBQgcKBV9uYW1lQggKBl90b3BpY0INCgtfYXZhdGFyX3VyaUIHCgVfZGF0YUIPCg1fZGlzcGxheV9uYW1lIjEKElVwZGF0ZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tInkKDlNldFJvbGVSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHVzZXIYAyABKAkSIQoEcm9sZRgEIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIPCgdlbmRfYmFuGAUgASgIIhEKD1NldFJvbGVSZXNwb25zZSI6ChFEZWxldGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCSIUChJEZWxldGVSb29tUmVzcG9uc2UiUgoPSm9pblJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIRCgdyb29tX2lkGAIgASgJSAASDgoEbmFtZRgDIAEoCUgAQgYKBHJvb20iLwoQSm9pblJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIjkKEExlYXZlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkiEwoRTGVhdmVSb29tUmVzcG9uc2UiOQoQTGlzdFJvb21zUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCSJKChFMaXN0Um9vbXNSZXNwb25zZRIcCgVyb29tcxgBIAMoCzINLmNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiTAoSU2VhcmNoUm9vbXNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkiTAoTU2VhcmNoUm9vbXNSZXNwb25zZRIcCgVyb29tcxgBIAMoCzINLmNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkigAEKEkxpc3RNZW1iZXJzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEiEKBHJvbGUYBCABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSDwoHcGF0dGVybhgFIAEoCSJQChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiAKB21lbWJlcnMYASADKAsyDy5jaGF0LnYxLk1lbWJlchIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiYwoSTGlzdFRocmVhZHNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSFQoNb25seV9mb2xsb3dlZBgEIAEoCCJOChNMaXN0VGhyZWFkc1Jlc3BvbnNlEh4KB3RocmVhZHMYASADKAsyDS5jaGF0LnYxLlJvb20SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIogBCiFVcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGAMgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyJBCiJVcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1Jlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20iSwoGTWVtYmVyEgwKBG5hbWUYASABKAkSEAoIcmVhZF9zZXEYAiABKAQSIQoEcm9sZRgDIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZSqRAQoRTm90aWZpY2F0aW9uTGV2ZWwSIgoeTk9USUZJQ0FUSU9OX0xFVkVMX1VOU1BFQ0lGSUVEEAASGgoWTk9USUZJQ0FUSU9OX0xFVkVMX0FMTBABEh8KG05PVElGSUNBVElPTl9MRVZFTF9NRU5USU9OUxACEhsKF05PVElGSUNBVElPTl9MRVZFTF9OT05FEAMqfgoIUm9vbUtpbmQSGQoVUk9PTV9LSU5EX1VOU1BFQ0lGSUVEEAASFAoQUk9PTV9LSU5EX0RJUkVDVBABEhQKEFJPT01fS0lORF9QVUJMSUMQAhIVChFST09NX0tJTkRfUFJJVkFURRADEhQKEFJPT01fS0lORF9USFJFQUQQBCrqAQoKTWVtYmVyUm9sZRIbChdNRU1CRVJfUk9MRV9VTlNQRUNJRklFRBAAEhYKEk1FTUJFUl9ST0xFX0JBTk5FRBABEhQKEE1FTUJFUl9ST0xFX05PTkUQAhIXChNNRU1CRVJfUk9MRV9JTlZJVEVEEAMSFgoSTUVNQkVSX1JPTEVfUkVBREVSEAQSFgoSTUVNQkVSX1JPTEVfTUVNQkVSEAUSGQoVTUVNQkVSX1JPTEVfTU9ERVJBVE9SEAYSFQoRTUVNQkVSX1JPTEVfT1dORVIQBxIWChJNRU1CRVJfUk9MRV9OT0JPRFkQCDLPBwoLUm9vbVNlcnZpY2USUQoOT3BlbkRpcmVjdFJvb20SHi5jaGF0LnYxLk9wZW5EaXJlY3RSb29tUmVxdWVzdBofLmNoYXQudjEuT3BlbkRpcmVjdFJvb21SZXNwb25zZRJFCgpDcmVhdGVSb29tEhouY2hhdC52MS5DcmVhdGVSb29tUmVxdWVzdBobLmNoYXQudjEuQ3JlYXRlUm9vbVJlc3BvbnNlEjwKB0dldFJvb20SFy5jaGF0LnYxLkdldFJvb21SZXF1ZXN0GhguY2hhdC52MS5HZXRSb29tUmVzcG9uc2USRQoKVXBkYXRlUm9vbRIaLmNoYXQudjEuVXBkYXRlUm9vbVJlcXVlc3QaGy5jaGF0LnYxLlVwZGF0ZVJvb21SZXNwb25zZRJFCgpEZWxldGVSb29tEhouY2hhdC52MS5EZWxldGVSb29tUmVxdWVzdBobLmNoYXQudjEuRGVsZXRlUm9vbVJlc3BvbnNlEj8KCEpvaW5Sb29tEhguY2hhdC52MS5Kb2luUm9vbVJlcXVlc3QaGS5jaGF0LnYxLkpvaW5Sb29tUmVzcG9uc2USQgoJTGVhdmVSb29tEhkuY2hhdC52MS5MZWF2ZVJvb21SZXF1ZXN0GhouY2hhdC52MS5MZWF2ZVJvb21SZXNwb25zZRI8CgdTZXRSb2xlEhcuY2hhdC52MS5TZXRSb2xlUmVxdWVzdBoYLmNoYXQudjEuU2V0Um9sZVJlc3BvbnNlEkIKCUxpc3RSb29tcxIZLmNoYXQudjEuTGlzdFJvb21zUmVxdWVzdBoaLmNoYXQudjEuTGlzdFJvb21zUmVzcG9uc2USSAoLU2VhcmNoUm9vbXMSGy5jaGF0LnYxLlNlYXJjaFJvb21zUmVxdWVzdBocLmNoYXQudjEuU2VhcmNoUm9vbXNSZXNwb25zZRJICgtMaXN0TWVtYmVycxIbLmNoYXQudjEuTGlzdE1lbWJlcnNSZXF1ZXN0GhwuY2hhdC52MS5MaXN0TWVtYmVyc1Jlc3BvbnNlEkgKC0xpc3RUaHJlYWRzEhsuY2hhdC52MS5MaXN0VGhyZWFkc1JlcXVlc3QaHC5jaGF0LnYxLkxpc3RUaHJlYWRzUmVzcG9uc2USdQoaVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3MSKi5jaGF0LnYxLlVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzUmVxdWVzdBorLmNoYXQudjEuVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXNwb25zZUIkWiJleGFtcGxlLmNvbS9jaGF0L3JwYy9jaGF0cGI7Y2hhdHBiYgZwcm90bzM", [file_chat_v1_message, file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChJjaGF0L3YxL3Jvb20ucHJvdG8SB2NoYXQudjEi6gQKBFJvb20SCgoCaWQYASABKAkSHwoEa2luZBgCIAEoDjIRLmNoYXQudjEuUm9vbUtpbmQSDAoEbmFtZRgDIAEoCRIMCgRwZWVyGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdtZW1iZXJzGAYgASgEEhAKCGxhc3Rfc2VxGAcgASgEEhAKCHJlYWRfc2VxGAggASgEEg4KBnVucmVhZBgJIAEoBBINCgV0b3BpYxgKIAEoCRISCgphdmF0YXJfdXJpGAsgASgJEgwKBGRhdGEYDCABKAkSHQoFcnVsZXMYDiABKAsyDi5jaGF0LnYxLlJ1bGVzEhEKCWZpcnN0X3NlcRgPIAEoBBIvCgtkZWxldGVfdGltZRgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoEcm9sZRgSIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIXCg91bnJlYWRfbWVudGlvbnMYEyABKAQSFAoMZGlzcGxheV9uYW1lGBUgASgJEiYKDGxhc3RfbWVzc2FnZRgWIAEoCzIQLmNoYXQudjEuTWVzc2FnZRIPCgdpbnZpdGVyGBcgASgJEicKC3RocmVhZF9yb290GBAgASgLMhIuY2hhdC52MS5NZXNzYWdlSWQSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGBQgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncxILCgNrZXkYLSABKAkSEAoIYXJjaGl2ZWQYMiABKAginQEKFE5vdGlmaWNhdGlvblNldHRpbmdzEikKBWxldmVsGAEgASgOMhouY2hhdC52MS5Ob3RpZmljYXRpb25MZXZlbBIxCg1tdXRlX2VuZF90aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIVCg1tYXJrZWRfdW5yZWFkGAMgASgIEhAKCGZhdm9yaXRlGAQgASgIIp4DCgVSdWxlcxIhCgRzZW5kGAEgASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEiMKBmludml0ZRgCIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIjCgZ1cGRhdGUYAyABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSIgoFcmVhY3QYBCABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSLQoQbWVudGlvbl9ldmVyeW9uZRgFIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIgCgNwaW4YBiABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSLAoJc2xvd19tb2RlGAcgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhQKDGhpZGVfaGlzdG9yeRgIIAEoCBIsCglyZXRlbnRpb24YCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKQoMdGhyZWFkX3JlcGx5GAogASgOMhMuY2hhdC52MS5NZW1iZXJSb2xlEhYKDmd1ZXN0c19hbGxvd2VkGAsgASgIIjsKFU9wZW5EaXJlY3RSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCSI1ChZPcGVuRGlyZWN0Um9vbVJlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20ivgEKEUNyZWF0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEh8KBGtpbmQYAyABKA4yES5jaGF0LnYxLlJvb21LaW5kEg0KBXRvcGljGAQgASgJEhIKCmF2YXRhcl91cmkYBSABKAkSDAoEZGF0YRgGIAEoCRIdCgVydWxlcxgHIAEoCzIOLmNoYXQudjEuUnVsZXMSFAoMZGlzcGxheV9uYW1lGAggASgJIjEKEkNyZWF0ZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIjMKDkdldFJvb21SZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEAoIcm9vbV9rZXkYLSABKAkiLgoPR2V0Um9vbVJlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20igwIKEVVwZGF0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEhEKBG5hbWUYAyABKAlIAIgBARISCgV0b3BpYxgEIAEoCUgBiAEBEhcKCmF2YXRhcl91cmkYBSABKAlIAogBARIRCgRkYXRhGAYgASgJSAOIAQESHQoFcnVsZXMYByABKAsyDi5jaGF0LnYxLlJ1bGVzEhkKDGRpc3BsYXlfbmFtZRgIIAEoCUgEiAEBQgcKBV9uYW1lQggKBl90b3BpY0INCgtfYXZhdGFyX3VyaUIHCgVfZGF0YUIPCg1fZGlzcGxheV9uYW1lIjEKElVwZGF0ZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tInkKDlNldFJvbGVSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHVzZXIYAyABKAkSIQoEcm9sZRgEIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZRIPCgdlbmRfYmFuGAUgASgIIhEKD1NldFJvbGVSZXNwb25zZSI6ChFEZWxldGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCSIUChJEZWxldGVSb29tUmVzcG9uc2UiUgoPSm9pblJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIRCgdyb29tX2lkGAIgASgJSAASDgoEbmFtZRgDIAEoCUgAQgYKBHJvb20iLwoQSm9pblJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIjkKEExlYXZlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkiEwoRTGVhdmVSb29tUmVzcG9uc2UiTAoSQXJjaGl2ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB3Jlc3RvcmUYAyABKAgiFQoTQXJjaGl2ZVJvb21SZXNwb25zZSIXChVHZXRVbnJlYWRDb3VudFJlcXVlc3QiKAoWR2V0VW5yZWFkQ291bnRSZXNwb25zZRIOCgZ1bnJlYWQYASABKA0iSwoQTGlzdFJvb21zUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCRIQCghhcmNoaXZlZBgDIAEoCCJKChFMaXN0Um9vbXNSZXNwb25zZRIcCgVyb29tcxgBIAMoCzINLmNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiTAoSU2VhcmNoUm9vbXNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkiTAoTU2VhcmNoUm9vbXNSZXNwb25zZRIcCgVyb29tcxgBIAMoCzINLmNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkigAEKEkxpc3RNZW1iZXJzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEiEKBHJvbGUYBCABKA4yEy5jaGF0LnYxLk1lbWJlclJvbGUSDwoHcGF0dGVybhgFIAEoCSJQChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiAKB21lbWJlcnMYASADKAsyDy5jaGF0LnYxLk1lbWJlchIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiYwoSTGlzdFRocmVhZHNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSFQoNb25seV9mb2xsb3dlZBgEIAEoCCJOChNMaXN0VGhyZWFkc1Jlc3BvbnNlEh4KB3RocmVhZHMYASADKAsyDS5jaGF0LnYxLlJvb20SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIogBCiFVcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGAMgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyJBCiJVcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1Jlc3BvbnNlEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20iSwoGTWVtYmVyEgwKBG5hbWUYASABKAkSEAoIcmVhZF9zZXEYAiABKAQSIQoEcm9sZRgDIAEoDjITLmNoYXQudjEuTWVtYmVyUm9sZSqRAQoRTm90aWZpY2F0aW9uTGV2ZWwSIgoeTk9USUZJQ0FUSU9OX0xFVkVMX1VOU1BFQ0lGSUVEEAASGgoWTk9USUZJQ0FUSU9OX0xFVkVMX0FMTBABEh8KG05PVElGSUNBVElPTl9MRVZFTF9NRU5USU9OUxACEhsKF05PVElGSUNBVElPTl9MRVZFTF9OT05FEAMqfgoIUm9vbUtpbmQSGQoVUk9PTV9LSU5EX1VOU1BFQ0lGSUVEEAASFAoQUk9PTV9LSU5EX0RJUkVDVBABEhQKEFJPT01fS0lORF9QVUJMSUMQAhIVChFST09NX0tJTkRfUFJJVkFURRADEhQKEFJPT01fS0lORF9USFJFQUQQBCrqAQoKTWVtYmVyUm9sZRIbChdNRU1CRVJfUk9MRV9VTlNQRUNJRklFRBAAEhYKEk1FTUJFUl9ST0xFX0JBTk5FRBABEhQKEE1FTUJFUl9ST0xFX05PTkUQAhIXChNNRU1CRVJfUk9MRV9JTlZJVEVEEAMSFgoSTUVNQkVSX1JPTEVfUkVBREVSEAQSFgoSTUVNQkVSX1JPTEVfTUVNQkVSEAUSGQoVTUVNQkVSX1JPTEVfTU9ERVJBVE9SEAYSFQoRTUVNQkVSX1JPTEVfT1dORVIQBxIWChJNRU1CRVJfUk9MRV9OT0JPRFkQCDLsCAoLUm9vbVNlcnZpY2USUQoOT3BlbkRpcmVjdFJvb20SHi5jaGF0LnYxLk9wZW5EaXJlY3RSb29tUmVxdWVzdBofLmNoYXQudjEuT3BlbkRpcmVjdFJvb21SZXNwb25zZRJFCgpDcmVhdGVSb29tEhouY2hhdC52MS5DcmVhdGVSb29tUmVxdWVzdBobLmNoYXQudjEuQ3JlYXRlUm9vbVJlc3BvbnNlEjwKB0dldFJvb20SFy5jaGF0LnYxLkdldFJvb21SZXF1ZXN0GhguY2hhdC52MS5HZXRSb29tUmVzcG9uc2USRQoKVXBkYXRlUm9vbRIaLmNoYXQudjEuVXBkYXRlUm9vbVJlcXVlc3QaGy5jaGF0LnYxLlVwZGF0ZVJvb21SZXNwb25zZRJFCgpEZWxldGVSb29tEhouY2hhdC52MS5EZWxldGVSb29tUmVxdWVzdBobLmNoYXQudjEuRGVsZXRlUm9vbVJlc3BvbnNlEj8KCEpvaW5Sb29tEhguY2hhdC52MS5Kb2luUm9vbVJlcXVlc3QaGS5jaGF0LnYxLkpvaW5Sb29tUmVzcG9uc2USQgoJTGVhdmVSb29tEhkuY2hhdC52MS5MZWF2ZVJvb21SZXF1ZXN0GhouY2hhdC52MS5MZWF2ZVJvb21SZXNwb25zZRJICgtBcmNoaXZlUm9vbRIbLmNoYXQudjEuQXJjaGl2ZVJvb21SZXF1ZXN0GhwuY2hhdC52MS5BcmNoaXZlUm9vbVJlc3BvbnNlEjwKB1NldFJvbGUSFy5jaGF0LnYxLlNldFJvbGVSZXF1ZXN0GhguY2hhdC52MS5TZXRSb2xlUmVzcG9uc2USQgoJTGlzdFJvb21zEhkuY2hhdC52MS5MaXN0Um9vbXNSZXF1ZXN0GhouY2hhdC52MS5MaXN0Um9vbXNSZXNwb25zZRJRCg5HZXRVbnJlYWRDb3VudBIeLmNoYXQudjEuR2V0VW5yZWFkQ291bnRSZXF1ZXN0Gh8uY2hhdC52MS5HZXRVbnJlYWRDb3VudFJlc3BvbnNlEkgKC1NlYXJjaFJvb21zEhsuY2hhdC52MS5TZWFyY2hSb29tc1JlcXVlc3QaHC5jaGF0LnYxLlNlYXJjaFJvb21zUmVzcG9uc2USSAoLTGlzdE1lbWJlcnMSGy5jaGF0LnYxLkxpc3RNZW1iZXJzUmVxdWVzdBocLmNoYXQudjEuTGlzdE1lbWJlcnNSZXNwb25zZRJICgtMaXN0VGhyZWFkcxIbLmNoYXQudjEuTGlzdFRocmVhZHNSZXF1ZXN0GhwuY2hhdC52MS5MaXN0VGhyZWFkc1Jlc3BvbnNlEnUKGlVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzEiouY2hhdC52MS5VcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1JlcXVlc3QaKy5jaGF0LnYxLlVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_chat_v1_message, file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * Room is a conversation.
@@ -201,6 +201,14 @@ export type Room = Message<"chat.v1.Room"> & {
    * @generated from field: string key = 45;
    */
   key: string;
+
+  /**
+   * The caller has this room, or the parent of this thread, in the archive; see
+   * RoomService.ArchiveRoom. Not set in events.
+   *
+   * @generated from field: bool archived = 50;
+   */
+  archived: boolean;
 };
 
 /**
@@ -774,6 +782,80 @@ export const LeaveRoomResponseSchema: GenMessage<LeaveRoomResponse> = /*@__PURE_
   messageDesc(file_chat_v1_room, 18);
 
 /**
+ * @generated from message chat.v1.ArchiveRoomRequest
+ */
+export type ArchiveRoomRequest = Message<"chat.v1.ArchiveRoomRequest"> & {
+  /**
+   * @generated from field: string operation_id = 1;
+   */
+  operationId: string;
+
+  /**
+   * @generated from field: string room_id = 2;
+   */
+  roomId: string;
+
+  /**
+   * Make the room active instead.
+   *
+   * @generated from field: bool restore = 3;
+   */
+  restore: boolean;
+};
+
+/**
+ * Describes the message chat.v1.ArchiveRoomRequest.
+ * Use `create(ArchiveRoomRequestSchema)` to create a new message.
+ */
+export const ArchiveRoomRequestSchema: GenMessage<ArchiveRoomRequest> = /*@__PURE__*/
+  messageDesc(file_chat_v1_room, 19);
+
+/**
+ * @generated from message chat.v1.ArchiveRoomResponse
+ */
+export type ArchiveRoomResponse = Message<"chat.v1.ArchiveRoomResponse"> & {
+};
+
+/**
+ * Describes the message chat.v1.ArchiveRoomResponse.
+ * Use `create(ArchiveRoomResponseSchema)` to create a new message.
+ */
+export const ArchiveRoomResponseSchema: GenMessage<ArchiveRoomResponse> = /*@__PURE__*/
+  messageDesc(file_chat_v1_room, 20);
+
+/**
+ * @generated from message chat.v1.GetUnreadCountRequest
+ */
+export type GetUnreadCountRequest = Message<"chat.v1.GetUnreadCountRequest"> & {
+};
+
+/**
+ * Describes the message chat.v1.GetUnreadCountRequest.
+ * Use `create(GetUnreadCountRequestSchema)` to create a new message.
+ */
+export const GetUnreadCountRequestSchema: GenMessage<GetUnreadCountRequest> = /*@__PURE__*/
+  messageDesc(file_chat_v1_room, 21);
+
+/**
+ * @generated from message chat.v1.GetUnreadCountResponse
+ */
+export type GetUnreadCountResponse = Message<"chat.v1.GetUnreadCountResponse"> & {
+  /**
+   * It stops at 100, so show "99+" then.
+   *
+   * @generated from field: uint32 unread = 1;
+   */
+  unread: number;
+};
+
+/**
+ * Describes the message chat.v1.GetUnreadCountResponse.
+ * Use `create(GetUnreadCountResponseSchema)` to create a new message.
+ */
+export const GetUnreadCountResponseSchema: GenMessage<GetUnreadCountResponse> = /*@__PURE__*/
+  messageDesc(file_chat_v1_room, 22);
+
+/**
  * @generated from message chat.v1.ListRoomsRequest
  */
 export type ListRoomsRequest = Message<"chat.v1.ListRoomsRequest"> & {
@@ -785,9 +867,18 @@ export type ListRoomsRequest = Message<"chat.v1.ListRoomsRequest"> & {
   pageSize: number;
 
   /**
+   * A token of the active rooms can have 32 KiB.
+   *
    * @generated from field: string page_token = 2;
    */
   pageToken: string;
+
+  /**
+   * List the archived rooms instead of the active ones.
+   *
+   * @generated from field: bool archived = 3;
+   */
+  archived: boolean;
 };
 
 /**
@@ -795,7 +886,7 @@ export type ListRoomsRequest = Message<"chat.v1.ListRoomsRequest"> & {
  * Use `create(ListRoomsRequestSchema)` to create a new message.
  */
 export const ListRoomsRequestSchema: GenMessage<ListRoomsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_room, 19);
+  messageDesc(file_chat_v1_room, 23);
 
 /**
  * @generated from message chat.v1.ListRoomsResponse
@@ -820,7 +911,7 @@ export type ListRoomsResponse = Message<"chat.v1.ListRoomsResponse"> & {
  * Use `create(ListRoomsResponseSchema)` to create a new message.
  */
 export const ListRoomsResponseSchema: GenMessage<ListRoomsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_room, 20);
+  messageDesc(file_chat_v1_room, 24);
 
 /**
  * @generated from message chat.v1.SearchRoomsRequest
@@ -849,7 +940,7 @@ export type SearchRoomsRequest = Message<"chat.v1.SearchRoomsRequest"> & {
  * Use `create(SearchRoomsRequestSchema)` to create a new message.
  */
 export const SearchRoomsRequestSchema: GenMessage<SearchRoomsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_room, 21);
+  messageDesc(file_chat_v1_room, 25);
 
 /**
  * @generated from message chat.v1.SearchRoomsResponse
@@ -876,7 +967,7 @@ export type SearchRoomsResponse = Message<"chat.v1.SearchRoomsResponse"> & {
  * Use `create(SearchRoomsResponseSchema)` to create a new message.
  */
 export const SearchRoomsResponseSchema: GenMessage<SearchRoomsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_room, 22);
+  messageDesc(file_chat_v1_room, 26);
 
 /**
  * @generated from message chat.v1.ListMembersRequest
@@ -920,7 +1011,7 @@ export type ListMembersRequest = Message<"chat.v1.ListMembersRequest"> & {
  * Use `create(ListMembersRequestSchema)` to create a new message.
  */
 export const ListMembersRequestSchema: GenMessage<ListMembersRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_room, 23);
+  messageDesc(file_chat_v1_room, 27);
 
 /**
  * @generated from message chat.v1.ListMembersResponse
@@ -945,7 +1036,7 @@ export type ListMembersResponse = Message<"chat.v1.ListMembersResponse"> & {
  * Use `create(ListMembersResponseSchema)` to create a new message.
  */
 export const ListMembersResponseSchema: GenMessage<ListMembersResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_room, 24);
+  messageDesc(file_chat_v1_room, 28);
 
 /**
  * @generated from message chat.v1.ListThreadsRequest
@@ -980,7 +1071,7 @@ export type ListThreadsRequest = Message<"chat.v1.ListThreadsRequest"> & {
  * Use `create(ListThreadsRequestSchema)` to create a new message.
  */
 export const ListThreadsRequestSchema: GenMessage<ListThreadsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_room, 25);
+  messageDesc(file_chat_v1_room, 29);
 
 /**
  * @generated from message chat.v1.ListThreadsResponse
@@ -1005,7 +1096,7 @@ export type ListThreadsResponse = Message<"chat.v1.ListThreadsResponse"> & {
  * Use `create(ListThreadsResponseSchema)` to create a new message.
  */
 export const ListThreadsResponseSchema: GenMessage<ListThreadsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_room, 26);
+  messageDesc(file_chat_v1_room, 30);
 
 /**
  * @generated from message chat.v1.UpdateNotificationSettingsRequest
@@ -1032,7 +1123,7 @@ export type UpdateNotificationSettingsRequest = Message<"chat.v1.UpdateNotificat
  * Use `create(UpdateNotificationSettingsRequestSchema)` to create a new message.
  */
 export const UpdateNotificationSettingsRequestSchema: GenMessage<UpdateNotificationSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_room, 27);
+  messageDesc(file_chat_v1_room, 31);
 
 /**
  * @generated from message chat.v1.UpdateNotificationSettingsResponse
@@ -1049,7 +1140,7 @@ export type UpdateNotificationSettingsResponse = Message<"chat.v1.UpdateNotifica
  * Use `create(UpdateNotificationSettingsResponseSchema)` to create a new message.
  */
 export const UpdateNotificationSettingsResponseSchema: GenMessage<UpdateNotificationSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_room, 28);
+  messageDesc(file_chat_v1_room, 32);
 
 /**
  * Member is a user in a room.
@@ -1085,7 +1176,7 @@ export type Member = Message<"chat.v1.Member"> & {
  * Use `create(MemberSchema)` to create a new message.
  */
 export const MemberSchema: GenMessage<Member> = /*@__PURE__*/
-  messageDesc(file_chat_v1_room, 29);
+  messageDesc(file_chat_v1_room, 33);
 
 /**
  * NotificationLevel selects the messages that notify a user.
@@ -1288,8 +1379,9 @@ export const RoomService: GenService<{
   /**
    * OpenDirectRoom returns the direct room of the caller and another user, and
    * creates it if necessary. Each pair of users has one direct room, which they
-   * cannot leave. Both have the role MEMBER, so neither can mention everyone.
-   * Users can also open a direct room with themselves.
+   * can only archive. Both have the role MEMBER, so neither can mention
+   * everyone. Users can also open a direct room with themselves. If the room is
+   * archived, it becomes active.
    *
    * Callers: users; a guest can only open a direct room that exists.
    *
@@ -1321,8 +1413,6 @@ export const RoomService: GenService<{
    *     has the name or one that looks like it. After a public room is deleted
    *     or renamed, only its owner can use the name in the next 30 days, unless
    *     an operator releases it.
-   *   - LIMIT (RESOURCE_EXHAUSTED) if the caller is already a member of 1,000
-   *     public and private rooms.
    *   - RATE_LIMITED by default after 100 rooms per day.
    *
    * Retry: safe.
@@ -1388,7 +1478,8 @@ export const RoomService: GenService<{
   },
   /**
    * JoinRoom makes the caller a member of a public room, or accepts the
-   * invitation to a room. It has no effect if the caller is already a member.
+   * invitation to a room. If the caller is already a member, it only makes an
+   * archived room active.
    *
    * If the room has no owner, the caller becomes the owner, with two
    * exceptions. A guest never becomes the owner, nor does a user whom an
@@ -1409,7 +1500,8 @@ export const RoomService: GenService<{
    *     ended; see SetRole.
    *   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
    *     needs an invitation and has none.
-   *   - LIMIT as for CreateRoom.
+   *   - LIMIT (RESOURCE_EXHAUSTED) if the room has 100 members or more, and the
+   *     caller has 1,000 such rooms already; see ArchiveRoom.
    *
    * Retry: safe.
    *
@@ -1431,13 +1523,12 @@ export const RoomService: GenService<{
    * guest never inherits a room, nor does a user whom an operator has made a
    * READER. A private room is deleted when its last member leaves.
    *
+   * A direct room always has both its members, so LeaveRoom archives it. To
+   * keep the other user from bringing it back with a message, block that user.
+   *
    * Callers: users.
    *
-   * Reasons:
-   *
-   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-   *   - DIRECT_ROOM (FAILED_PRECONDITION) because users cannot leave direct
-   *     rooms.
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
    *
    * Retry: safe.
    *
@@ -1447,6 +1538,46 @@ export const RoomService: GenService<{
     methodKind: "unary";
     input: typeof LeaveRoomRequestSchema;
     output: typeof LeaveRoomResponseSchema;
+  },
+  /**
+   * ArchiveRoom archives a room for the caller, or makes it active again.
+   *
+   * A user can have any number of rooms, each of which is active or archived.
+   * The user can read and search an archived room, and send to it. But the room
+   * is missing from ListRooms and from GetUnreadCount, and the user receives no
+   * events of its members, messages and threads. A new message in the room or
+   * in one of its threads makes the room active for all members, and so does an
+   * edit that adds a mention. So no message is missed. Read markers and
+   * settings stay as they are, and other members notice nothing.
+   *
+   * A user has at most 1,000 active rooms. For each further room, the cluster
+   * archives one of the eight that have been active longest: the one with the
+   * oldest last message, if possible one that is read and not a favorite. Two
+   * kinds of rooms count separately, with 1,000 each:
+   *
+   *   - Direct rooms that other users have opened, until the user opens them or
+   *     sends a message. So strangers cannot displace the rooms of a user.
+   *   - Rooms with more than 100 members, which cannot be archived. If more
+   *     than 1,000 rooms of a user grow to this size, the cluster archives them
+   *     after all, and each message makes a room active for 100 members.
+   *
+   * Callers: members of the room.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND) also for a thread, NOT_MEMBER
+   *     (PERMISSION_DENIED).
+   *   - LIMIT (RESOURCE_EXHAUSTED) if the room has more than 100 members. Mute
+   *     the room or leave it.
+   *
+   * Retry: safe.
+   *
+   * @generated from rpc chat.v1.RoomService.ArchiveRoom
+   */
+  archiveRoom: {
+    methodKind: "unary";
+    input: typeof ArchiveRoomRequestSchema;
+    output: typeof ArchiveRoomResponseSchema;
   },
   /**
    * SetRole sets the role of a user in a room:
@@ -1512,9 +1643,14 @@ export const RoomService: GenService<{
     output: typeof SetRoleResponseSchema;
   },
   /**
-   * ListRooms lists the rooms of the caller with their unread counts and last
-   * messages, oldest room first. The list includes the rooms to which the
-   * caller is invited, but no threads.
+   * ListRooms lists the active rooms of the caller with their unread counts and
+   * last messages, but no threads. The rooms to which the caller is invited are
+   * first. The others are sorted by the time of their last message or else of
+   * their creation, newest first. The first page fixes the rooms and their
+   * order, so new messages do not make later pages skip or repeat a room.
+   *
+   * With archived, it lists the archived rooms instead, newest room first; see
+   * ArchiveRoom.
    *
    * Callers: users.
    *
@@ -1524,6 +1660,22 @@ export const RoomService: GenService<{
     methodKind: "unary";
     input: typeof ListRoomsRequestSchema;
     output: typeof ListRoomsResponseSchema;
+  },
+  /**
+   * GetUnreadCount returns the number for a badge: the unread messages in the
+   * active rooms of the caller and in their followed threads. Only the messages
+   * that the NotificationSettings select count, so a muted room adds nothing,
+   * and a large room by default only its mentions. The number includes rooms
+   * that the host program hides from the caller.
+   *
+   * Callers: users.
+   *
+   * @generated from rpc chat.v1.RoomService.GetUnreadCount
+   */
+  getUnreadCount: {
+    methodKind: "unary";
+    input: typeof GetUnreadCountRequestSchema;
+    output: typeof GetUnreadCountResponseSchema;
   },
   /**
    * SearchRooms lists the public rooms whose names match a pattern, sorted by
@@ -1558,7 +1710,7 @@ export const RoomService: GenService<{
   /**
    * ListThreads lists the threads of a room, in the order of their root
    * messages. With only_followed, it lists the threads that the caller follows,
-   * oldest thread first.
+   * oldest thread first. Without a room, it omits those of archived rooms.
    *
    * Callers: members of the room.
    *

@@ -1,0 +1,38 @@
+package cli
+
+import "context"
+
+func archiveRoom(ctx context.Context, s *session, in arguments) error {
+	r, err := s.findConversation(ctx, in.args[0])
+	if err != nil {
+		return err
+	}
+	if r.ParentID != "" {
+		return usagef("%s is a thread; /notify none %s ends its events", placeName(r), placeName(r))
+	}
+	change, result := s.client.Archive, "%s is archived until its next message"
+	if in.flag {
+		change, result = s.client.Unarchive, "%s is active"
+	}
+	if err := change(ctx, r.ID); err != nil {
+		return err
+	}
+	s.out.print(map[string]any{"conversation": placeName(r), "id": r.ID, "archived": !in.flag}, result, placeName(r))
+	return nil
+}
+
+func listArchived(ctx context.Context, s *session, _ arguments) error {
+	shown := 0
+	for r, err := range s.client.ArchivedRooms(ctx) {
+		if err != nil {
+			return err
+		}
+		shown++
+		s.out.print(map[string]any{"conversation": placeName(r), "id": r.ID, "unread": r.Unread},
+			"%-12s ID %s", placeName(r), r.ID)
+	}
+	if shown == 0 {
+		s.out.hint("no archived conversations")
+	}
+	return nil
+}
