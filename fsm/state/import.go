@@ -43,6 +43,11 @@ type importer struct {
 	accounts []uint64 // of command.Users; 0 until an account is needed
 	position Position // of all new messages
 
+	// Import keys are random. The store is faster if they are read and written
+	// in order, so places has them all during the command.
+	places  map[uint64]*fsmpb.Imported
+	newKeys []uint64
+
 	room *conversation
 	// The records of threads and their roots are written once, at the end.
 	threads      []*conversation
@@ -70,6 +75,7 @@ func (t *tx) importMessages(c *ImportMessages) *Result {
 	}
 	// This is the position of the next event, which is the RoomChanged.
 	im.position = cursor.At(t.batch.meta.Index, t.batch.nextEventNumber+uint32(len(t.batch.events)-t.eventsBefore))
+	im.loadPlaces()
 	r := &Result{Room: im.room.id}
 	for _, m := range c.Messages {
 		r.ImportOutcomes = append(r.ImportOutcomes, im.addMessage(m))
@@ -201,11 +207,11 @@ func (im *importer) ensureAccount(user uint32) uint64 {
 // addMessage adds a message to the room or to a thread, if its time fits. A
 // message that is not added changes nothing, and creates no account.
 func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
-	if im.find(m.Key) != nil {
+	if im.places[m.Key] != nil {
 		return ImportExists
 	}
 	to, outcome := im.room, ImportAdded
-	if root := im.find(m.ThreadRoot); root != nil {
+	if root := im.places[m.ThreadRoot]; root != nil {
 		to = im.openThread(root)
 	} else if m.ThreadRoot != 0 {
 		outcome = ImportWithoutThread
@@ -229,7 +235,7 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 	if to != im.room {
 		thread = im.countReply(to, m.TimeMs)
 	}
-	if quoted := im.find(m.ReplyTo); quoted != nil && quoted.Thread == thread {
+	if quoted := im.places[m.ReplyTo]; quoted != nil && quoted.Thread == thread {
 		msg.ReplyTo = quoted.Seq
 	} else if m.ReplyTo != 0 && (thread == 0 || m.ReplyTo != m.ThreadRoot) { // a thread shows its root anyway
 		outcome = cmp.Or(outcome, ImportWithoutReply)
@@ -244,21 +250,25 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 		im.set(k, nil)
 	}
 	im.put(im.newKey(keyMessage, to.id, seq), msg)
-	im.put(im.newKey(keyImported, im.room.id, m.Key), &fsmpb.Imported{Thread: thread, Seq: seq})
+	im.places[m.Key], im.newKeys = &fsmpb.Imported{Thread: thread, Seq: seq}, append(im.newKeys, m.Key)
 	im.charge(msg.Sender, messageCharge(msg))
 	return outcome
 }
 
-// find returns the place of the imported message with a key, or nil.
-func (im *importer) find(importKey uint64) *fsmpb.Imported {
-	if importKey == 0 {
-		return nil
+// loadPlaces finds the imported messages whose keys occur in the command.
+func (im *importer) loadPlaces() {
+	var keys []uint64
+	for _, m := range im.command.Messages {
+		keys = append(keys, m.Key, m.ReplyTo, m.ThreadRoot)
 	}
+	slices.Sort(keys)
+	im.places = make(map[uint64]*fsmpb.Imported, len(im.command.Messages))
 	place := &fsmpb.Imported{}
-	if !im.get(im.lookupKey(keyImported, im.room.id, importKey), place) {
-		return nil
+	for _, k := range slices.Compact(keys) {
+		if k != 0 && im.get(im.lookupKey(keyImported, im.room.id, k), place) {
+			im.places[k], place = place, &fsmpb.Imported{}
+		}
 	}
-	return place
 }
 
 // openThread returns the thread of a message, which may be new. For a reply, it
@@ -346,9 +356,13 @@ func (im *importer) addReactions(m *openedMessage, to *conversation, reactions [
 	}
 }
 
-// finish writes the records of the changed threads and of the room, and keeps
+// finish writes the new places, the changed threads and the room, and keeps
 // the events of the command from the sinks.
 func (im *importer) finish() {
+	slices.Sort(im.newKeys)
+	for _, k := range im.newKeys {
+		im.put(im.newKey(keyImported, im.room.id, k), im.places[k])
+	}
 	for _, c := range im.threads {
 		if !c.changed {
 			continue

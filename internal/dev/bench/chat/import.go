@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
@@ -27,7 +26,6 @@ func runImport(ctx context.Context, c *harness.Cluster) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, cluster.Close()) }()
-	start := time.Now()
 	for first := 0; first < c.N; first += importBatch {
 		r := &adminpb.ImportMessagesRequest{RoomName: "history"}
 		for i := first; i < min(first+importBatch, c.N); i++ {
@@ -45,7 +43,5 @@ func runImport(ctx context.Context, c *harness.Cluster) (err error) {
 		}
 		c.ShowProgress("%d messages", first)
 	}
-	c.AddFigure("messages/s", float64(c.N)/time.Since(start).Seconds())
-	c.AddFigure("disk MiB of a node", c.NodeDiskMiB())
 	return nil
 }

@@ -112,7 +112,7 @@ type Driver struct {
 	// RunLong is the profile long, which needs the features of chat.
 	RunLong func(context.Context, *Cluster) error
 
-	// RunImport is the profile import, which only chat has.
+	// RunImport imports N messages, for the profile import.
 	RunImport func(context.Context, *Cluster) error
 }
 

@@ -141,7 +141,7 @@ var Profiles = []Profile{
 			rate with that of send -n 1024.`,
 		Systems: []System{chat},
 		N:       []int{1_000_000}, Repetitions: 3,
-		run: func(ctx context.Context, c *Cluster) error { return c.driver.RunImport(ctx, c) },
+		run: measureImport,
 	},
 	{
 		Name: "long",

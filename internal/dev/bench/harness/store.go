@@ -306,3 +306,15 @@ func (r storeRun) fillRooms(ctx context.Context) error {
 	r.AddFigure("sends/s", float64(r.N)/time.Since(start).Seconds())
 	return nil
 }
+
+// measureImport is the profile import.
+func measureImport(ctx context.Context, c *Cluster) error {
+	g, err := c.measureGrowth(0, func() error { return c.driver.RunImport(ctx, c) })
+	if err != nil {
+		return err
+	}
+	c.AddFigure("messages/s", float64(c.N)/g.elapsed.Seconds())
+	c.AddFigure("processor µs of a message, nodes and client", float64((g.nodes+g.clients).Microseconds())/float64(c.N))
+	c.AddFigure("disk MiB of a node", c.NodeDiskMiB())
+	return nil
+}
