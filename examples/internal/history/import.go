@@ -3,17 +3,20 @@ package history
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"maps"
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/client"
 )
 
 const (
@@ -26,6 +29,9 @@ const (
 	recordOverhead = 500
 	// workerCount is the number of rooms that receive messages at once.
 	workerCount = 8
+	// retryTime is how long a batch is repeated. The client gives up after some
+	// seconds, which a busy cluster can exceed once in a long import.
+	retryTime, retryPause = 2 * time.Minute, 200 * time.Millisecond
 )
 
 // Options configure [Import].
@@ -248,6 +254,10 @@ func (im *importer) flush(r room) {
 // send sends a batch, and adds the response to the summary.
 func (im *importer) send(ctx context.Context, b *batch) error {
 	resp, err := im.cluster.ImportMessages(ctx, b.request)
+	for end := time.Now().Add(retryTime); isTemporary(err) && ctx.Err() == nil && time.Now().Before(end); {
+		time.Sleep(retryPause)
+		resp, err = im.cluster.ImportMessages(ctx, b.request)
+	}
 	if err != nil {
 		return fmt.Errorf("the room of %v: %w", b.first, err)
 	}
@@ -259,6 +269,11 @@ func (im *importer) send(ctx context.Context, b *batch) error {
 		im.summary.addNote(b.places[n.Index], n.Kind, n.Text)
 	}
 	return nil
+}
+
+func isTemporary(err error) bool {
+	return errors.Is(err, client.ErrNoLeader) || errors.Is(err, client.ErrUnknownOutcome) ||
+		errors.Is(err, client.ErrOverloaded)
 }
 
 func (im *importer) addNote(at place, kind adminpb.ImportNoteKind, text string) {

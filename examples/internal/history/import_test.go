@@ -9,7 +9,9 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -81,6 +83,19 @@ func TestImport_Lines(t *testing.T) {
 		room := expectHistory(t, cluster, client.ToKey("k"),
 			"ada: a 👍1|ada: same|ada: same|ada: b|ada: "+strings.Repeat("x", 60)+"|ada: yz")
 		expectHistory(t, cluster, client.ToThread(room, 1), "ada: c")
+	})
+}
+
+// TestImport_Outage checks that an import outlasts half a minute without a
+// leader.
+func TestImport_Outage(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.Start(t, 3)
+		n := c.Others(c.Leader())[0]
+		c.Isolate(n)
+		time.AfterFunc(30*time.Second, c.Heal)
+		expectImport(t, n.Admin(), `{"room":"a","sender":"b","time":"1996-03-01T10:00:00Z","text":"c"}`, Options{}, "1 0")
 	})
 }
 

@@ -87,7 +87,7 @@ var allowedImports = map[string][]string{
 		"", "rpc/client", "rpc/chatpb", "rpc/adminpb", "examples/internal/cli", "examples/internal/config",
 		"examples/internal/nearest", "examples/internal/history",
 	},
-	"examples/internal/history": {"rpc/admin", "rpc/adminpb", "rpc/chatpb"},
+	"examples/internal/history": {"rpc/admin", "rpc/adminpb", "rpc/chatpb", "rpc/client"},
 	"examples/internal/demo": {
 		"rpc/admin",
 		"", "rpc/client", "rpc/web", "examples/page", "examples/internal/cli", "examples/internal/ctl",
