@@ -998,8 +998,8 @@ type Room struct {
 	// Whether the room belongs to the host program. Its name is then its key, and
 	// it never has an owner.
 	Keyed bool `protobuf:"varint,45,opt,name=keyed,proto3" json:"keyed,omitempty"`
-	// Members who have the room in their archive. The next message empties the
-	// list.
+	// Members who have the room in their archive. A message removes those who
+	// do not block its sender.
 	Archived []uint64 `protobuf:"varint,50,rep,packed,name=archived,proto3" json:"archived,omitempty"`
 	// Time of the last message, by which the rooms of an account are sorted.
 	MessageTimeMs int64 `protobuf:"varint,51,opt,name=message_time_ms,json=messageTimeMs,proto3" json:"message_time_ms,omitempty"`

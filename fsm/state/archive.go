@@ -52,18 +52,19 @@ func (t *tx) archiveRoom(c *ArchiveRoom) *Result {
 // restoreAll makes a room active for its archived members, because a message
 // needs their attention. a is the access of the actor to this room or to one of
 // its threads. The caller emits the event of the message afterwards, so that
-// their subscriptions receive it.
+// their subscriptions receive it. Members who block the actor do not see the
+// message, so the room stays in their archive.
 func (t *tx) restoreAll(a *access) {
 	rec, room := a.parent, cmp.Or(a.rec.Parent, a.room)
 	if len(rec.Archived) == 0 {
 		return
 	}
-	for _, account := range slices.Clone(rec.Archived[:min(len(rec.Archived), MaxArchiveMembers)]) {
+	for _, account := range slices.Clone(rec.Archived) { // at most MaxArchiveMembers
 		m := a.parentMember // the caller may write its copy later
 		if account != a.account {
 			m = t.member(account, room)
 		}
-		if m != nil {
+		if m != nil && !t.blocks(account, a.account) {
 			t.restore(room, rec, account, m)
 		}
 	}

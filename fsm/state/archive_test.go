@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"example.com/chat/fsm/fsmpb"
 	"example.com/chat/fsm/state/statetest"
 	"example.com/chat/internal/chaterr"
@@ -237,6 +239,44 @@ func TestArchive_Strangers(t *testing.T) {
 	h.checkActive(alice, own, direct[0], direct[4])
 	h.mustApply(alice, &OpenDirectRoom{Name: "stranger1"})
 	h.checkActive(alice, direct[0], direct[1], direct[4])
+}
+
+// TestArchive_Blocked: a blocked account restores a shared room for the other
+// members only.
+func TestArchive_Blocked(t *testing.T) {
+	h := newHarness(t)
+	alice, bob, mallory := h.addUser("alice"), h.addUser("bob"), h.addUser("mallory")
+	room := h.mustApply(mallory, &CreateRoom{Name: "room"}).Room
+	h.mustApply(alice, &JoinRoom{Room: room})
+	h.mustApply(bob, &JoinRoom{Room: room})
+	h.mustApply(alice, &BlockAccount{Name: "mallory"})
+	h.mustApply(alice, &ArchiveRoom{Room: room})
+	for _, c := range []proto.Message{
+		&SendMessage{Target: ToRoom(room), Text: "x"},
+		&SendMessage{Target: ToRoom(room), ThreadRoot: 1, Text: "x"},
+		&UpdateMessage{Room: room, Seq: 1, Text: "y", MentionsEveryone: true},
+	} {
+		h.mustApply(bob, &ArchiveRoom{Room: room})
+		h.mustApply(mallory, c)
+		h.checkActive(alice)
+		h.checkActive(bob, room)
+	}
+	h.mustApply(bob, &SendMessage{Target: ToRoom(room), Text: "x"})
+	h.checkActive(alice, room)
+}
+
+// TestArchive_ImportedDirectRoom: strangers displace an imported direct room
+// for neither of its users.
+func TestArchive_ImportedDirectRoom(t *testing.T) {
+	limitActiveRooms(t, 1)
+	h := newHarness(t)
+	alice, bob, stranger := h.addUser("alice"), h.addUser("bob"), h.addUser("stranger")
+	room := h.mustApply(Actor{}, &ImportMessages{
+		Direct: []uint32{0, 1}, Users: []*ImportedUser{{Name: "alice"}, {Name: "bob"}},
+		Messages: []*ImportedMessage{{Key: 1, Sender: 1, TimeMs: 1000, Text: "x"}},
+	}).Room
+	h.checkActive(alice, room, h.mustApply(stranger, &OpenDirectRoom{Name: "alice"}).Room)
+	h.checkActive(bob, room, h.mustApply(stranger, &OpenDirectRoom{Name: "bob"}).Room)
 }
 
 // TestArchive_LargeRooms: large rooms are not archived and have a limit. If too

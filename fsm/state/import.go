@@ -162,13 +162,17 @@ func (im *importer) openKeyedRoom() (room uint64, refusal *Result) {
 	return r.Room, nil
 }
 
-// openDirectRoom opens a direct room as the first of its users would.
+// openDirectRoom opens a direct room as the first of its users would. The two
+// have talked before, so neither is a stranger to the other.
 func (im *importer) openDirectRoom(first, second uint32) (room uint64, refusal *Result) {
 	opener := im.ensureAccount(first)
-	im.ensureAccount(second)
+	peer := im.ensureAccount(second)
 	im.account = opener
 	room, refusal = im.findOrCreateDirectRoom(im.command.Users[second].Name)
 	im.account = 0
+	for _, account := range []uint64{opener, peer} {
+		im.acceptDirectRoom(room, im.tx.room(room), account, im.member(account, room))
+	}
 	return room, refusal
 }
 

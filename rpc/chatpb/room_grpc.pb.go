@@ -160,8 +160,9 @@ type RoomServiceClient interface {
 	// is missing from ListRooms and from GetUnreadCount, and the user receives no
 	// events of its members, messages and threads. A new message in the room or
 	// in one of its threads makes the room active for all members, and so does an
-	// edit that adds a mention. So no message is missed. Read markers and
-	// settings stay as they are, and other members notice nothing.
+	// edit that adds a mention, unless the member blocks the sender. So no
+	// message is missed. Read markers and settings stay as they are, and other
+	// members notice nothing.
 	//
 	// A user has at most 1,000 active rooms. For each further room, the cluster
 	// archives one of the eight that have been active longest: the one with the
@@ -172,7 +173,7 @@ type RoomServiceClient interface {
 	//     sends a message. So strangers cannot displace the rooms of a user.
 	//   - Rooms with more than 100 members, which cannot be archived. If more
 	//     than 1,000 rooms of a user grow to this size, the cluster archives them
-	//     after all, and each message makes a room active for 100 members.
+	//     after all.
 	//
 	// Callers: members of the room.
 	//
@@ -576,8 +577,9 @@ type RoomServiceServer interface {
 	// is missing from ListRooms and from GetUnreadCount, and the user receives no
 	// events of its members, messages and threads. A new message in the room or
 	// in one of its threads makes the room active for all members, and so does an
-	// edit that adds a mention. So no message is missed. Read markers and
-	// settings stay as they are, and other members notice nothing.
+	// edit that adds a mention, unless the member blocks the sender. So no
+	// message is missed. Read markers and settings stay as they are, and other
+	// members notice nothing.
 	//
 	// A user has at most 1,000 active rooms. For each further room, the cluster
 	// archives one of the eight that have been active longest: the one with the
@@ -588,7 +590,7 @@ type RoomServiceServer interface {
 	//     sends a message. So strangers cannot displace the rooms of a user.
 	//   - Rooms with more than 100 members, which cannot be archived. If more
 	//     than 1,000 rooms of a user grow to this size, the cluster archives them
-	//     after all, and each message makes a room active for 100 members.
+	//     after all.
 	//
 	// Callers: members of the room.
 	//
