@@ -302,9 +302,9 @@ func (s accountService) ListAccounts(
 	page, next := matchPage[*chatpb.Account]{size: p.size, visibility: s.newVisibility(ctx)}, ""
 	if s.hasDirectory(ctx) {
 		err = s.withViewInTurn(ctx, func(v *state.View) (err error) {
-			viewer := viewerOf(ctx, v)
-			next, err = v.Accounts(p.after, maxExaminedRecords, pattern.Matches, func(a state.Account) bool {
-				return page.add(toAccount(viewer, a), encodePageToken(a.Name))
+			viewer, matches := viewerOf(ctx, v), s.userMatcher(pattern, r.Pattern)
+			next, err = v.Accounts(p.after, maxExaminedRecords, matches, func(a state.Account) bool {
+				return page.add(s.markID(toAccount(viewer, a)), encodePageToken(a.Name))
 			})
 			return err
 		})
@@ -336,7 +336,9 @@ func (s accountService) findAccount(ctx context.Context, name string) ([]*chatpb
 	if user.ID == "" {
 		return nil, err
 	}
-	return []*chatpb.Account{{Name: name}}, nil
+	a := &chatpb.Account{Name: name}
+	a.DisplayName, a.AvatarUri = user.profile()
+	return []*chatpb.Account{s.markID(a)}, nil
 }
 
 func (s accountService) GetOwnAccount(
@@ -345,7 +347,7 @@ func (s accountService) GetOwnAccount(
 	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) {
 		return v.Account(callerFromContext(ctx).Account)
 	})
-	return &chatpb.GetOwnAccountResponse{Account: toOwnAccount(a)}, err
+	return &chatpb.GetOwnAccountResponse{Account: s.markID(toOwnAccount(a))}, err
 }
 
 // maxBatchAccounts is the largest number of names in a call of
@@ -377,7 +379,7 @@ func (s accountService) readAccounts(ctx context.Context, names []string) (accou
 				return err
 			}
 			if found {
-				accounts = append(accounts, toAccount(viewer, a))
+				accounts = append(accounts, s.markID(toAccount(viewer, a)))
 			}
 		}
 		return nil
@@ -395,17 +397,22 @@ func (s accountService) UpdateAccount(
 	); err != nil {
 		return nil, err
 	}
+	_, local := localUser(ctx)
 	result, err := s.proposeCommand(ctx, r.OperationId, &state.UpdateAccount{
-		DisplayName: r.DisplayName, AvatarUri: r.AvatarUri, Data: r.Data,
+		DisplayName: r.DisplayName, AvatarUri: r.AvatarUri, Data: r.Data, ByHost: local,
 		HidePresence: r.HidePresence, HideReadMarkers: r.HideReadMarkers, RefuseNewContacts: r.RefuseNewContacts,
 	})
+	//nolint:errorlint // A wrapped error has an explanation already.
+	if err == chaterr.ErrNotAllowed {
+		err = fmt.Errorf("%w: the host program supplies this display name or avatar; change it there", err)
+	}
 	if err != nil {
 		return nil, err
 	}
 	resp := &chatpb.UpdateAccountResponse{}
 	return resp, s.readAfterChange(ctx, func(v *state.View) error {
 		a, _, err := v.Account(result.Account)
-		resp.Account = toOwnAccount(a)
+		resp.Account = s.markID(toOwnAccount(a))
 		return err
 	})
 }

@@ -31,7 +31,7 @@ func (s adminService) ListAccounts(
 	resp := &adminpb.ListAccountsResponse{}
 	return resp, s.withViewInTurn(ctx, func(v *state.View) error {
 		next, err := v.Accounts(p.after, maxExaminedRecords, pattern.Matches, func(a state.Account) bool {
-			account, _ := readManagedAccount(v, a) // Accounts returns the error
+			account, _ := s.readManagedAccount(v, a) // Accounts returns the error
 			resp.Accounts = append(resp.Accounts, account)
 			return len(resp.Accounts) < p.size
 		})
@@ -52,7 +52,7 @@ func (s adminService) ListLargestAccounts(
 		largest, err := v.LargestAccounts(p.size)
 		for _, u := range largest {
 			a, _, _ := v.Account(u.ID) // readManagedAccount returns the error
-			account, readErr := readManagedAccount(v, a)
+			account, readErr := s.readManagedAccount(v, a)
 			resp.Accounts, err = append(resp.Accounts, account), cmp.Or(err, readErr)
 		}
 		return err
@@ -61,8 +61,8 @@ func (s adminService) ListLargestAccounts(
 
 // readManagedAccount converts an account, and adds its usage. The error is the
 // first error of the view.
-func readManagedAccount(v *state.View, a state.Account) (*adminpb.ManagedAccount, error) {
-	account := toOwnAccount(a)
+func (s adminService) readManagedAccount(v *state.View, a state.Account) (*adminpb.ManagedAccount, error) {
+	account := s.markID(toOwnAccount(a))
 	account.Privacy = nil
 	u, err := v.Usage(a.ID)
 	return &adminpb.ManagedAccount{
@@ -163,7 +163,7 @@ func (s adminService) changeAccount(
 	// operator's own access.
 	err = s.withView(func(v *state.View) (err error) {
 		a, _, _ := v.Account(result.Account) // readManagedAccount returns the error
-		account, err = readManagedAccount(v, a)
+		account, err = s.readManagedAccount(v, a)
 		return err
 	})
 	return account, errorAfterChange(err)

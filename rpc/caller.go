@@ -131,7 +131,11 @@ func (s *Service) authenticateCaller(ctx context.Context, access access) (state.
 				return state.Actor{}, err
 			}
 		}
-		return s.ensureHostSession(ctx, user, access)
+		caller, err := s.ensureHostSession(ctx, user, access)
+		if err != nil {
+			return state.Actor{}, err
+		}
+		return caller, s.storeHostProfile(caller.Account, user)
 	}
 	_, hash, err := bearerToken(ctx)
 	if err != nil {

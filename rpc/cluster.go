@@ -29,7 +29,7 @@ func (s clusterService) GetStatus(ctx context.Context, _ *chatpb.GetStatusReques
 }
 
 func (s clusterService) GetSettings(context.Context, *chatpb.GetSettingsRequest) (*chatpb.GetSettingsResponse, error) {
-	resp := &chatpb.GetSettingsResponse{}
+	resp := &chatpb.GetSettingsResponse{HostStartsConversations: s.options.HostStartsConversations}
 	return resp, s.withView(func(v *state.View) (err error) {
 		resp.Settings, err = s.readSettings(v)
 		return err

@@ -36,6 +36,10 @@ func toOwnAccount(a state.Account) *chatpb.Account {
 		Data:        a.Data,
 		Kind:        chatpb.AccountKind(a.Kind),
 		Operator:    a.Operator,
+
+		DisplayNameFromHost: a.DisplayNameFromHost,
+		AvatarFromHost:      a.AvatarFromHost,
+
 		Privacy: &chatpb.Privacy{
 			HidePresence:      a.Privacy.HidePresence,
 			HideReadMarkers:   a.Privacy.HideReadMarkers,

@@ -133,7 +133,7 @@ func checkConversion[T any](t *testing.T, full T, convert func(T) proto.Message,
 // fields of the API, except the fields that are named here.
 func TestConversions_Complete(t *testing.T) {
 	checkConversion(t, newFilled[state.Account](t), func(a state.Account) proto.Message { return toOwnAccount(a) },
-		[]string{"ID", "PasswordHash", "PasswordVersion", "Disabled"})
+		[]string{"ID", "PasswordHash", "PasswordVersion", "Disabled"}, "chat.v1.Account.name_is_id") // see markID
 	checkConversion(t, newFilled[state.Message](t), func(m state.Message) proto.Message { return toMessage(m) },
 		[]string{"Position"})
 	room := newFilled[state.Room](t)
@@ -157,6 +157,9 @@ func TestConversions_Complete(t *testing.T) {
 		unset := []string{"chat.v1.Event.room", "chat.v1.Event.user"}
 		if kind == state.MemberChanged {
 			unset = append([]string{"chat.v1.Member.read_seq"}, unset...)
+		}
+		if kind == state.AccountChanged {
+			unset = append([]string{"chat.v1.Account.name_is_id"}, unset...)
 		}
 		checkConversion(t, e, func(e state.Event) proto.Message { return toEvent(&e, "cursor") }, private, unset...)
 	}

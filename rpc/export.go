@@ -51,7 +51,7 @@ func (s *Service) exportProfile(ctx context.Context, v *state.View) ([]*chatpb.E
 	if err != nil || !exists {
 		return nil, cmp.Or(err, chaterr.ErrUnauthenticated)
 	}
-	records := []*chatpb.ExportRecord{{Kind: &chatpb.ExportRecord_Account{Account: toOwnAccount(a)}}}
+	records := []*chatpb.ExportRecord{{Kind: &chatpb.ExportRecord_Account{Account: s.markID(toOwnAccount(a))}}}
 	// The sessions of a host user belong to nodes. They say nothing about the
 	// user's own logins, so the export omits them.
 	if s.isIdentifiedByHost(ctx) {

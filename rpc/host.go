@@ -77,7 +77,7 @@ func (s hostService) proposeWithAccounts(
 	for _, name := range names {
 		a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.AccountByName(name) })
 		if err == nil && a.ID == 0 && (s.options.Authenticator != nil || s.options.LookupUser != nil) {
-			a, err = s.ensureHostAccount(ctx, name, false)
+			a, err = s.ensureHostAccount(ctx, Identity{ID: name}, false)
 		}
 		if err != nil && !errors.Is(err, chaterr.ErrNoSuchUser) {
 			return nil, err

@@ -104,6 +104,7 @@ func (s *Service) ensureHostSession(ctx context.Context, user Identity, access a
 	if err != nil {
 		return state.Actor{}, err
 	}
+	user.ID = name
 	u := s.hostUsers.getOrAdd(name)
 	if caller, err := s.findHostSession(u); err != nil || caller != (state.Actor{}) {
 		return caller, err
@@ -123,13 +124,13 @@ func (s *Service) ensureHostSession(ctx context.Context, user Identity, access a
 	if caller, err := s.findHostSession(u); err != nil || caller != (state.Actor{}) {
 		return caller, err
 	}
-	account, err := s.ensureHostAccount(ctx, name, !local)
+	account, err := s.ensureHostAccount(ctx, user, !local)
 	// The state would refuse CreateSession for a disabled account, but each
 	// call would still add the command to the log. So refuse here, after a
 	// check of the newest state.
 	if err == nil && account.Disabled {
 		if err = s.waitLinearizable(ctx); err == nil {
-			account, err = s.ensureHostAccount(ctx, name, !local)
+			account, err = s.ensureHostAccount(ctx, user, !local)
 		}
 		if account.Disabled {
 			err = chaterr.ErrAccountDisabled
@@ -176,7 +177,10 @@ func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 	if err == nil && a.ID != account {
 		err = chaterr.ErrUnauthenticated
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return s.storeHostProfile(account, user)
 }
 
 // findHostSession returns the cached session of a user. It returns the zero
@@ -214,11 +218,12 @@ func (s *Service) findHostAccount(name string) (state.Account, error) {
 // if necessary. Before it creates or refuses an account, it checks the newest
 // state.
 //
-// authenticated is true if the Authenticator has returned the name, which
+// authenticated is true if the Authenticator has returned the user, which
 // proves that the user exists. Otherwise ensureHostAccount asks
 // [Options.LookupUser], if that is set, and returns ErrNoSuchUser for an
 // unknown user.
-func (s *Service) ensureHostAccount(ctx context.Context, name string, authenticated bool) (state.Account, error) {
+func (s *Service) ensureHostAccount(ctx context.Context, user Identity, authenticated bool) (state.Account, error) {
+	name := user.ID
 	a, err := s.findHostAccount(name)
 	if a.ID != 0 || err != nil && !errors.Is(err, chaterr.ErrNameTaken) {
 		return a, err
@@ -230,15 +235,15 @@ func (s *Service) ensureHostAccount(ctx context.Context, name string, authentica
 		return a, err
 	}
 	if !authenticated && s.options.LookupUser != nil {
-		if user, err := s.lookUpHostUser(ctx, name); err != nil {
+		if user, err = s.lookUpHostUser(ctx, name); err != nil {
 			return a, err
 		} else if user.ID == "" {
 			return a, fmt.Errorf("%w: %q", chaterr.ErrNoSuchUser, name)
 		}
 	}
-	_, err = s.proposeCommand(ctx, "", &state.RegisterAccount{
-		Name: name, Skeleton: text.Skeleton(name), PasswordHash: auth.NoPassword,
-	})
+	change := &state.RegisterAccount{Name: name, Skeleton: text.Skeleton(name), PasswordHash: auth.NoPassword}
+	change.DisplayName, change.AvatarUri = user.profile()
+	_, err = s.proposeCommand(ctx, "", change)
 	// Another node or a user may have registered the name in the meantime.
 	if errors.Is(err, chaterr.ErrNameTaken) {
 		err = s.waitLinearizable(ctx)
@@ -290,7 +295,7 @@ func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
 	if err != nil { // the request names no user, or its handler refuses the name
 		return nil
 	}
-	if _, err = s.ensureHostAccount(ctx, name, false); errors.Is(err, chaterr.ErrNoSuchUser) {
+	if _, err = s.ensureHostAccount(ctx, Identity{ID: name}, false); errors.Is(err, chaterr.ErrNoSuchUser) {
 		return nil
 	}
 	return err

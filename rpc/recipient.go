@@ -24,8 +24,14 @@ func (s *Service) Recipients(
 ) error {
 	for next, more := uint64(0), true; more; more = next != 0 {
 		var page []state.Recipient
+		var from string
 		if err := s.withCancelableView(ctx, func(v *state.View) (err error) {
 			page, next, err = v.Recipients(e, next, recipientsPerView, online)
+			if err != nil || len(page) == 0 {
+				return err
+			}
+			// An invitation has only one recipient.
+			from, err = s.shownName(v, cmp.Or(page[0].Inviter, senderOf(e)))
 			return err
 		}); err != nil {
 			return err
@@ -41,12 +47,24 @@ func (s *Service) Recipients(
 					r.Action = state.CloseNotification
 				}
 			}
-			if !f(r, formatRoomID(r.Room)) {
+			if r.From = from; !f(r, formatRoomID(r.Room)) {
 				return nil
 			}
 		}
 	}
 	return nil
+}
+
+// senderOf returns the sender of the message of an event, or an empty name.
+func senderOf(e *state.SinkEvent) string {
+	switch m := e.Object.(type) {
+	case state.Message:
+		return m.Sender
+	case state.ChangedMessage:
+		return m.Sender
+	default:
+		return ""
+	}
 }
 
 // authorizeRecipient reports whether the Authorizer lets a user list the

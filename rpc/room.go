@@ -327,9 +327,10 @@ func (s roomService) ListMembers(
 		if room.Kind == state.Thread {
 			return chaterr.ErrNoSuchRoom
 		}
+		matches := s.userMatcher(pattern, r.Pattern)
 		caller, _, _ := v.Account(callerFromContext(ctx).Account) // Members returns the error
 		next, err = v.Members(id, afterID, state.Role(r.Role), maxExaminedRecords, func(m state.Member) bool {
-			if r.Pattern != "" && !pattern.Matches(m.Name, v.DisplayName(m.Account)) {
+			if r.Pattern != "" && !matches(m.Name, v.DisplayName(m.Account)) {
 				return true
 			}
 			if room.Role < state.RoleReader || caller.Privacy.HideReadMarkers || v.IsBlockedBy(caller.ID, m.Account) {

@@ -237,6 +237,7 @@ type Service struct {
 	anonymousWaits *limit.Shares[netip.Prefix]
 	newGuests      *limit.Rates[netip.Prefix] // by client address
 	renewals       *limit.Rates[state.Actor]  // see renewSession
+	profileChanges *limit.Rates[uint64]       // see storeHostProfile
 	signalRates    *limit.PooledRates
 
 	scans       *limit.Turns[uint64] // see withScanView
@@ -304,6 +305,7 @@ func New(o Options) *Service {
 		newGuests:        limit.NewRates[netip.Prefix](guestsPerSecond, time.Second, 10*time.Second),
 		securityLog:      &securityLog{log: o.Logger.Named("security")},
 		renewals:         limit.NewRates[state.Actor](1, time.Minute, time.Minute),
+		profileChanges:   limit.NewRates[uint64](1, time.Minute, time.Minute),
 		scans:            limit.NewTurns[uint64](max(1, runtime.GOMAXPROCS(0)/2), 1, maxWaitingReads),
 		searchCache:      search.NewCache(searchCacheBytes),
 	}

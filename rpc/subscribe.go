@@ -605,7 +605,11 @@ func (s *eventStream) toFrame(events []state.Event) *chatpb.SubscribeResponse {
 	frame := &chatpb.SubscribeResponse{}
 	for i := range events {
 		frame.Cursor = s.cursorAt(events[i].Position)
-		frame.Events = append(frame.Events, toEvent(&events[i], frame.Cursor))
+		e := toEvent(&events[i], frame.Cursor)
+		if a := e.GetAccountChanged(); a != nil {
+			s.markID(a)
+		}
+		frame.Events = append(frame.Events, e)
 	}
 	return frame
 }

@@ -4,6 +4,7 @@ import { h, iconButton, isTouch, setText } from "./dom.js";
 import { explain } from "./errors.js";
 import { openMenu, separator } from "./menu.js";
 import { time } from "./message.js";
+import { loadNames, shortName } from "./person.js";
 import { blockItem, reportMessage } from "./privacy.js";
 import { may } from "./room.js";
 
@@ -165,10 +166,9 @@ export class Actions {
   async #nameUsers(b) {
     const { roomId, seq } = b.closest(".messages > li").item.m;
     const { users } = await this.app.chat.messages.listReactions({ roomId, seq }).catch(() => ({ users: [] }));
-    b.title = users
-      .filter((u) => u.keys.includes(b.value))
-      .map((u) => u.user || "deleted account")
-      .join(", ");
+    const names = users.filter((u) => u.keys.includes(b.value)).map((u) => u.user);
+    await loadNames(this.app.mirror, names);
+    b.title = names.map((user) => shortName(this.app.mirror, user)).join(", ");
   }
 
   /** #toggle adds a reaction of this user, or removes it. */

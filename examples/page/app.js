@@ -6,7 +6,7 @@ import { ViewHeaders } from "./header.js";
 import { openMenu } from "./menu.js";
 import { clearUnreadMark, countNotifying, formatUnread, nextUnmute, notifies } from "./notifications.js";
 import { closePanel } from "./panel.js";
-import { drawAvatar, drawName, watchPeople } from "./person.js";
+import { drawAvatar, drawName, loadNames, senderName, watchPeople } from "./person.js";
 import { startPush } from "./push.js";
 import { describePlace, title } from "./room.js";
 import { Rooms } from "./rooms.js";
@@ -27,7 +27,7 @@ else logIn(session.endpoints);
 function show(chat, me) {
   $("#app").hidden = false;
   const mirror = new Mirror(chat, { user: me, rooms: 200, storage: sessionStorage });
-  const app = { chat, mirror, me, roomId: "", open, settings: {} };
+  const app = { chat, mirror, me, roomId: "", open, settings: {}, hostStartsConversations: false };
   app.main = new View(app, $("#room"));
   app.thread = new View(app, $("#thread"));
   const parts = [new Rooms(app), new ViewHeaders(app), app.main, app.thread];
@@ -72,7 +72,7 @@ function show(chat, me) {
   }
   addEventListener("popstate", () => open(location.hash.slice(1)));
   startPush(app, session.pushKey);
-  loadSettings(app);
+  loadSettings(app).then(() => planDraw());
   // No event reports a change of the settings, so the page reads them again
   // whenever it becomes visible.
   document.addEventListener("visibilitychange", () => document.hidden || loadSettings(app));
@@ -138,7 +138,9 @@ async function loadSettings(app) {
   // The page works without the settings, because the cluster checks its limits
   // in any case.
   const response = await app.chat.cluster.getSettings({}).catch(() => null);
-  if (response) app.settings = response.settings;
+  if (!response) return;
+  app.settings = response.settings;
+  app.hostStartsConversations = response.hostStartsConversations;
 }
 
 /**
@@ -167,12 +169,14 @@ function documentTitle({ mirror, roomId }) {
 }
 
 /** announce lets screen readers read a new message of another user. */
-function announce({ mirror, me, roomId }, message) {
+async function announce({ mirror, me, roomId }, message) {
   const room = mirror.get(message.roomId)?.room;
   if (!room || message.sender === me) return;
   if (!notifies(mirror, room, message, me) && room.id !== roomId) return;
+  await loadNames(mirror, [message.sender]);
   const line = document.createElement("p");
-  line.textContent = `${message.sender || "system"}${room.peer ? "" : describePlace(mirror, room.id)}: ${message.text}`;
+  const sender = senderName(mirror, message);
+  line.textContent = `${sender}${room.peer ? "" : describePlace(mirror, room.id)}: ${message.text}`;
   $("#announcer").append(line);
   if ($("#announcer").childElementCount > 20) $("#announcer").firstElementChild.remove();
 }

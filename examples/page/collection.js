@@ -1,8 +1,8 @@
 import { MessageFilter, Order, timestampDate, toRoom } from "/chat/client.js";
 import { dayAndTime, h, iconButton, setText } from "./dom.js";
 import { explain } from "./errors.js";
-import { senderName } from "./format.js";
 import { openPanel } from "./panel.js";
+import { nameElement, senderName, shortName } from "./person.js";
 import { describePlace } from "./room.js";
 import { fileLink } from "./text.js";
 
@@ -73,15 +73,12 @@ function showCollection(app, heading, empty, read, { remove, goBack }) {
  * content, which by default is the text of the message.
  */
 export function entry(app, m, { remove, content = [m.text], withPlace = m.roomId !== app.roomId }) {
-  const place = withPlace ? describeDestination(app, m) : "";
+  const time = dayAndTime.format(timestampDate(m.createTime));
+  const describe = () => `${senderName(app.mirror, m)}${withPlace ? describeDestination(app, m) : ""}, ${time}`;
   const text = h(
     "button",
     { type: "button", className: "jump", onclick: () => app.open(m.roomId, m.seq) },
-    h(
-      "span",
-      { className: "by" },
-      `${senderName(m)}${place}, ${dayAndTime.format(timestampDate(m.createTime))}`,
-    ),
+    nameElement("span", { className: "by" }, app.mirror, [m.sender], describe),
     h("span", { dir: "auto" }, ...content),
   );
   const e = h("li", {}, text, ...m.attachments.map((a) => h("p", {}, fileLink(a))));
@@ -98,7 +95,7 @@ export function entry(app, m, { remove, content = [m.text], withPlace = m.roomId
 
 function describeDestination({ mirror, me }, { roomId, sender }) {
   const peer = mirror.get(roomId)?.room.peer;
-  if (peer) return ` to ${sender === me ? peer : "you"}`;
+  if (peer) return ` to ${sender === me ? shortName(mirror, peer) : "you"}`;
   // The mirror has only the threads that the user follows.
   return describePlace(mirror, roomId) || " in a thread";
 }

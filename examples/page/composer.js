@@ -2,12 +2,12 @@ import { findRoomMentions, MemberRole, timestampDate } from "/chat/client.js";
 import { lastOwn } from "./actions.js";
 import { $, avatar, h, iconButton, isTouch, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
-import { senderName } from "./format.js";
-import { typingText } from "./person.js";
+import { hasID, senderName, shortName, typingText } from "./person.js";
 import { isDirect, may, title } from "./room.js";
 
 /** The largest number of names that are suggested for a mention. */
 const maxNames = 6;
+const maxBatch = 100; // the limit of BatchGetAccounts
 
 /**
  * Composer is the field for new messages. It also holds replies and edits, and
@@ -25,9 +25,16 @@ export class Composer {
   #subject = null;
 
   /**
-   * The names of the room's members. They are loaded when a mention needs them.
+   * The members of the room, as { name, label }. They are loaded when a mention
+   * needs them.
    */
   #members = null;
+
+  /**
+   * The accounts that the user has selected for the mentions of each draft. The
+   * text has only their display names, which other members may have, too.
+   */
+  #chosen = new Map();
   #timer = 0; // of the next #drawPause
 
   constructor(app, view) {
@@ -48,6 +55,9 @@ export class Composer {
     this.#input.onkeydown = (e) => !e.isComposing && this.#key(e);
     this.#input.oninput = () => {
       if (this.#input.value.trim() && !this.#subject?.isEdit) app.mirror.sendTyping(view.key);
+      // A choice ends with its mention, so that the user can correct it.
+      const isInText = (a) => this.#input.value.includes(`@${a.displayName}`);
+      this.#chosen.set(view.key, this.#chosen.get(view.key)?.filter(isInText));
       this.#suggest();
     };
     this.#input.onblur = () => this.#showNames([]);
@@ -79,7 +89,8 @@ export class Composer {
   #describeInput() {
     const { room, maySend, isThread } = this.view;
     if (maySend) return isThread ? "Reply in thread" : `Send to ${title(room, this.app.mirror)}`;
-    if (isDirect(room)) return room.peer ? `You have blocked ${room.peer}.` : "This account is deleted.";
+    if (isDirect(room))
+      return room.peer ? `You have blocked ${shortName(this.app.mirror, room.peer)}.` : "This account is deleted.";
     return `Your role in this room does not allow you to ${isThread ? "reply" : "send messages"}.`;
   }
 
@@ -121,7 +132,7 @@ export class Composer {
       this.view.$(".subject p"),
       subject.isEdit
         ? "Edit message"
-        : `Reply to ${senderName(subject.message)}: ${subject.message.text}`,
+        : `Reply to ${senderName(this.app.mirror, subject.message)}: ${subject.message.text}`,
     );
     this.focus();
   }
@@ -132,7 +143,9 @@ export class Composer {
     const text = this.#input.value.trim();
     if (!text || $("button.primary", this.#form).disabled) return;
     const { key } = this.view;
-    const mentions = findRoomMentions(app.chat, room.threadRoot?.roomId ?? room.id, text).then((found) => ({
+    const kept = this.#subject?.isEdit ? this.#subject.message.mentions.map((user) => app.mirror.profile(user)) : [];
+    const chosen = [...kept, ...(this.#chosen.get(key) ?? [])].filter((a) => a?.nameIsId);
+    const mentions = findRoomMentions(app.chat, room.threadRoot?.roomId ?? room.id, text, chosen).then((found) => ({
       mentions: found.mentions,
       mentionsEveryone: found.mentionsEveryone && may(room, "mentionEveryone"),
     }));
@@ -155,6 +168,7 @@ export class Composer {
     }
     this.#setSubject(null);
     this.#input.value = "";
+    this.#chosen.delete(key);
   }
 
   #key(e) {
@@ -162,7 +176,7 @@ export class Composer {
     const at = names.findIndex((n) => n.ariaSelected === "true");
     const step = { ArrowDown: 1, ArrowUp: -1 }[e.key];
     if (names.length && step) this.#select(names.at((at + step) % names.length));
-    else if (names.length && (e.key === "Enter" || e.key === "Tab")) this.#complete(names[at].dataset.key);
+    else if (names.length && (e.key === "Enter" || e.key === "Tab")) this.#complete(names[at].member);
     else if (names.length && e.key === "Escape") this.#showNames([]);
     else if (e.key === "Enter" && !e.shiftKey && !isTouch()) this.#form.requestSubmit();
     else if (e.key === "Escape" && this.#subject) this.#setSubject(null);
@@ -185,33 +199,47 @@ export class Composer {
     if (start === undefined) return this.#showNames([]);
     const { app } = this;
     const { room } = this.view;
-    this.#members ??= app.chat.rooms.listMembers({ roomId: room.id, pageSize: 500 }).then(
-      (r) => r.members.map((m) => m.name),
-      () => [],
-    );
+    this.#members ??= this.#loadMembers(room).catch(() => []);
     const members = await this.#members;
-    const all = may(room, "mentionEveryone") ? [...members, "everyone"] : members;
+    const all = may(room, "mentionEveryone") ? [...members, { name: "", label: "everyone" }] : members;
     // A complete name gets no suggestions, so that Enter sends the message.
-    const isComplete = all.includes(start);
-    this.#showNames(isComplete ? [] : all.filter((n) => n !== app.me && n.startsWith(start)).slice(0, maxNames));
+    const isComplete = all.filter((m) => m.label.toLowerCase() === start).length === 1;
+    const matches = (m) => m.name !== app.me && ` ${m.label.toLowerCase()}`.includes(` ${start}`);
+    this.#showNames(isComplete ? [] : all.filter(matches).slice(0, maxNames));
   }
 
-  #showNames(names) {
-    const make = (name) =>
-      h(
+  async #loadMembers(room) {
+    const { chat, mirror, me } = this.app;
+    const { members } = await chat.rooms.listMembers({ roomId: room.id, pageSize: 500 });
+    const names = members.map((m) => m.name).filter(Boolean);
+    if (!hasID(mirror, me)) return names.map((name) => ({ name, label: name }));
+    const all = [];
+    while (names.length) {
+      const { accounts } = await chat.accounts.batchGetAccounts({ names: names.splice(0, maxBatch) });
+      all.push(...accounts.map((a) => ({ ...a, label: a.nameIsId ? a.displayName : a.name })));
+    }
+    return all.filter((m) => m.label);
+  }
+
+  #showNames(members) {
+    const make = (member) => {
+      const onpointerdown = (e) => (e.preventDefault(), this.#complete(member));
+      const e = h(
         "li",
-        { role: "option", id: `name-${name}`, onpointerdown: (e) => (e.preventDefault(), this.#complete(name)) },
-        avatar(h("span", { className: "avatar", ariaHidden: "true" }), name),
-        name,
+        { role: "option", id: `name-${encodeURIComponent(member.name)}`, onpointerdown },
+        avatar(h("span", { className: "avatar", ariaHidden: "true" }), member.name, member.label),
+        member.label,
       );
+      return Object.assign(e, { member });
+    };
     sync(
       this.view.$(".names"),
-      names,
-      (n) => n,
+      members,
+      (m) => m.name,
       make,
       () => {},
     );
-    this.view.$(".names").hidden = !names.length;
+    this.view.$(".names").hidden = !members.length;
     this.#select(this.view.$(".names").firstElementChild);
   }
 
@@ -221,10 +249,11 @@ export class Composer {
     else this.#input.removeAttribute("aria-activedescendant");
   }
 
-  #complete(name) {
+  #complete(member) {
     const { value, selectionStart: end } = this.#input;
     const start = value.lastIndexOf("@", end - 1) + 1;
-    this.#input.setRangeText(`${name} `, start, end, "end");
+    this.#input.setRangeText(`${member.label} `, start, end, "end");
+    this.#chosen.set(this.view.key, [...(this.#chosen.get(this.view.key) ?? []), member]);
     this.#showNames([]);
   }
 }

@@ -18,6 +18,3 @@ export function formatLimit(duration) {
   const [size, noun] = largestUnit(seconds);
   return seconds ? formatCount(seconds / size, noun) : "No limit";
 }
-
-/** senderName returns the name of the sender of a message, or a substitute. */
-export const senderName = (m) => m.sender || (m.system ? "system" : "deleted account");

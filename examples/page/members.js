@@ -3,7 +3,7 @@ import { ask } from "./dialog.js";
 import { h, iconButton, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
 import { openMenu } from "./menu.js";
-import { drawAvatar, drawName, isGuest, presenceState } from "./person.js";
+import { drawAvatar, drawName, isGuest, presenceState, shortName } from "./person.js";
 import { blockItem } from "./privacy.js";
 import { isDirect, may } from "./room.js";
 import { search } from "./rooms.js";
@@ -50,7 +50,7 @@ export class MemberList {
   draw(room) {
     if (!room) return;
     setText(this.#heading, `${room.members} ${room.members === 1n ? "member" : "members"}`);
-    this.#invite.hidden = !may(room, "invite") || isGuest(this.app.mirror);
+    this.#invite.hidden = this.app.hostStartsConversations || !may(room, "invite") || isGuest(this.app.mirror);
     const make = () =>
       h(
         "li",
@@ -76,7 +76,7 @@ export class MemberList {
         setText(presence, presenceState(mirror, m.name));
         const actions = [...this.#actions(room, m), blockItem(this.app, m.name)].filter(Boolean);
         more.hidden = !actions.length;
-        more.ariaLabel = more.title = `Actions for ${m.name}`;
+        more.ariaLabel = more.title = `Actions for ${shortName(mirror, m.name)}`;
         more.onclick = () => openMenu(more, actions);
       },
     );
@@ -108,18 +108,26 @@ export class MemberList {
   }
 
   #transfer(user) {
-    ask(
-      { title: `Make ${user} the owner?`, text: "You become a moderator.", action: "Make the owner", danger: true },
-      () => this.app.chat.rooms.setRole({ roomId: this.roomId, user, role: OWNER }),
+    const title = `Make ${shortName(this.app.mirror, user)} the owner?`;
+    ask({ title, text: "You become a moderator.", action: "Make the owner", danger: true }, () =>
+      this.app.chat.rooms.setRole({ roomId: this.roomId, user, role: OWNER }),
     );
   }
 
   #askForName() {
     const { chat } = this.app;
-    const suggest = async (text) => (await search(chat.accounts.listAccounts, text)).accounts.map((a) => a.name);
+    const users = new Map(); // by their suggestions, which contain no IDs
+    const toSuggestion = ({ name, nameIsId, displayName }) => {
+      const label = nameIsId ? displayName || "Unnamed user" : name;
+      let unique = label;
+      for (let n = 2; (users.get(unique) ?? name) !== name; n++) unique = `${label} (${n})`;
+      users.set(unique, name);
+      return unique;
+    };
+    const suggest = async (text) => (await search(chat.accounts.listAccounts, text)).accounts.map(toSuggestion);
     ask(
       { title: "Invite a user", fields: [{ name: "user", label: "Name", required: true, suggest }], action: "Invite" },
-      ({ user }) => chat.rooms.setRole({ roomId: this.roomId, user, role: INVITED }),
+      ({ user }) => chat.rooms.setRole({ roomId: this.roomId, user: users.get(user) ?? user, role: INVITED }),
     );
   }
 }

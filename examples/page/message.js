@@ -61,6 +61,7 @@ export function updateMessage(e, item, { mirror, me }) {
     outgoing ? "outgoing" : "m",
     "quoted",
     "quotedProfile",
+    "mentionedNames",
     "day",
     "isNew",
     "starts",
@@ -85,12 +86,11 @@ export function updateMessage(e, item, { mirror, me }) {
     .filter((c) => classes[c])
     .join(" ");
   setText(parts.line, [item.day, item.isNew && "New"].filter(Boolean).join(" · "));
-  drawQuote(parts.quote, item);
+  drawQuote(parts.quote, mirror, item);
   drawReplies(parts.replies, item);
   setText(parts.time, time.format(date));
   parts.time.dateTime = date.toISOString();
-  const mentions = m.mentionsEveryone ? [...m.mentions, "everyone"] : m.mentions;
-  parts.text.replaceChildren(...(isDeleted ? ["Message deleted"] : render(m.text, mentions, me)));
+  parts.text.replaceChildren(...(isDeleted ? ["Message deleted"] : render(m, mirror)));
   setText(parts.edited, [m.revision && !isDeleted && "edited", m.pinTime && "pinned"].filter(Boolean).join(", "));
   parts.files.replaceChildren(...m.attachments.map((a) => h("li", {}, fileLink(a))));
   sync(
@@ -103,9 +103,9 @@ export function updateMessage(e, item, { mirror, me }) {
   setText(parts.note, outgoing?.error ? `Not sent. ${explain(outgoing.error)}` : item.isLate ? "Sending…" : "");
 }
 
-function drawQuote(e, { m, quoted, quotedProfile, isRoot }) {
+function drawQuote(e, mirror, { m, quoted, isRoot }) {
   e.hidden = !m.replyTo || !!m.deleteTime || !!isRoot;
-  setText(e.firstChild, nameText(quoted?.sender ?? "", quotedProfile));
+  setText(e.firstChild, nameText(mirror, quoted?.sender ?? ""));
   setText(
     e.lastChild,
     !quoted

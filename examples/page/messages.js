@@ -155,6 +155,7 @@ export class Messages {
       item.quoted = m.replyTo ? (messages.find((q) => q.seq === m.replyTo) ?? quoted.get(m.replyTo)) : undefined;
       item.profile = mirror.profile(m.sender);
       item.quotedProfile = item.quoted && mirror.profile(item.quoted.sender);
+      item.mentionedNames = m.mentions.map((user) => mirror.profile(user)?.displayName).join("\n");
       item.presence = mirror.presence(m.sender);
       item.unreadReplies = m.threadId && mirror.get(m.threadId)?.room.unread;
       return (before = item);

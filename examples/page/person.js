@@ -1,5 +1,5 @@
 import { AccountKind, PresenceState, timestampDate } from "/chat/client.js";
-import { avatar, dayAndTime, h } from "./dom.js";
+import { avatar, dayAndTime, h, setText } from "./dom.js";
 
 const maxWatched = 500; // the limit of Mirror.watchPresence
 const states = { [PresenceState.ONLINE]: "online", [PresenceState.AWAY]: "away", [PresenceState.OFFLINE]: "offline" };
@@ -16,12 +16,58 @@ export const kindLabels = { [AccountKind.GUEST]: "guest", [AccountKind.BOT]: "bo
 export const isGuest = (mirror) => mirror.profile(mirror.user)?.kind === AccountKind.GUEST;
 
 /**
+ * hasID reports whether the name of a user is an ID from the host program,
+ * which the page never shows. Until the profile of the user is loaded, the
+ * account of the page's own user decides.
+ */
+export const hasID = (mirror, user) =>
+  !!user && ((mirror.profile(user) ?? mirror.profile(mirror.user))?.nameIsId ?? mirror.state === "loading");
+
+/**
+ * shortName returns the name of a user for a sentence: the unique name, or the
+ * display name in place of an ID.
+ */
+export function shortName(mirror, user) {
+  if (!hasID(mirror, user)) return user || "deleted account";
+  return displayName(mirror.profile(user)) || (mirror.profile(user) ? "Unnamed user" : "…");
+}
+
+/** senderName is shortName for the sender of a message, which may have none. */
+export const senderName = (mirror, m) => (m.system ? "system" : shortName(mirror, m.sender));
+
+const profileTimeoutMs = 3000;
+
+/**
+ * loadNames waits for the profiles that shortName needs. It is for texts that
+ * the page does not draw again after each change of the mirror.
+ */
+export function loadNames(mirror, users) {
+  const isLoaded = () => users.filter((user) => hasID(mirror, user) && !mirror.profile(user)).length === 0;
+  if (isLoaded()) return Promise.resolve();
+  return new Promise((resolve) => {
+    const finish = () => (unsubscribe(), resolve());
+    const unsubscribe = mirror.subscribe(() => isLoaded() && finish());
+    setTimeout(finish, profileTimeoutMs);
+  });
+}
+
+/**
+ * nameElement returns an element with the result of the function text, which it
+ * calls again when the names of the users are loaded.
+ */
+export function nameElement(tag, props, mirror, users, text) {
+  const e = h(tag, props, text());
+  loadNames(mirror, users).then(() => setText(e, text()));
+  return e;
+}
+
+/**
  * drawName shows the name of a user. Anybody can choose any display name, so
- * the unique name always follows it.
+ * the unique name follows it, unless that is an ID.
  */
 export function drawName(e, mirror, user) {
-  const chosen = displayName(mirror.profile(user));
-  const unique = chosen ? ` @${user}` : user || "deleted account";
+  const chosen = hasID(mirror, user) ? "" : displayName(mirror.profile(user));
+  const unique = chosen ? ` @${user}` : shortName(mirror, user);
   const kind = kindLabels[mirror.profile(user)?.kind];
   const label = kind ? ` ${kind}` : "";
   if (e.childElementCount && e.textContent === chosen + unique + label) return;
@@ -29,11 +75,15 @@ export function drawName(e, mirror, user) {
   if (label) e.firstChild.append(h("span", { className: "tag" }, label));
 }
 
+/** nameText returns the name that drawName shows, as plain text. */
+export const nameText = (mirror, user) =>
+  hasID(mirror, user) ? `\u2068${shortName(mirror, user)}\u2069` : bothNames(user, mirror.profile(user));
+
 /**
- * nameText returns the name that drawName shows, as plain text. It shortens the
- * display name, so that the unique name remains visible.
+ * bothNames returns the display name and the unique name of a user. It shortens
+ * the display name, so that the unique name remains visible.
  */
-export function nameText(user, account) {
+export function bothNames(user, account) {
   const letters = [...displayName(account)];
   if (!letters.length) return user;
   // The two control characters isolate the name's direction, as <bdi> does.
@@ -58,7 +108,7 @@ export function drawAvatar(e, mirror, user) {
   const src = picturePath.test(uri) ? uri : "";
   const state = presenceState(mirror, user);
   if (e.dataset.presence !== state) e.dataset.presence = state;
-  const label = displayName(mirror.profile(user)) || user;
+  const label = displayName(mirror.profile(user)) || (user && shortName(mirror, user));
   if (e.dataset.sign === `${user} ${src} ${label}`) return;
   e.dataset.sign = `${user} ${src} ${label}`;
   e.replaceChildren();
@@ -101,7 +151,7 @@ const list = new Intl.ListFormat("en-GB");
 
 /** listNames returns a text such as "alice, bob and 3 others". */
 export function listNames(mirror, users) {
-  const names = users.slice(0, 3).map((user) => nameText(user, mirror.profile(user)));
+  const names = users.slice(0, 3).map((user) => nameText(mirror, user));
   return list.format(users.length > 3 ? [...names.slice(0, 2), `${users.length - 2} others`] : names);
 }
 

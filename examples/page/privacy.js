@@ -1,7 +1,8 @@
 import { reason } from "/chat/client.js";
 import { ask, showError } from "./dialog.js";
-import { avatar, h, sync } from "./dom.js";
+import { avatar, h, setText, sync } from "./dom.js";
 import { openPanel } from "./panel.js";
+import { shortName } from "./person.js";
 
 export function editProfile({ chat, mirror, me }) {
   const account = mirror.profile(me);
@@ -13,7 +14,8 @@ export function editProfile({ chat, mirror, me }) {
       label: "Display name",
       value: old.displayName,
       maxLength: 64,
-      hint: `Others also see @${me}.`,
+      readOnly: account.displayNameFromHost,
+      hint: account.nameIsId ? "" : `Others also see @${me}.`,
     },
     checkbox("hidePresence", "Hide when I am online", "You then do not see when others are."),
     checkbox("hideReadMarkers", "Hide what I have read", "You then do not see what others have read."),
@@ -27,12 +29,12 @@ export function editProfile({ chat, mirror, me }) {
 }
 
 /** downloadData saves the data of the user in a file. */
-export function downloadData({ chat, me }) {
+export function downloadData({ chat, mirror, me }) {
   const text =
     "The file has your profile, your rooms, and your own messages and reactions. In large rooms, this takes some time.";
   ask({ title: "Download my data", text, action: "Download" }, async () => {
     const href = URL.createObjectURL(await chat.export());
-    h("a", { href, download: `chat-${me}.jsonl` }).click();
+    h("a", { href, download: `chat-${shortName(mirror, me)}.jsonl` }).click();
     // The address stays valid for a while, because the browser may ask the user
     // before the download.
     setTimeout(() => URL.revokeObjectURL(href), 60_000);
@@ -42,11 +44,12 @@ export function downloadData({ chat, me }) {
 /** blockItem returns the menu item that blocks or unblocks another user. */
 export function blockItem({ chat, mirror, me }, user) {
   if (!user || user === me) return undefined;
-  if (mirror.blocked.includes(user)) return { icon: "block", label: `Unblock ${user}`, run: () => unblock(chat, user) };
-  const text = `You no longer see messages of ${user} in any room. ${user} cannot send to you, invite you or see when you are online.`;
+  const name = shortName(mirror, user);
+  if (mirror.blocked.includes(user)) return { icon: "block", label: `Unblock ${name}`, run: () => unblock(chat, user) };
+  const text = `You no longer see messages of ${name} in any room. ${name} cannot send to you, invite you or see when you are online.`;
   const run = () =>
-    ask({ title: `Block ${user}?`, text, action: "Block", danger: true }, () => chat.accounts.blockAccount({ user }));
-  return { icon: "block", label: `Block ${user}…`, run, danger: true };
+    ask({ title: `Block ${name}?`, text, action: "Block", danger: true }, () => chat.accounts.blockAccount({ user }));
+  return { icon: "block", label: `Block ${name}…`, run, danger: true };
 }
 
 const unblock = (chat, user) => chat.accounts.blockAccount({ user, remove: true }).catch(showError);
@@ -55,11 +58,11 @@ const unblock = (chat, user) => chat.accounts.blockAccount({ user, remove: true 
  * reportMessage asks for a complaint about a message, and sends it to the host
  * program.
  */
-export function reportMessage({ chat }, { roomId, seq, sender }) {
+export function reportMessage({ chat, mirror }, { roomId, seq, sender }) {
   const text =
     "The operators of this chat receive your name, this message and those around it. The sender is not informed.";
   const fields = [{ name: "complaint", type: "textarea", label: "What is wrong?", maxLength: 300 }];
-  if (sender) fields.push({ name: "block", type: "checkbox", label: `Also block ${sender}` });
+  if (sender) fields.push({ name: "block", type: "checkbox", label: `Also block ${shortName(mirror, sender)}` });
   ask({ title: "Report message", text, fields, action: "Report", danger: true }, async ({ complaint, block }) => {
     // The block comes first. If it came second and failed, the next attempt
     // would report the message twice.
@@ -80,12 +83,17 @@ export function showBlocked({ chat, mirror }) {
     h(
       "li",
       {},
-      avatar(h("span", { className: "avatar", ariaHidden: "true" }), user),
-      h("span", { className: "name" }, user),
-      h("button", { type: "button", ariaLabel: `Unblock ${user}`, onclick: () => unblock(chat, user) }, "Unblock"),
+      h("span", { className: "avatar", ariaHidden: "true" }),
+      h("span", { className: "name" }),
+      h("button", { type: "button", onclick: () => unblock(chat, user) }, "Unblock"),
     );
+  const drawEntry = ({ children: [sign, name, button] }, user) => {
+    avatar(sign, user, shortName(mirror, user));
+    setText(name, shortName(mirror, user));
+    button.ariaLabel = `Unblock ${shortName(mirror, user)}`;
+  };
   const draw = () => {
-    sync(list, mirror.blocked, String, createEntry, () => {});
+    sync(list, mirror.blocked, String, createEntry, drawEntry);
     empty.hidden = mirror.blocked.length > 0;
   };
   openPanel("Blocked users", [empty, list], { whenClosed: mirror.subscribe(draw) });

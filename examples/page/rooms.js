@@ -4,8 +4,17 @@ import { $, h, icon, iconButton, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
 import { openMenu } from "./menu.js";
 import { formatUnread, isMuted } from "./notifications.js";
-import { displayName, isGuest, nameText, presenceState, typingText } from "./person.js";
-import { drawLabel, isDirect, names, title } from "./room.js";
+import {
+  displayName,
+  isGuest,
+  loadNames,
+  nameElement,
+  nameText,
+  presenceState,
+  shortName,
+  typingText,
+} from "./person.js";
+import { drawLabel, isDirect, names, shortTitle } from "./room.js";
 import { showSearch } from "./search.js";
 import { attachmentName } from "./text.js";
 
@@ -39,7 +48,7 @@ export class Rooms {
     ];
     // After an error, the button stays for another attempt.
     $("#more").onclick = () => app.mirror.loadRooms().catch(() => {});
-    const add = iconButton("plus", "Add rooms", () => openMenu(add, items));
+    const add = iconButton("plus", "Add rooms", () => openMenu(add, items.slice(app.hostStartsConversations ? 1 : 0)));
     $("#rooms > header").append(add);
     $("#threads > header button").onclick = () => {
       this.#showsAllThreads = !this.#showsAllThreads;
@@ -75,7 +84,7 @@ export class Rooms {
       (r) => this.#invitation(r),
       () => {},
     );
-    const byTitle = (a, b) => title(a).localeCompare(title(b));
+    const byTitle = (a, b) => shortTitle(a, this.app.mirror).localeCompare(shortTitle(b, this.app.mirror));
     const isFavorite = (r) => r.notificationSettings?.favorite;
     const others = rooms.filter((r) => !isFavorite(r) && !isInvitation(r));
     list("#favorites", rooms.filter(isFavorite).sort(byTitle));
@@ -143,7 +152,7 @@ export class Rooms {
         "p",
         {},
         sign,
-        h("span", {}, h("strong", { className: "name" }), h("small", {}, `${room.inviter || "Somebody"} invites you`)),
+        h("span", {}, h("strong", { className: "name" }), inviterLine(this.app.mirror, room)),
       ),
       h(
         "div",
@@ -170,7 +179,9 @@ export class Rooms {
     ]);
     if (number !== this.#search) return;
     const matches = (r) =>
-      [title(r), displayName(mirror.profile(r.peer))].some((name) => name.toLowerCase().includes(text.toLowerCase()));
+      [shortTitle(r, mirror), displayName(mirror.profile(r.peer))].some((name) =>
+        name.toLowerCase().includes(text.toLowerCase()),
+      );
     const own = mirror.rooms.map((r) => r.room).filter((r) => r.role !== MemberRole.INVITED && matches(r));
     const found = [
       ...own.map((room) => ({ room, open: async () => ({ room }) })),
@@ -179,6 +190,7 @@ export class Rooms {
         .map((room) => ({ room, open: () => chat.rooms.joinRoom({ room: { case: "name", value: room.name } }) })),
       ...people.accounts
         .filter((a) => a.name !== me && !isGuest(mirror) && !own.some((r) => r.peer === a.name))
+        .filter(() => !this.app.hostStartsConversations)
         .map(({ name }) => ({
           room: { id: `@${name}`, kind: RoomKind.DIRECT, peer: name },
           open: () => chat.rooms.openDirectRoom({ name }),
@@ -189,7 +201,8 @@ export class Rooms {
     if (asGuest && !found.length) list.append(h("li", { className: "empty" }, guestHint));
     if (text)
       list.append(offer("search", `Search messages for “${text}”`, () => (this.#clear(), showSearch(this.app, text))));
-    if (text && !asGuest) list.append(offer("plus", `Create room “${text}”…`, () => this.#create(text)));
+    if (text && !asGuest && !this.app.hostStartsConversations)
+      list.append(offer("plus", `Create room “${text}”…`, () => this.#create(text)));
   }
 
   /** #showArchived lists a page of the archived rooms as results. */
@@ -209,6 +222,7 @@ export class Rooms {
   }
 
   #showFound(found) {
+    const { mirror } = this.app;
     $("#found").hidden = false;
     sync(
       $("#found ul"),
@@ -216,7 +230,8 @@ export class Rooms {
       (f) => f.room.id,
       conversation,
       (e, f) => {
-        drawLabel(e, this.app.mirror, f.room);
+        drawLabel(e, mirror, f.room);
+        loadNames(mirror, [f.room.peer]).then(() => drawLabel(e, mirror, f.room));
         e.firstElementChild.onclick = () => this.#open(f.open);
       },
     );
@@ -296,6 +311,9 @@ function previewText(mirror, { room, messages, typing }) {
   const m = messages.at(-1);
   if (!m) return "";
   if (m.deleteTime) return "Message deleted";
-  const sender = m.sender === mirror.user ? "You" : isDirect(room) ? "" : nameText(m.sender, mirror.profile(m.sender));
+  const sender = m.sender === mirror.user ? "You" : isDirect(room) ? "" : nameText(mirror, m.sender);
   return [sender, m.text.slice(0, 200) || attachmentName(m.attachments[0])].filter(Boolean).join(": ");
 }
+
+const inviterLine = (mirror, { inviter }) =>
+  nameElement("small", {}, mirror, [inviter], () => `${inviter ? shortName(mirror, inviter) : "Somebody"} invites you`);

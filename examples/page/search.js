@@ -3,7 +3,7 @@ import { entry } from "./collection.js";
 import { h, setText } from "./dom.js";
 import { explain } from "./errors.js";
 import { openPanel } from "./panel.js";
-import { title } from "./room.js";
+import { shortTitle } from "./room.js";
 
 const pageSize = 30;
 const maxExcerpt = 200; // characters of a result
@@ -27,7 +27,12 @@ export function showSearch(app, words = lastWords) {
   const form = h("form", { className: "search", role: "search", onsubmit: start }, input);
   if (room)
     form.append(
-      h("label", { className: "checkbox" }, h("span", { className: "name" }, `Only in ${title(room)}`), onlyHere),
+      h(
+        "label",
+        { className: "checkbox" },
+        h("span", { className: "name" }, `Only in ${shortTitle(room, app.mirror)}`),
+        onlyHere,
+      ),
     );
   const list = h("ul", { className: "collection" });
   const note = h("p", { className: "empty", role: "status" });

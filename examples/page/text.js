@@ -7,15 +7,17 @@ const link = /https?:\/\/[^\s<>"\p{Bidi_Control}]+/gu;
  * render returns the text of a message as nodes, with links and marked
  * mentions. The text itself stays the same.
  */
-export function render(text, mentions, me) {
+export function render({ text, mentions, mentionsEveryone }, mirror) {
   const links = [...text.matchAll(link)].map(({ 0: found, index: start }) => {
     const href = trim(found);
     return { start, end: start + href.length, node: anchor(href) };
   });
-  const members = mentions.map((name) => ({ name }));
-  const marks = (members.length ? findMentions(text, members).ranges : [])
-    .filter(({ name }) => mentions.includes(name))
-    .map((r) => ({ ...r, node: mention(text.slice(r.start, r.end), r.name, me) }));
+  const members = mentions.map((name) => mirror.profile(name) ?? { name });
+  const ranges = members.length || mentionsEveryone ? findMentions(text, members, members).ranges : [];
+  const isOwn = (start) => ranges.some((r) => r.start === start && (r.name === "" || r.name === mirror.user));
+  const marks = ranges
+    .filter(({ name }) => name || mentionsEveryone)
+    .map((r) => ({ ...r, node: mention(text.slice(r.start, r.end), isOwn(r.start)) }));
   const nodes = [];
   let end = 0;
   for (const part of [...links, ...marks].sort((a, b) => a.start - b.start)) {
@@ -39,8 +41,8 @@ function anchor(href) {
   return URL.canParse(href) && h("a", { href, dir: "ltr", target: "_blank", rel: "noopener noreferrer" }, href);
 }
 
-function mention(token, name, me) {
-  return h("span", { className: name === me || name === "everyone" ? "mention own" : "mention" }, token);
+function mention(token, isOwn) {
+  return h("span", { className: isOwn ? "mention own" : "mention" }, token);
 }
 
 /**

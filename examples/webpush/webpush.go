@@ -236,10 +236,10 @@ func newNotification(e chat.Event, r chat.Recipient) notification {
 	default:
 		return n
 	}
-	n.Title, n.RoomID = e.Message.Sender, cmp.Or(e.Room.ParentID, e.RoomID)
+	n.Title, n.RoomID = fmt.Sprintf("%.64s", cmp.Or(r.From, "Somebody")), cmp.Or(e.Room.ParentID, e.RoomID)
 	n.Body = fmt.Sprintf("%.300s", cmp.Or(e.Message.Text, "New message"))
 	if e.Kind == client.MemberChanged {
-		n.Title, n.Body = r.Inviter, "You are invited to this room."
+		n.Body = "You are invited to this room."
 	}
 	if e.Room.Kind == client.Thread {
 		n.Title += " in a thread"

@@ -88,6 +88,7 @@ const (
 	Kind_KIND_CLEAN_REACTIONS              Kind = 56
 	Kind_KIND_EXPIRE_OPERATIONS            Kind = 57
 	Kind_KIND_REMOVE_PUSH_TOKEN            Kind = 60
+	Kind_KIND_SET_HOST_PROFILE             Kind = 70
 	Kind_KIND_ENSURE_ROOM                  Kind = 75
 	Kind_KIND_REMOVE_MEMBERS               Kind = 76
 	Kind_KIND_POST_MESSAGE                 Kind = 77
@@ -157,6 +158,7 @@ var (
 		56: "KIND_CLEAN_REACTIONS",
 		57: "KIND_EXPIRE_OPERATIONS",
 		60: "KIND_REMOVE_PUSH_TOKEN",
+		70: "KIND_SET_HOST_PROFILE",
 		75: "KIND_ENSURE_ROOM",
 		76: "KIND_REMOVE_MEMBERS",
 		77: "KIND_POST_MESSAGE",
@@ -223,6 +225,7 @@ var (
 		"KIND_CLEAN_REACTIONS":              56,
 		"KIND_EXPIRE_OPERATIONS":            57,
 		"KIND_REMOVE_PUSH_TOKEN":            60,
+		"KIND_SET_HOST_PROFILE":             70,
 		"KIND_ENSURE_ROOM":                  75,
 		"KIND_REMOVE_MEMBERS":               76,
 		"KIND_POST_MESSAGE":                 77,
@@ -1049,7 +1052,10 @@ type RegisterAccount struct {
 	Skeleton string `protobuf:"bytes,3,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
 	// Tag of the caller's network, or 0. The new accounts with the same tag form
 	// a pool.
-	Network       uint32 `protobuf:"varint,4,opt,name=network,proto3" json:"network,omitempty"`
+	Network uint32 `protobuf:"varint,4,opt,name=network,proto3" json:"network,omitempty"`
+	// The profile of a user of the host program, as in SetHostProfile.
+	DisplayName   string `protobuf:"bytes,5,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	AvatarUri     string `protobuf:"bytes,6,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1110,6 +1116,20 @@ func (x *RegisterAccount) GetNetwork() uint32 {
 		return x.Network
 	}
 	return 0
+}
+
+func (x *RegisterAccount) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+func (x *RegisterAccount) GetAvatarUri() string {
+	if x != nil {
+		return x.AvatarUri
+	}
+	return ""
 }
 
 // ChangePassword replaces the password hash and ends all sessions of the
@@ -1252,8 +1272,11 @@ type UpdateAccount struct {
 	HidePresence      *bool                  `protobuf:"varint,4,opt,name=hide_presence,json=hidePresence,proto3,oneof" json:"hide_presence,omitempty"`
 	HideReadMarkers   *bool                  `protobuf:"varint,5,opt,name=hide_read_markers,json=hideReadMarkers,proto3,oneof" json:"hide_read_markers,omitempty"`
 	RefuseNewContacts *bool                  `protobuf:"varint,6,opt,name=refuse_new_contacts,json=refuseNewContacts,proto3,oneof" json:"refuse_new_contacts,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Whether the host program acts as the account. Otherwise the command is
+	// refused if it would change a field that belongs to the host program.
+	ByHost        bool `protobuf:"varint,7,opt,name=by_host,json=byHost,proto3" json:"by_host,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateAccount) Reset() {
@@ -1328,6 +1351,76 @@ func (x *UpdateAccount) GetRefuseNewContacts() bool {
 	return false
 }
 
+func (x *UpdateAccount) GetByHost() bool {
+	if x != nil {
+		return x.ByHost
+	}
+	return false
+}
+
+// SetHostProfile stores the profile that the host program has supplied for an
+// account. A field with a value then belongs to the host program. An empty
+// field that has belonged to it is cleared, and belongs to the user again.
+type SetHostProfile struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	DisplayName   string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	AvatarUri     string                 `protobuf:"bytes,3,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetHostProfile) Reset() {
+	*x = SetHostProfile{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetHostProfile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetHostProfile) ProtoMessage() {}
+
+func (x *SetHostProfile) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetHostProfile.ProtoReflect.Descriptor instead.
+func (*SetHostProfile) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *SetHostProfile) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *SetHostProfile) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+func (x *SetHostProfile) GetAvatarUri() string {
+	if x != nil {
+		return x.AvatarUri
+	}
+	return ""
+}
+
 // BlockAccount blocks an account for the caller, or ends the block.
 type BlockAccount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1340,7 +1433,7 @@ type BlockAccount struct {
 
 func (x *BlockAccount) Reset() {
 	*x = BlockAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[8]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1352,7 +1445,7 @@ func (x *BlockAccount) String() string {
 func (*BlockAccount) ProtoMessage() {}
 
 func (x *BlockAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[8]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1365,7 +1458,7 @@ func (x *BlockAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockAccount.ProtoReflect.Descriptor instead.
 func (*BlockAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{8}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *BlockAccount) GetName() string {
@@ -1402,7 +1495,7 @@ type CreateSession struct {
 
 func (x *CreateSession) Reset() {
 	*x = CreateSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[9]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1414,7 +1507,7 @@ func (x *CreateSession) String() string {
 func (*CreateSession) ProtoMessage() {}
 
 func (x *CreateSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[9]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1427,7 +1520,7 @@ func (x *CreateSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSession.ProtoReflect.Descriptor instead.
 func (*CreateSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{9}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CreateSession) GetAccount() uint64 {
@@ -1484,7 +1577,7 @@ type RevokeSession struct {
 
 func (x *RevokeSession) Reset() {
 	*x = RevokeSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[10]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1496,7 +1589,7 @@ func (x *RevokeSession) String() string {
 func (*RevokeSession) ProtoMessage() {}
 
 func (x *RevokeSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[10]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1509,7 +1602,7 @@ func (x *RevokeSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeSession.ProtoReflect.Descriptor instead.
 func (*RevokeSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{10}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RevokeSession) GetAll() bool {
@@ -1538,7 +1631,7 @@ type UpdateSession struct {
 
 func (x *UpdateSession) Reset() {
 	*x = UpdateSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1550,7 +1643,7 @@ func (x *UpdateSession) String() string {
 func (*UpdateSession) ProtoMessage() {}
 
 func (x *UpdateSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1563,7 +1656,7 @@ func (x *UpdateSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSession.ProtoReflect.Descriptor instead.
 func (*UpdateSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{11}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UpdateSession) GetLabel() string {
@@ -1593,7 +1686,7 @@ type RemovePushToken struct {
 
 func (x *RemovePushToken) Reset() {
 	*x = RemovePushToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1605,7 +1698,7 @@ func (x *RemovePushToken) String() string {
 func (*RemovePushToken) ProtoMessage() {}
 
 func (x *RemovePushToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1618,7 +1711,7 @@ func (x *RemovePushToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePushToken.ProtoReflect.Descriptor instead.
 func (*RemovePushToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{12}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RemovePushToken) GetName() string {
@@ -1647,7 +1740,7 @@ type OpenDirectRoom struct {
 
 func (x *OpenDirectRoom) Reset() {
 	*x = OpenDirectRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1659,7 +1752,7 @@ func (x *OpenDirectRoom) String() string {
 func (*OpenDirectRoom) ProtoMessage() {}
 
 func (x *OpenDirectRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1672,7 +1765,7 @@ func (x *OpenDirectRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDirectRoom.ProtoReflect.Descriptor instead.
 func (*OpenDirectRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{13}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *OpenDirectRoom) GetName() string {
@@ -1702,7 +1795,7 @@ type CreateRoom struct {
 
 func (x *CreateRoom) Reset() {
 	*x = CreateRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1714,7 +1807,7 @@ func (x *CreateRoom) String() string {
 func (*CreateRoom) ProtoMessage() {}
 
 func (x *CreateRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1727,7 +1820,7 @@ func (x *CreateRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoom.ProtoReflect.Descriptor instead.
 func (*CreateRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{14}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CreateRoom) GetName() string {
@@ -1797,7 +1890,7 @@ type JoinRoom struct {
 
 func (x *JoinRoom) Reset() {
 	*x = JoinRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1809,7 +1902,7 @@ func (x *JoinRoom) String() string {
 func (*JoinRoom) ProtoMessage() {}
 
 func (x *JoinRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1822,7 +1915,7 @@ func (x *JoinRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRoom.ProtoReflect.Descriptor instead.
 func (*JoinRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{15}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *JoinRoom) GetRoom() uint64 {
@@ -1843,7 +1936,7 @@ type LeaveRoom struct {
 
 func (x *LeaveRoom) Reset() {
 	*x = LeaveRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1855,7 +1948,7 @@ func (x *LeaveRoom) String() string {
 func (*LeaveRoom) ProtoMessage() {}
 
 func (x *LeaveRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1868,7 +1961,7 @@ func (x *LeaveRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRoom.ProtoReflect.Descriptor instead.
 func (*LeaveRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{16}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *LeaveRoom) GetRoom() uint64 {
@@ -1889,7 +1982,7 @@ type ArchiveRoom struct {
 
 func (x *ArchiveRoom) Reset() {
 	*x = ArchiveRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1901,7 +1994,7 @@ func (x *ArchiveRoom) String() string {
 func (*ArchiveRoom) ProtoMessage() {}
 
 func (x *ArchiveRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1914,7 +2007,7 @@ func (x *ArchiveRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRoom.ProtoReflect.Descriptor instead.
 func (*ArchiveRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{17}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ArchiveRoom) GetRoom() uint64 {
@@ -1950,7 +2043,7 @@ type UpdateRoom struct {
 
 func (x *UpdateRoom) Reset() {
 	*x = UpdateRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1962,7 +2055,7 @@ func (x *UpdateRoom) String() string {
 func (*UpdateRoom) ProtoMessage() {}
 
 func (x *UpdateRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1975,7 +2068,7 @@ func (x *UpdateRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoom.ProtoReflect.Descriptor instead.
 func (*UpdateRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{18}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UpdateRoom) GetRoom() uint64 {
@@ -2050,7 +2143,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2062,7 +2155,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2075,7 +2168,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{19}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SetRole) GetRoom() uint64 {
@@ -2118,7 +2211,7 @@ type UpdateNotificationSettings struct {
 
 func (x *UpdateNotificationSettings) Reset() {
 	*x = UpdateNotificationSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2130,7 +2223,7 @@ func (x *UpdateNotificationSettings) String() string {
 func (*UpdateNotificationSettings) ProtoMessage() {}
 
 func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2143,7 +2236,7 @@ func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNotificationSettings.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{20}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UpdateNotificationSettings) GetRoom() uint64 {
@@ -2173,7 +2266,7 @@ type NotificationSettings struct {
 
 func (x *NotificationSettings) Reset() {
 	*x = NotificationSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2185,7 +2278,7 @@ func (x *NotificationSettings) String() string {
 func (*NotificationSettings) ProtoMessage() {}
 
 func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2198,7 +2291,7 @@ func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotificationSettings.ProtoReflect.Descriptor instead.
 func (*NotificationSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{21}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *NotificationSettings) GetLevel() NotificationLevel {
@@ -2239,7 +2332,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2251,7 +2344,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2264,7 +2357,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{22}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -2287,7 +2380,7 @@ type TrimRoom struct {
 
 func (x *TrimRoom) Reset() {
 	*x = TrimRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2299,7 +2392,7 @@ func (x *TrimRoom) String() string {
 func (*TrimRoom) ProtoMessage() {}
 
 func (x *TrimRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2312,7 +2405,7 @@ func (x *TrimRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimRoom.ProtoReflect.Descriptor instead.
 func (*TrimRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *TrimRoom) GetRoom() uint64 {
@@ -2340,7 +2433,7 @@ type CleanRoom struct {
 
 func (x *CleanRoom) Reset() {
 	*x = CleanRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2352,7 +2445,7 @@ func (x *CleanRoom) String() string {
 func (*CleanRoom) ProtoMessage() {}
 
 func (x *CleanRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2365,7 +2458,7 @@ func (x *CleanRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRoom.ProtoReflect.Descriptor instead.
 func (*CleanRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CleanRoom) GetRoom() uint64 {
@@ -2388,7 +2481,7 @@ type EraseMessages struct {
 
 func (x *EraseMessages) Reset() {
 	*x = EraseMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2400,7 +2493,7 @@ func (x *EraseMessages) String() string {
 func (*EraseMessages) ProtoMessage() {}
 
 func (x *EraseMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2413,7 +2506,7 @@ func (x *EraseMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseMessages.ProtoReflect.Descriptor instead.
 func (*EraseMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *EraseMessages) GetAccount() uint64 {
@@ -2448,7 +2541,7 @@ type CleanAccount struct {
 
 func (x *CleanAccount) Reset() {
 	*x = CleanAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2460,7 +2553,7 @@ func (x *CleanAccount) String() string {
 func (*CleanAccount) ProtoMessage() {}
 
 func (x *CleanAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2473,7 +2566,7 @@ func (x *CleanAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanAccount.ProtoReflect.Descriptor instead.
 func (*CleanAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CleanAccount) GetAccount() uint64 {
@@ -2499,7 +2592,7 @@ type CleanRevocation struct {
 
 func (x *CleanRevocation) Reset() {
 	*x = CleanRevocation{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2511,7 +2604,7 @@ func (x *CleanRevocation) String() string {
 func (*CleanRevocation) ProtoMessage() {}
 
 func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2524,7 +2617,7 @@ func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRevocation.ProtoReflect.Descriptor instead.
 func (*CleanRevocation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CleanRevocation) GetRoom() uint64 {
@@ -2558,7 +2651,7 @@ type CleanReactions struct {
 
 func (x *CleanReactions) Reset() {
 	*x = CleanReactions{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2570,7 +2663,7 @@ func (x *CleanReactions) String() string {
 func (*CleanReactions) ProtoMessage() {}
 
 func (x *CleanReactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2583,7 +2676,7 @@ func (x *CleanReactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanReactions.ProtoReflect.Descriptor instead.
 func (*CleanReactions) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CleanReactions) GetRoom() uint64 {
@@ -2631,7 +2724,7 @@ type ExpireOperations struct {
 
 func (x *ExpireOperations) Reset() {
 	*x = ExpireOperations{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2643,7 +2736,7 @@ func (x *ExpireOperations) String() string {
 func (*ExpireOperations) ProtoMessage() {}
 
 func (x *ExpireOperations) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2656,7 +2749,7 @@ func (x *ExpireOperations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireOperations.ProtoReflect.Descriptor instead.
 func (*ExpireOperations) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
 }
 
 // Rules contains the lowest role that each action in a room needs. An
@@ -2693,7 +2786,7 @@ type Rules struct {
 
 func (x *Rules) Reset() {
 	*x = Rules{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2705,7 +2798,7 @@ func (x *Rules) String() string {
 func (*Rules) ProtoMessage() {}
 
 func (x *Rules) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2718,7 +2811,7 @@ func (x *Rules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rules.ProtoReflect.Descriptor instead.
 func (*Rules) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Rules) GetSend() Role {
@@ -2828,7 +2921,7 @@ type SendMessage struct {
 
 func (x *SendMessage) Reset() {
 	*x = SendMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2840,7 +2933,7 @@ func (x *SendMessage) String() string {
 func (*SendMessage) ProtoMessage() {}
 
 func (x *SendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2853,7 +2946,7 @@ func (x *SendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessage.ProtoReflect.Descriptor instead.
 func (*SendMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SendMessage) GetTarget() isSendMessage_Target {
@@ -2993,7 +3086,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3005,7 +3098,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3018,7 +3111,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Attachment) GetUri() string {
@@ -3082,7 +3175,7 @@ type UpdateMessage struct {
 
 func (x *UpdateMessage) Reset() {
 	*x = UpdateMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3094,7 +3187,7 @@ func (x *UpdateMessage) String() string {
 func (*UpdateMessage) ProtoMessage() {}
 
 func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3107,7 +3200,7 @@ func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessage.ProtoReflect.Descriptor instead.
 func (*UpdateMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *UpdateMessage) GetRoom() uint64 {
@@ -3180,7 +3273,7 @@ type DeleteMessages struct {
 
 func (x *DeleteMessages) Reset() {
 	*x = DeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3192,7 +3285,7 @@ func (x *DeleteMessages) String() string {
 func (*DeleteMessages) ProtoMessage() {}
 
 func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3205,7 +3298,7 @@ func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessages.ProtoReflect.Descriptor instead.
 func (*DeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *DeleteMessages) GetRoom() uint64 {
@@ -3245,7 +3338,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3257,7 +3350,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3270,7 +3363,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *React) GetRoom() uint64 {
@@ -3320,7 +3413,7 @@ type PinMessage struct {
 
 func (x *PinMessage) Reset() {
 	*x = PinMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3332,7 +3425,7 @@ func (x *PinMessage) String() string {
 func (*PinMessage) ProtoMessage() {}
 
 func (x *PinMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3345,7 +3438,7 @@ func (x *PinMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessage.ProtoReflect.Descriptor instead.
 func (*PinMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PinMessage) GetRoom() uint64 {
@@ -3382,7 +3475,7 @@ type SaveMessage struct {
 
 func (x *SaveMessage) Reset() {
 	*x = SaveMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +3487,7 @@ func (x *SaveMessage) String() string {
 func (*SaveMessage) ProtoMessage() {}
 
 func (x *SaveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +3500,7 @@ func (x *SaveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessage.ProtoReflect.Descriptor instead.
 func (*SaveMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SaveMessage) GetRoom() uint64 {
@@ -3443,7 +3536,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3455,7 +3548,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3468,7 +3561,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReportMessage) GetRoom() uint64 {
@@ -3502,7 +3595,7 @@ type DeleteReports struct {
 
 func (x *DeleteReports) Reset() {
 	*x = DeleteReports{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3514,7 +3607,7 @@ func (x *DeleteReports) String() string {
 func (*DeleteReports) ProtoMessage() {}
 
 func (x *DeleteReports) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3527,7 +3620,7 @@ func (x *DeleteReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReports.ProtoReflect.Descriptor instead.
 func (*DeleteReports) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DeleteReports) GetReports() []uint64 {
@@ -3550,7 +3643,7 @@ type RegisterSink struct {
 
 func (x *RegisterSink) Reset() {
 	*x = RegisterSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3562,7 +3655,7 @@ func (x *RegisterSink) String() string {
 func (*RegisterSink) ProtoMessage() {}
 
 func (x *RegisterSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3575,7 +3668,7 @@ func (x *RegisterSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSink.ProtoReflect.Descriptor instead.
 func (*RegisterSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RegisterSink) GetName() string {
@@ -3605,7 +3698,7 @@ type AdvanceSink struct {
 
 func (x *AdvanceSink) Reset() {
 	*x = AdvanceSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3617,7 +3710,7 @@ func (x *AdvanceSink) String() string {
 func (*AdvanceSink) ProtoMessage() {}
 
 func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3630,7 +3723,7 @@ func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceSink.ProtoReflect.Descriptor instead.
 func (*AdvanceSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AdvanceSink) GetName() string {
@@ -3670,7 +3763,7 @@ type SkipSinkEvents struct {
 
 func (x *SkipSinkEvents) Reset() {
 	*x = SkipSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3682,7 +3775,7 @@ func (x *SkipSinkEvents) String() string {
 func (*SkipSinkEvents) ProtoMessage() {}
 
 func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3695,7 +3788,7 @@ func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipSinkEvents.ProtoReflect.Descriptor instead.
 func (*SkipSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SkipSinkEvents) GetName() string {
@@ -3735,7 +3828,7 @@ type TrimSinkEvents struct {
 
 func (x *TrimSinkEvents) Reset() {
 	*x = TrimSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3747,7 +3840,7 @@ func (x *TrimSinkEvents) String() string {
 func (*TrimSinkEvents) ProtoMessage() {}
 
 func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3760,7 +3853,7 @@ func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimSinkEvents.ProtoReflect.Descriptor instead.
 func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
 }
 
 // RecordRefusal ends an operation that the host program has refused. An earlier
@@ -3775,7 +3868,7 @@ type RecordRefusal struct {
 
 func (x *RecordRefusal) Reset() {
 	*x = RecordRefusal{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3787,7 +3880,7 @@ func (x *RecordRefusal) String() string {
 func (*RecordRefusal) ProtoMessage() {}
 
 func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3800,7 +3893,7 @@ func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRefusal.ProtoReflect.Descriptor instead.
 func (*RecordRefusal) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
 }
 
 // HideMessages hides messages from the caller. Other members still see them.
@@ -3815,7 +3908,7 @@ type HideMessages struct {
 
 func (x *HideMessages) Reset() {
 	*x = HideMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3827,7 +3920,7 @@ func (x *HideMessages) String() string {
 func (*HideMessages) ProtoMessage() {}
 
 func (x *HideMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3840,7 +3933,7 @@ func (x *HideMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessages.ProtoReflect.Descriptor instead.
 func (*HideMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *HideMessages) GetRoom() uint64 {
@@ -3869,7 +3962,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3881,7 +3974,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3894,7 +3987,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *MarkRead) GetRoom() uint64 {
@@ -3922,7 +4015,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3934,7 +4027,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3947,7 +4040,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -3966,7 +4059,7 @@ type MarkState struct {
 
 func (x *MarkState) Reset() {
 	*x = MarkState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3978,7 +4071,7 @@ func (x *MarkState) String() string {
 func (*MarkState) ProtoMessage() {}
 
 func (x *MarkState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3991,7 +4084,7 @@ func (x *MarkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkState.ProtoReflect.Descriptor instead.
 func (*MarkState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
 }
 
 // VerifyState contains the hash that most voters recorded at the last mark. A
@@ -4007,7 +4100,7 @@ type VerifyState struct {
 
 func (x *VerifyState) Reset() {
 	*x = VerifyState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4019,7 +4112,7 @@ func (x *VerifyState) String() string {
 func (*VerifyState) ProtoMessage() {}
 
 func (x *VerifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4032,7 +4125,7 @@ func (x *VerifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyState.ProtoReflect.Descriptor instead.
 func (*VerifyState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *VerifyState) GetIndex() uint64 {
@@ -4064,7 +4157,7 @@ type RemoveServers struct {
 
 func (x *RemoveServers) Reset() {
 	*x = RemoveServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4076,7 +4169,7 @@ func (x *RemoveServers) String() string {
 func (*RemoveServers) ProtoMessage() {}
 
 func (x *RemoveServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4089,7 +4182,7 @@ func (x *RemoveServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServers.ProtoReflect.Descriptor instead.
 func (*RemoveServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RemoveServers) GetServerIds() []string {
@@ -4117,7 +4210,7 @@ type KeepServers struct {
 
 func (x *KeepServers) Reset() {
 	*x = KeepServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4129,7 +4222,7 @@ func (x *KeepServers) String() string {
 func (*KeepServers) ProtoMessage() {}
 
 func (x *KeepServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4142,7 +4235,7 @@ func (x *KeepServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServers.ProtoReflect.Descriptor instead.
 func (*KeepServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *KeepServers) GetServerIds() []string {
@@ -4169,7 +4262,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4181,7 +4274,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4194,7 +4287,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -4242,7 +4335,7 @@ type RenewSession struct {
 
 func (x *RenewSession) Reset() {
 	*x = RenewSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4254,7 +4347,7 @@ func (x *RenewSession) String() string {
 func (*RenewSession) ProtoMessage() {}
 
 func (x *RenewSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4267,7 +4360,7 @@ func (x *RenewSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
 func (*RenewSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -4281,7 +4374,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4293,7 +4386,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4306,7 +4399,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -4328,7 +4421,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4340,7 +4433,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4353,7 +4446,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -4388,7 +4481,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4400,7 +4493,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4413,7 +4506,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -4498,7 +4591,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4510,7 +4603,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4523,7 +4616,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -4558,7 +4651,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4663,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4676,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -4612,7 +4705,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4624,7 +4717,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4637,7 +4730,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -4660,7 +4753,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4672,7 +4765,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4685,7 +4778,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -4726,7 +4819,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4738,7 +4831,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4751,7 +4844,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -4774,7 +4867,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4786,7 +4879,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4799,7 +4892,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -4834,7 +4927,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4846,7 +4939,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4859,7 +4952,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -4886,7 +4979,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4898,7 +4991,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4911,7 +5004,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -4940,7 +5033,7 @@ type EnsureRoom struct {
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4952,7 +5045,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4965,7 +5058,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -5022,7 +5115,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5034,7 +5127,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5047,7 +5140,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -5077,7 +5170,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5089,7 +5182,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5102,7 +5195,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -5139,7 +5232,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5151,7 +5244,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5164,7 +5257,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -5255,7 +5348,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5267,7 +5360,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5280,7 +5373,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Result) GetReason() Reason {
@@ -5393,7 +5486,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5405,7 +5498,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5468,7 +5561,7 @@ type ImportMessages_Message struct {
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5480,7 +5573,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5598,7 +5691,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5610,7 +5703,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5695,12 +5788,15 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05users\x18\x02 \x03(\rR\x05users\",\n" +
 	"\vFormCluster\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x80\x01\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xc2\x01\n" +
 	"\x0fRegisterAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x1a\n" +
 	"\bskeleton\x18\x03 \x01(\tR\bskeleton\x12\x18\n" +
-	"\anetwork\x18\x04 \x01(\rR\anetwork\"\x99\x01\n" +
+	"\anetwork\x18\x04 \x01(\rR\anetwork\x12!\n" +
+	"\fdisplay_name\x18\x05 \x01(\tR\vdisplayName\x12\x1d\n" +
+	"\n" +
+	"avatar_uri\x18\x06 \x01(\tR\tavatarUri\"\x99\x01\n" +
 	"\x0eChangePassword\x12#\n" +
 	"\rpassword_hash\x18\x01 \x01(\tR\fpasswordHash\x12)\n" +
 	"\x10password_version\x18\x02 \x01(\x04R\x0fpasswordVersion\x12\x1d\n" +
@@ -5709,7 +5805,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\anetwork\x18\x04 \x01(\rR\anetwork\"P\n" +
 	"\rDeleteAccount\x12)\n" +
 	"\x10password_version\x18\x01 \x01(\x04R\x0fpasswordVersion\x12\x14\n" +
-	"\x05erase\x18\x02 \x01(\bR\x05erase\"\xed\x02\n" +
+	"\x05erase\x18\x02 \x01(\bR\x05erase\"\x86\x03\n" +
 	"\rUpdateAccount\x12&\n" +
 	"\fdisplay_name\x18\x01 \x01(\tH\x00R\vdisplayName\x88\x01\x01\x12\"\n" +
 	"\n" +
@@ -5717,13 +5813,19 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04data\x18\x03 \x01(\tH\x02R\x04data\x88\x01\x01\x12(\n" +
 	"\rhide_presence\x18\x04 \x01(\bH\x03R\fhidePresence\x88\x01\x01\x12/\n" +
 	"\x11hide_read_markers\x18\x05 \x01(\bH\x04R\x0fhideReadMarkers\x88\x01\x01\x123\n" +
-	"\x13refuse_new_contacts\x18\x06 \x01(\bH\x05R\x11refuseNewContacts\x88\x01\x01B\x0f\n" +
+	"\x13refuse_new_contacts\x18\x06 \x01(\bH\x05R\x11refuseNewContacts\x88\x01\x01\x12\x17\n" +
+	"\aby_host\x18\a \x01(\bR\x06byHostB\x0f\n" +
 	"\r_display_nameB\r\n" +
 	"\v_avatar_uriB\a\n" +
 	"\x05_dataB\x10\n" +
 	"\x0e_hide_presenceB\x14\n" +
 	"\x12_hide_read_markersB\x16\n" +
-	"\x14_refuse_new_contacts\":\n" +
+	"\x14_refuse_new_contacts\"l\n" +
+	"\x0eSetHostProfile\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12!\n" +
+	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1d\n" +
+	"\n" +
+	"avatar_uri\x18\x03 \x01(\tR\tavatarUri\":\n" +
 	"\fBlockAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06remove\x18\x02 \x01(\bR\x06remove\"\xc2\x01\n" +
@@ -6038,7 +6140,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
 	"over_quota\x18\r \x01(\bR\toverQuota\x12C\n" +
-	"\x0fimport_outcomes\x187 \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xb9\f\n" +
+	"\x0fimport_outcomes\x187 \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xd4\f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -6100,7 +6202,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x11KIND_EXPIRE_NAMES\x107\x12\x18\n" +
 	"\x14KIND_CLEAN_REACTIONS\x108\x12\x1a\n" +
 	"\x16KIND_EXPIRE_OPERATIONS\x109\x12\x1a\n" +
-	"\x16KIND_REMOVE_PUSH_TOKEN\x10<\x12\x14\n" +
+	"\x16KIND_REMOVE_PUSH_TOKEN\x10<\x12\x19\n" +
+	"\x15KIND_SET_HOST_PROFILE\x10F\x12\x14\n" +
 	"\x10KIND_ENSURE_ROOM\x10K\x12\x17\n" +
 	"\x13KIND_REMOVE_MEMBERS\x10L\x12\x15\n" +
 	"\x11KIND_POST_MESSAGE\x10M\x12\x15\n" +
@@ -6182,7 +6285,7 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: chat.fsm.v1.ImportOutcome
@@ -6199,82 +6302,83 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*ChangePassword)(nil),             // 12: chat.fsm.v1.ChangePassword
 	(*DeleteAccount)(nil),              // 13: chat.fsm.v1.DeleteAccount
 	(*UpdateAccount)(nil),              // 14: chat.fsm.v1.UpdateAccount
-	(*BlockAccount)(nil),               // 15: chat.fsm.v1.BlockAccount
-	(*CreateSession)(nil),              // 16: chat.fsm.v1.CreateSession
-	(*RevokeSession)(nil),              // 17: chat.fsm.v1.RevokeSession
-	(*UpdateSession)(nil),              // 18: chat.fsm.v1.UpdateSession
-	(*RemovePushToken)(nil),            // 19: chat.fsm.v1.RemovePushToken
-	(*OpenDirectRoom)(nil),             // 20: chat.fsm.v1.OpenDirectRoom
-	(*CreateRoom)(nil),                 // 21: chat.fsm.v1.CreateRoom
-	(*JoinRoom)(nil),                   // 22: chat.fsm.v1.JoinRoom
-	(*LeaveRoom)(nil),                  // 23: chat.fsm.v1.LeaveRoom
-	(*ArchiveRoom)(nil),                // 24: chat.fsm.v1.ArchiveRoom
-	(*UpdateRoom)(nil),                 // 25: chat.fsm.v1.UpdateRoom
-	(*SetRole)(nil),                    // 26: chat.fsm.v1.SetRole
-	(*UpdateNotificationSettings)(nil), // 27: chat.fsm.v1.UpdateNotificationSettings
-	(*NotificationSettings)(nil),       // 28: chat.fsm.v1.NotificationSettings
-	(*DeleteRoom)(nil),                 // 29: chat.fsm.v1.DeleteRoom
-	(*TrimRoom)(nil),                   // 30: chat.fsm.v1.TrimRoom
-	(*CleanRoom)(nil),                  // 31: chat.fsm.v1.CleanRoom
-	(*EraseMessages)(nil),              // 32: chat.fsm.v1.EraseMessages
-	(*CleanAccount)(nil),               // 33: chat.fsm.v1.CleanAccount
-	(*CleanRevocation)(nil),            // 34: chat.fsm.v1.CleanRevocation
-	(*CleanReactions)(nil),             // 35: chat.fsm.v1.CleanReactions
-	(*ExpireOperations)(nil),           // 36: chat.fsm.v1.ExpireOperations
-	(*Rules)(nil),                      // 37: chat.fsm.v1.Rules
-	(*SendMessage)(nil),                // 38: chat.fsm.v1.SendMessage
-	(*Attachment)(nil),                 // 39: chat.fsm.v1.Attachment
-	(*UpdateMessage)(nil),              // 40: chat.fsm.v1.UpdateMessage
-	(*DeleteMessages)(nil),             // 41: chat.fsm.v1.DeleteMessages
-	(*React)(nil),                      // 42: chat.fsm.v1.React
-	(*PinMessage)(nil),                 // 43: chat.fsm.v1.PinMessage
-	(*SaveMessage)(nil),                // 44: chat.fsm.v1.SaveMessage
-	(*ReportMessage)(nil),              // 45: chat.fsm.v1.ReportMessage
-	(*DeleteReports)(nil),              // 46: chat.fsm.v1.DeleteReports
-	(*RegisterSink)(nil),               // 47: chat.fsm.v1.RegisterSink
-	(*AdvanceSink)(nil),                // 48: chat.fsm.v1.AdvanceSink
-	(*SkipSinkEvents)(nil),             // 49: chat.fsm.v1.SkipSinkEvents
-	(*TrimSinkEvents)(nil),             // 50: chat.fsm.v1.TrimSinkEvents
-	(*RecordRefusal)(nil),              // 51: chat.fsm.v1.RecordRefusal
-	(*HideMessages)(nil),               // 52: chat.fsm.v1.HideMessages
-	(*MarkRead)(nil),                   // 53: chat.fsm.v1.MarkRead
-	(*RaiseLevel)(nil),                 // 54: chat.fsm.v1.RaiseLevel
-	(*MarkState)(nil),                  // 55: chat.fsm.v1.MarkState
-	(*VerifyState)(nil),                // 56: chat.fsm.v1.VerifyState
-	(*RemoveServers)(nil),              // 57: chat.fsm.v1.RemoveServers
-	(*KeepServers)(nil),                // 58: chat.fsm.v1.KeepServers
-	(*CreateGuest)(nil),                // 59: chat.fsm.v1.CreateGuest
-	(*RenewSession)(nil),               // 60: chat.fsm.v1.RenewSession
-	(*ExpireGuest)(nil),                // 61: chat.fsm.v1.ExpireGuest
-	(*ExpireNames)(nil),                // 62: chat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 63: chat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 64: chat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 65: chat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 66: chat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 67: chat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 68: chat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 69: chat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 70: chat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 71: chat.fsm.v1.AdminUpdateSettings
-	(*EnsureRoom)(nil),                 // 72: chat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 73: chat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 74: chat.fsm.v1.PostMessage
-	(*Settings)(nil),                   // 75: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 76: chat.fsm.v1.Result
-	(*ImportMessages_User)(nil),        // 77: chat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 78: chat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Reaction)(nil),    // 79: chat.fsm.v1.ImportMessages.Reaction
+	(*SetHostProfile)(nil),             // 15: chat.fsm.v1.SetHostProfile
+	(*BlockAccount)(nil),               // 16: chat.fsm.v1.BlockAccount
+	(*CreateSession)(nil),              // 17: chat.fsm.v1.CreateSession
+	(*RevokeSession)(nil),              // 18: chat.fsm.v1.RevokeSession
+	(*UpdateSession)(nil),              // 19: chat.fsm.v1.UpdateSession
+	(*RemovePushToken)(nil),            // 20: chat.fsm.v1.RemovePushToken
+	(*OpenDirectRoom)(nil),             // 21: chat.fsm.v1.OpenDirectRoom
+	(*CreateRoom)(nil),                 // 22: chat.fsm.v1.CreateRoom
+	(*JoinRoom)(nil),                   // 23: chat.fsm.v1.JoinRoom
+	(*LeaveRoom)(nil),                  // 24: chat.fsm.v1.LeaveRoom
+	(*ArchiveRoom)(nil),                // 25: chat.fsm.v1.ArchiveRoom
+	(*UpdateRoom)(nil),                 // 26: chat.fsm.v1.UpdateRoom
+	(*SetRole)(nil),                    // 27: chat.fsm.v1.SetRole
+	(*UpdateNotificationSettings)(nil), // 28: chat.fsm.v1.UpdateNotificationSettings
+	(*NotificationSettings)(nil),       // 29: chat.fsm.v1.NotificationSettings
+	(*DeleteRoom)(nil),                 // 30: chat.fsm.v1.DeleteRoom
+	(*TrimRoom)(nil),                   // 31: chat.fsm.v1.TrimRoom
+	(*CleanRoom)(nil),                  // 32: chat.fsm.v1.CleanRoom
+	(*EraseMessages)(nil),              // 33: chat.fsm.v1.EraseMessages
+	(*CleanAccount)(nil),               // 34: chat.fsm.v1.CleanAccount
+	(*CleanRevocation)(nil),            // 35: chat.fsm.v1.CleanRevocation
+	(*CleanReactions)(nil),             // 36: chat.fsm.v1.CleanReactions
+	(*ExpireOperations)(nil),           // 37: chat.fsm.v1.ExpireOperations
+	(*Rules)(nil),                      // 38: chat.fsm.v1.Rules
+	(*SendMessage)(nil),                // 39: chat.fsm.v1.SendMessage
+	(*Attachment)(nil),                 // 40: chat.fsm.v1.Attachment
+	(*UpdateMessage)(nil),              // 41: chat.fsm.v1.UpdateMessage
+	(*DeleteMessages)(nil),             // 42: chat.fsm.v1.DeleteMessages
+	(*React)(nil),                      // 43: chat.fsm.v1.React
+	(*PinMessage)(nil),                 // 44: chat.fsm.v1.PinMessage
+	(*SaveMessage)(nil),                // 45: chat.fsm.v1.SaveMessage
+	(*ReportMessage)(nil),              // 46: chat.fsm.v1.ReportMessage
+	(*DeleteReports)(nil),              // 47: chat.fsm.v1.DeleteReports
+	(*RegisterSink)(nil),               // 48: chat.fsm.v1.RegisterSink
+	(*AdvanceSink)(nil),                // 49: chat.fsm.v1.AdvanceSink
+	(*SkipSinkEvents)(nil),             // 50: chat.fsm.v1.SkipSinkEvents
+	(*TrimSinkEvents)(nil),             // 51: chat.fsm.v1.TrimSinkEvents
+	(*RecordRefusal)(nil),              // 52: chat.fsm.v1.RecordRefusal
+	(*HideMessages)(nil),               // 53: chat.fsm.v1.HideMessages
+	(*MarkRead)(nil),                   // 54: chat.fsm.v1.MarkRead
+	(*RaiseLevel)(nil),                 // 55: chat.fsm.v1.RaiseLevel
+	(*MarkState)(nil),                  // 56: chat.fsm.v1.MarkState
+	(*VerifyState)(nil),                // 57: chat.fsm.v1.VerifyState
+	(*RemoveServers)(nil),              // 58: chat.fsm.v1.RemoveServers
+	(*KeepServers)(nil),                // 59: chat.fsm.v1.KeepServers
+	(*CreateGuest)(nil),                // 60: chat.fsm.v1.CreateGuest
+	(*RenewSession)(nil),               // 61: chat.fsm.v1.RenewSession
+	(*ExpireGuest)(nil),                // 62: chat.fsm.v1.ExpireGuest
+	(*ExpireNames)(nil),                // 63: chat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 64: chat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 65: chat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 66: chat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 67: chat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 68: chat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 69: chat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 70: chat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 71: chat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 72: chat.fsm.v1.AdminUpdateSettings
+	(*EnsureRoom)(nil),                 // 73: chat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 74: chat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 75: chat.fsm.v1.PostMessage
+	(*Settings)(nil),                   // 76: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 77: chat.fsm.v1.Result
+	(*ImportMessages_User)(nil),        // 78: chat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 79: chat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Reaction)(nil),    // 80: chat.fsm.v1.ImportMessages.Reaction
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	8,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
 	0,  // 1: chat.fsm.v1.Command.kind:type_name -> chat.fsm.v1.Kind
-	78, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
-	77, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
+	79, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
+	78, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
 	3,  // 4: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
-	37, // 5: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
-	37, // 6: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
+	38, // 5: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
+	38, // 6: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
 	4,  // 7: chat.fsm.v1.SetRole.role:type_name -> chat.fsm.v1.Role
-	28, // 8: chat.fsm.v1.UpdateNotificationSettings.settings:type_name -> chat.fsm.v1.NotificationSettings
+	29, // 8: chat.fsm.v1.UpdateNotificationSettings.settings:type_name -> chat.fsm.v1.NotificationSettings
 	2,  // 9: chat.fsm.v1.NotificationSettings.level:type_name -> chat.fsm.v1.NotificationLevel
 	4,  // 10: chat.fsm.v1.Rules.send:type_name -> chat.fsm.v1.Role
 	4,  // 11: chat.fsm.v1.Rules.invite:type_name -> chat.fsm.v1.Role
@@ -6283,17 +6387,17 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	4,  // 14: chat.fsm.v1.Rules.mention_everyone:type_name -> chat.fsm.v1.Role
 	4,  // 15: chat.fsm.v1.Rules.pin:type_name -> chat.fsm.v1.Role
 	4,  // 16: chat.fsm.v1.Rules.thread_reply:type_name -> chat.fsm.v1.Role
-	39, // 17: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
-	39, // 18: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	40, // 17: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	40, // 18: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
 	5,  // 19: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
 	4,  // 20: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	75, // 21: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
-	37, // 22: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
-	38, // 23: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
+	76, // 21: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	38, // 22: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
+	39, // 23: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
 	6,  // 24: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
 	1,  // 25: chat.fsm.v1.Result.import_outcomes:type_name -> chat.fsm.v1.ImportOutcome
-	79, // 26: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
-	39, // 27: chat.fsm.v1.ImportMessages.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	80, // 26: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
+	40, // 27: chat.fsm.v1.ImportMessages.Message.attachments:type_name -> chat.fsm.v1.Attachment
 	28, // [28:28] is the sub-list for method output_type
 	28, // [28:28] is the sub-list for method input_type
 	28, // [28:28] is the sub-list for extension type_name
@@ -6307,24 +6411,24 @@ func file_chat_fsm_v1_entry_proto_init() {
 		return
 	}
 	file_chat_fsm_v1_entry_proto_msgTypes[7].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[11].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[18].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[30].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[31].OneofWrappers = []any{
+	file_chat_fsm_v1_entry_proto_msgTypes[12].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[19].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[31].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[32].OneofWrappers = []any{
 		(*SendMessage_Room)(nil),
 		(*SendMessage_Name)(nil),
 		(*SendMessage_RoomKey)(nil),
 	}
-	file_chat_fsm_v1_entry_proto_msgTypes[33].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[56].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[68].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[34].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[57].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[69].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   73,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -673,8 +673,11 @@ type Profile struct {
 	// Tags of the last networks from which the account has logged in, oldest
 	// first. A tag is a hash that is too short to reveal the network.
 	LoginNetworks []uint32 `protobuf:"varint,15,rep,packed,name=login_networks,json=loginNetworks,proto3" json:"login_networks,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Whether these fields belong to the host program; see SetHostProfile.
+	DisplayNameFromHost bool `protobuf:"varint,40,opt,name=display_name_from_host,json=displayNameFromHost,proto3" json:"display_name_from_host,omitempty"`
+	AvatarFromHost      bool `protobuf:"varint,41,opt,name=avatar_from_host,json=avatarFromHost,proto3" json:"avatar_from_host,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Profile) Reset() {
@@ -775,6 +778,20 @@ func (x *Profile) GetLoginNetworks() []uint32 {
 		return x.LoginNetworks
 	}
 	return nil
+}
+
+func (x *Profile) GetDisplayNameFromHost() bool {
+	if x != nil {
+		return x.DisplayNameFromHost
+	}
+	return false
+}
+
+func (x *Profile) GetAvatarFromHost() bool {
+	if x != nil {
+		return x.AvatarFromHost
+	}
+	return false
 }
 
 // Usage counts what an account or a pool of accounts stores.
@@ -3494,7 +3511,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0edelete_time_ms\x18\x02 \x01(\x03H\x00R\fdeleteTimeMs\x88\x01\x01\x12\x14\n" +
 	"\x05owner\x18\x03 \x01(\x04R\x05owner\x12\x14\n" +
 	"\x05payer\x18\x04 \x01(\x04R\x05payerB\x11\n" +
-	"\x0f_delete_time_ms\"\xcf\x02\n" +
+	"\x0f_delete_time_ms\"\xae\x03\n" +
 	"\aProfile\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
@@ -3507,7 +3524,9 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\n" +
 	"report_day\x18\b \x01(\x03R\treportDay\x12\x18\n" +
 	"\areports\x18\t \x01(\rR\areports\x12%\n" +
-	"\x0elogin_networks\x18\x0f \x03(\rR\rloginNetworks\"\xe8\x01\n" +
+	"\x0elogin_networks\x18\x0f \x03(\rR\rloginNetworks\x123\n" +
+	"\x16display_name_from_host\x18( \x01(\bR\x13displayNameFromHost\x12(\n" +
+	"\x10avatar_from_host\x18) \x01(\bR\x0eavatarFromHost\"\xe8\x01\n" +
 	"\x05Usage\x12!\n" +
 	"\frecord_bytes\x18\x01 \x01(\x03R\vrecordBytes\x12\x10\n" +
 	"\x03day\x18\x02 \x01(\x03R\x03day\x12\x1b\n" +

@@ -29,9 +29,15 @@ func (t *tx) registerAccount(c *RegisterAccount) *Result {
 	if c.PasswordHash != noPassword && t.settings().GetRegistrationClosed() {
 		return newRefusal(fsmpb.Reason_REASON_REGISTRATION_CLOSED)
 	}
+	if !validProfile(c.DisplayName, c.AvatarUri) {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
 	id, _, r := t.addAccount(newName{c.Name, c.Skeleton, c.PasswordHash == noPassword}, c.PasswordHash)
 	if r != nil {
 		return r
+	}
+	if profile := new(fsmpb.Profile); applyHostProfile(profile, c.DisplayName, c.AvatarUri) {
+		t.put(key(keyProfile, id), profile)
 	}
 	t.joinPool(id, Person, c.Network)
 	return &Result{Account: id}
@@ -79,8 +85,10 @@ func (t *tx) updateAccount(c *UpdateAccount) *Result {
 	switch {
 	case a == nil:
 		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
-	case len(c.GetDisplayName()) > MaxDisplayName || len(c.GetAvatarUri()) > MaxTopic || len(c.GetData()) > MaxData:
+	case !validProfile(c.GetDisplayName(), c.GetAvatarUri()) || len(c.GetData()) > MaxData:
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	case !c.ByHost && changesHostField(c, profile):
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	setIfPresent(&profile.DisplayName, c.DisplayName)
 	setIfPresent(&profile.AvatarUri, c.AvatarUri)
@@ -190,6 +198,9 @@ type Account struct {
 	Kind            AccountKind
 	Operator        bool
 	Disabled        bool
+
+	// These fields are true if the field belongs to the host program.
+	DisplayNameFromHost, AvatarFromHost bool
 }
 
 // Privacy contains the privacy settings of an account.
@@ -200,6 +211,7 @@ func newAccount(id uint64, a *fsmpb.Account, p *fsmpb.Profile) Account {
 		id, a.Name, a.PasswordHash, a.PasswordVersion, a.CreateTimeMs, a.LoginTimeMs,
 		p.DisplayName, p.AvatarUri, p.Data,
 		Privacy{a.HidePresence, a.HideReadMarkers, a.RefuseNewContacts}, kindOf(a), a.Operator, a.Disabled,
+		p.DisplayNameFromHost, p.AvatarFromHost,
 	}
 }
 

@@ -43,6 +43,7 @@ type modelAccount struct {
 	sessions        []uint64
 	deleted         bool
 	displayName     string
+	nameFromHost    bool
 	refusesContacts bool
 	reports         int // the test ends on its first day
 	blocks          map[uint64]bool
@@ -284,6 +285,15 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 			return fsmpb.Reason_REASON_REGISTRATION_CLOSED
 		}
 		return m.registerAccount(p, r)
+	case *SetHostProfile:
+		a := m.accounts[p.Account]
+		if a == nil || a.deleted {
+			return fsmpb.Reason_REASON_NO_SUCH_USER
+		}
+		if r.Account = p.Account; a.nameFromHost || p.DisplayName != "" {
+			a.displayName, a.nameFromHost = p.DisplayName, p.DisplayName != ""
+		}
+		return 0
 	case *CreateSession:
 		return m.createSession(p, r)
 	case *RevokeSession, *ChangePassword, *DeleteAccount, *UpdateAccount, *BlockAccount, *UpdateSession:
@@ -475,6 +485,9 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 	case *RevokeSession:
 		a.sessions = slices.DeleteFunc(a.sessions, func(s uint64) bool { return p.All || s == cmp.Or(p.Session, actor.Session) })
 	case *UpdateAccount:
+		if a.nameFromHost && *p.DisplayName != a.displayName {
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		}
 		a.displayName, a.refusesContacts = *p.DisplayName, *p.RefuseNewContacts
 	case *BlockAccount:
 		switch other := m.accountIDs[p.Name]; other {

@@ -7,8 +7,10 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"example.com/chat"
 	"example.com/chat/rpc/chattest"
@@ -130,5 +132,89 @@ func TestHostStartsConversations(t *testing.T) {
 		wantError(t, "the host writes to eve", errorOf(host.Send(ctx, client.ToUser("eve"), hi)), nil)
 		wantError(t, "eve answers", errorOf(eve.Send(ctx, client.ToUser("ann"), hi)), nil)
 		wantError(t, "eve blocks", eve.Block(ctx, "ann"), nil)
+	})
+}
+
+// TestIdentity_Profile changes the profiles that the host program supplies. It
+// expects that the accounts follow them, that users cannot overwrite them, and
+// that mentions and searches use the display names.
+func TestIdentity_Profile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var users sync.Map
+		supply := func(id, name, avatar string) {
+			users.Store(id, chat.Identity{ID: id, DisplayName: name, AvatarURI: avatar})
+		}
+		lookUp := func(_ context.Context, id string) (chat.Identity, error) {
+			user, _ := users.LoadOrStore(id, chat.Identity{ID: id})
+			return user.(chat.Identity), nil
+		}
+		c := newIdentityCluster(t, func(o *chat.Options) {
+			authenticate := o.Authenticator
+			o.LookupUser, o.Authenticator = lookUp, func(ctx context.Context) (chat.Identity, error) {
+				user, err := authenticate(ctx)
+				if err != nil {
+					return user, err
+				}
+				return lookUp(ctx, user.ID)
+			}
+		})
+		supply("aB", "Ann Lee", "a.png")
+		supply("Ab", "Ben\x00"+strings.Repeat("\u00e9", 200)+"\xff", strings.Repeat("x", 1025))
+		ctx, ann := t.Context(), c.Client("aB")
+		wantProfile := func(id, want string) {
+			t.Helper()
+			_, _ = ann.OwnAccount(ctx) // the next call reports an error
+			time.Sleep(time.Second)
+			a, err := ann.Accounts(ctx, id)
+			if err != nil || len(a) != 1 || a[0].DisplayName+"|"+a[0].AvatarURI != want || !a[0].NameIsID {
+				t.Fatalf("%s has the account %+v, %v, want %q", id, a, err, want)
+			}
+		}
+		update := func(user *client.Client, name, avatar string) error {
+			return errorOf(user.UpdateAccount(ctx, client.AccountUpdate{DisplayName: &name, AvatarURI: &avatar}))
+		}
+		room, err := ann.CreatePrivateRoom(ctx, "plans", "Ab")
+		wantError(t, "invite a user who has never called", err, nil)
+		wantProfile("Ab", "Ben"+strings.Repeat("\u00e9", 126)+"|")
+		wantProfile("aB", "Ann Lee|a.png")
+		wantError(t, "change the name", update(ann, "Boss", "a.png"), client.ErrNotAllowed)
+		wantError(t, "change the avatar", update(ann, "Ann Lee", ""), client.ErrNotAllowed)
+
+		supply("aB", "Ann Ray", "")
+		wantProfile("aB", "Ann Ray|")
+		wantError(t, "change a field that the host leaves empty", update(ann, "Ann Ray", "own.png"), nil)
+		supply("aB", "", "")
+		wantProfile("aB", "Ann Ray|own.png")
+		host, err := c.Nodes[0].Client(ctx, "aB")
+		wantError(t, "act as aB", err, nil)
+		defer func() { _ = host.Close() }()
+		wantError(t, "the host changes the name", update(host, "Ann", ""), nil)
+
+		// Two tokens with different names must not cause a change in each call.
+		supply("aB", "Old", "")
+		wantProfile("aB", "Old|")
+		supply("aB", "New", "")
+		wantProfile("aB", "New|")
+		supply("aB", "Old", "")
+		wantProfile("aB", "New|")
+		time.Sleep(time.Minute)
+		wantProfile("aB", "Old|")
+
+		supply("Ab", "Ben", "")
+		supply("everyone", "Sam", "")
+		supply("ben", "Kim", "")
+		supply("x", "Kim", "")
+		for _, id := range []string{"Ab", "everyone", "ben", "x"} {
+			wantError(t, "invite", ann.Invite(ctx, room.ID, id), nil)
+			wantError(t, "accept", errorOf(c.Client(id).AcceptInvitation(ctx, room.ID)), nil)
+		}
+		time.Sleep(time.Second)
+		ids, everyone := ann.FindMentions(ctx, client.ToRoom(room.ID), "@ben @Sam @Kim @x @aB")
+		if !slices.Equal(ids, []string{"Ab", "everyone"}) || everyone {
+			t.Errorf("the text mentions %q and everyone=%t, want Ab and the ID everyone", ids, everyone)
+		}
+		for m, err := range ann.SearchMembers(ctx, room.ID, "very") {
+			t.Errorf("a part of an ID finds %q, %v", m.Name, err)
+		}
 	})
 }

@@ -164,9 +164,18 @@ type Account struct {
 	Kind    AccountKind `protobuf:"varint,8,opt,name=kind,proto3,enum=chat.v1.AccountKind" json:"kind,omitempty"`
 	// Whether the user may call chat.admin.v1. Only set for the caller's own
 	// account.
-	Operator      bool `protobuf:"varint,9,opt,name=operator,proto3" json:"operator,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Operator bool `protobuf:"varint,9,opt,name=operator,proto3" json:"operator,omitempty"`
+	// Whether name is an ID from the host program: 1 to 255 bytes, which all
+	// requests compare byte for byte. Do not show such a name. Show display_name,
+	// or a placeholder if that is empty. A mention of the user has display_name
+	// in the text, and name in Message.mentions.
+	NameIsId bool `protobuf:"varint,10,opt,name=name_is_id,json=nameIsId,proto3" json:"name_is_id,omitempty"`
+	// Whether the host program supplies display_name and avatar_uri. The user
+	// then cannot change the field.
+	DisplayNameFromHost bool `protobuf:"varint,11,opt,name=display_name_from_host,json=displayNameFromHost,proto3" json:"display_name_from_host,omitempty"`
+	AvatarFromHost      bool `protobuf:"varint,12,opt,name=avatar_from_host,json=avatarFromHost,proto3" json:"avatar_from_host,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Account) Reset() {
@@ -258,6 +267,27 @@ func (x *Account) GetKind() AccountKind {
 func (x *Account) GetOperator() bool {
 	if x != nil {
 		return x.Operator
+	}
+	return false
+}
+
+func (x *Account) GetNameIsId() bool {
+	if x != nil {
+		return x.NameIsId
+	}
+	return false
+}
+
+func (x *Account) GetDisplayNameFromHost() bool {
+	if x != nil {
+		return x.DisplayNameFromHost
+	}
+	return false
+}
+
+func (x *Account) GetAvatarFromHost() bool {
+	if x != nil {
+		return x.AvatarFromHost
 	}
 	return false
 }
@@ -2434,7 +2464,7 @@ var File_chat_v1_account_proto protoreflect.FileDescriptor
 
 const file_chat_v1_account_proto_rawDesc = "" +
 	"\n" +
-	"\x15chat/v1/account.proto\x12\achat.v1\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdd\x02\n" +
+	"\x15chat/v1/account.proto\x12\achat.v1\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xda\x03\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12;\n" +
 	"\vcreate_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
@@ -2447,7 +2477,12 @@ const file_chat_v1_account_proto_rawDesc = "" +
 	"\x04data\x18\x06 \x01(\tR\x04data\x12*\n" +
 	"\aprivacy\x18\a \x01(\v2\x10.chat.v1.PrivacyR\aprivacy\x12(\n" +
 	"\x04kind\x18\b \x01(\x0e2\x14.chat.v1.AccountKindR\x04kind\x12\x1a\n" +
-	"\boperator\x18\t \x01(\bR\boperator\"\x8a\x01\n" +
+	"\boperator\x18\t \x01(\bR\boperator\x12\x1c\n" +
+	"\n" +
+	"name_is_id\x18\n" +
+	" \x01(\bR\bnameIsId\x123\n" +
+	"\x16display_name_from_host\x18\v \x01(\bR\x13displayNameFromHost\x12(\n" +
+	"\x10avatar_from_host\x18\f \x01(\bR\x0eavatarFromHost\"\x8a\x01\n" +
 	"\aPrivacy\x12#\n" +
 	"\rhide_presence\x18\x01 \x01(\bR\fhidePresence\x12*\n" +
 	"\x11hide_read_markers\x18\x02 \x01(\bR\x0fhideReadMarkers\x12.\n" +

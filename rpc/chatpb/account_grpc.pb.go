@@ -359,7 +359,8 @@ type AccountServiceClient interface {
 	GetOwnAccount(ctx context.Context, in *GetOwnAccountRequest, opts ...grpc.CallOption) (*GetOwnAccountResponse, error)
 	// BatchGetAccounts returns accounts by their exact names, and omits names
 	// that have no account. Other users receive no event when a profile changes,
-	// so clients should read the accounts again after some minutes.
+	// so clients should read the accounts again after some minutes. With
+	// GetSettingsResponse.host_starts_conversations, it also omits strangers.
 	//
 	// Callers: users.
 	BatchGetAccounts(ctx context.Context, in *BatchGetAccountsRequest, opts ...grpc.CallOption) (*BatchGetAccountsResponse, error)
@@ -369,7 +370,8 @@ type AccountServiceClient interface {
 	// Callers: users.
 	BatchGetPresences(ctx context.Context, in *BatchGetPresencesRequest, opts ...grpc.CallOption) (*BatchGetPresencesResponse, error)
 	// UpdateAccount changes the fields of the caller's account that are set in
-	// the request.
+	// the request. It fails with NOT_ALLOWED if it would change a field that the
+	// host program supplies.
 	//
 	// Callers: users.
 	//
@@ -915,7 +917,8 @@ type AccountServiceServer interface {
 	GetOwnAccount(context.Context, *GetOwnAccountRequest) (*GetOwnAccountResponse, error)
 	// BatchGetAccounts returns accounts by their exact names, and omits names
 	// that have no account. Other users receive no event when a profile changes,
-	// so clients should read the accounts again after some minutes.
+	// so clients should read the accounts again after some minutes. With
+	// GetSettingsResponse.host_starts_conversations, it also omits strangers.
 	//
 	// Callers: users.
 	BatchGetAccounts(context.Context, *BatchGetAccountsRequest) (*BatchGetAccountsResponse, error)
@@ -925,7 +928,8 @@ type AccountServiceServer interface {
 	// Callers: users.
 	BatchGetPresences(context.Context, *BatchGetPresencesRequest) (*BatchGetPresencesResponse, error)
 	// UpdateAccount changes the fields of the caller's account that are set in
-	// the request.
+	// the request. It fails with NOT_ALLOWED if it would change a field that the
+	// host program supplies.
 	//
 	// Callers: users.
 	//

@@ -274,10 +274,14 @@ func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
 }
 
 type GetSettingsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Settings      *Settings              `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Settings *Settings              `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
+	// Whether only the host program starts conversations. CreateRoom, invitations
+	// and calls for a direct room that does not exist then fail with NOT_ALLOWED.
+	// Users find only those with whom they share or have shared a room.
+	HostStartsConversations bool `protobuf:"varint,2,opt,name=host_starts_conversations,json=hostStartsConversations,proto3" json:"host_starts_conversations,omitempty"`
+	unknownFields           protoimpl.UnknownFields
+	sizeCache               protoimpl.SizeCache
 }
 
 func (x *GetSettingsResponse) Reset() {
@@ -315,6 +319,13 @@ func (x *GetSettingsResponse) GetSettings() *Settings {
 		return x.Settings
 	}
 	return nil
+}
+
+func (x *GetSettingsResponse) GetHostStartsConversations() bool {
+	if x != nil {
+		return x.HostStartsConversations
+	}
+	return false
 }
 
 // Settings apply to the whole cluster. A duration of 0 means that there is no
@@ -526,9 +537,10 @@ const file_chat_v1_cluster_proto_rawDesc = "" +
 	"\aservers\x18\b \x03(\v2\x0f.chat.v1.ServerR\aservers\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\t \x01(\tR\tclusterId\"\x14\n" +
-	"\x12GetSettingsRequest\"D\n" +
+	"\x12GetSettingsRequest\"\x80\x01\n" +
 	"\x13GetSettingsResponse\x12-\n" +
-	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\xf2\x02\n" +
+	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\x12:\n" +
+	"\x19host_starts_conversations\x18\x02 \x01(\bR\x17hostStartsConversations\"\xf2\x02\n" +
 	"\bSettings\x12:\n" +
 	"\vedit_window\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"editWindow\x12>\n" +

@@ -32,8 +32,8 @@ var mentionToken = regexp.MustCompile("`+|[@＠]|" + `~{3,}\w*\r?\n|` +
 	`(?:://|\b[wW]{3}\.|\w\.[a-zA-Z]{2,}/|\w:\d+/)[^\s\pZ<>"\x60，。、！？）」]*`)
 
 // FindMentions returns the values of [Draft.Mentions] and
-// [Draft.MentionsEveryone] for a text. Of members, it reads Name and
-// DisplayName. [Client.FindMentions] also finds the members.
+// [Draft.MentionsEveryone] for a text. Of members, it reads Name, NameIsID
+// and DisplayName. [Client.FindMentions] also finds the members.
 //
 // A mention is @ or ＠ and the longest name or display name that follows, in any
 // case, or "everyone". A name wins over an equal display name, and a display
@@ -41,7 +41,8 @@ var mentionToken = regexp.MustCompile("`+|[@＠]|" + `~{3,}\w*\r?\n|` +
 // mention is not part of a word: @marathon and team@mara do not mention mara,
 // but 请问@maraさん does. Links mention nobody, nor does code in backticks or
 // between lines of ~~~. Only the first 200 signs count, and the result has at
-// most 50 names.
+// most 50 names. A member with [Account.NameIsID] is mentioned only by the
+// display name, and the result has the ID.
 func FindMentions(text string, members []Account) (names []string, everyone bool) {
 	owners := map[string]string{} // the value is empty for an ambiguous key
 	for _, m := range members {
@@ -53,19 +54,22 @@ func FindMentions(text string, members []Account) (names []string, everyone bool
 		}
 	}
 	for _, m := range members {
-		owners[mentionKey(m.Name)] = m.Name
+		if !m.NameIsID {
+			owners[mentionKey(m.Name)] = m.Name
+		}
 	}
-	owners[everyoneName] = everyoneName
+	owners[everyoneName] = ""
 	scanMentions(text, func(rest []rune) int {
 		for n := len(rest); n > 0; n-- {
 			if continuesWord(rest, n) {
 				continue
 			}
-			name, ok := owners[mentionKey(string(rest[:n]))]
+			key := mentionKey(string(rest[:n]))
+			name, ok := owners[key]
 			if !ok {
 				continue
 			}
-			if name == everyoneName {
+			if key == everyoneName {
 				everyone = true
 			} else if name != "" && len(names) < maxMentions && !slices.Contains(names, name) {
 				names = append(names, name)

@@ -552,7 +552,8 @@ paths:
       summary: |-
         BatchGetAccounts returns accounts by their exact names, and omits names
         that have no account. Other users receive no event when a profile changes,
-        so clients should read the accounts again after some minutes.
+        so clients should read the accounts again after some minutes. With
+        GetSettingsResponse.host_starts_conversations, it also omits strangers.
       description: 'Callers: users.'
       operationId: AccountService_BatchGetAccounts
       responses:
@@ -600,7 +601,8 @@ paths:
     post:
       summary: |-
         UpdateAccount changes the fields of the caller's account that are set in
-        the request.
+        the request. It fails with NOT_ALLOWED if it would change a field that the
+        host program supplies.
       description: |-
         Callers: users.
 
@@ -1907,6 +1909,20 @@ definitions:
         description: |-
           Whether the user may call chat.admin.v1. Only set for the caller's own
           account.
+      nameIsId:
+        type: boolean
+        description: |-
+          Whether name is an ID from the host program: 1 to 255 bytes, which all
+          requests compare byte for byte. Do not show such a name. Show display_name,
+          or a placeholder if that is empty. A mention of the user has display_name
+          in the text, and name in Message.mentions.
+      displayNameFromHost:
+        type: boolean
+        description: |-
+          Whether the host program supplies display_name and avatar_uri. The user
+          then cannot change the field.
+      avatarFromHost:
+        type: boolean
     description: |-
       Account is the information about a user that the caller may see.
 
@@ -2238,6 +2254,12 @@ definitions:
     properties:
       settings:
         $ref: '#/definitions/Settings'
+      hostStartsConversations:
+        type: boolean
+        description: |-
+          Whether only the host program starts conversations. CreateRoom, invitations
+          and calls for a direct room that does not exist then fail with NOT_ALLOWED.
+          Users find only those with whom they share or have shared a room.
   GetStatusRequest:
     type: object
   GetStatusResponse:

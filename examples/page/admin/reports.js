@@ -1,6 +1,6 @@
 import { ask } from "../dialog.js";
 import { h } from "../dom.js";
-import { nameText } from "../person.js";
+import { bothNames } from "../person.js";
 import { isDirect } from "../room.js";
 import { button, buttons, createPagedList, formatTime, heading, selectField, tag } from "./elements.js";
 
@@ -84,7 +84,7 @@ function createCopy(m, isReported) {
 }
 
 const messageId = (m) => `${m.roomId}:${m.seq}`;
-const userName = (name) => h("bdi", {}, nameText(name, accounts.get(name)) || "deleted account");
+const userName = (name) => h("bdi", {}, bothNames(name, accounts.get(name)) || "deleted account");
 
 /**
  * userText shows the text of a user in a box that the text cannot leave.

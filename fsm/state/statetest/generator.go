@@ -72,6 +72,9 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 		}
 		return 0, 0, &fsmpb.RegisterAccount{Name: g.userName(), PasswordHash: "hash", Network: uint32(n % 3)}
 	}
+	if g.IntN(100) == 0 {
+		return 0, 0, &fsmpb.SetHostProfile{Account: pick(g, g.Accounts), DisplayName: pick(g, []string{"", "Ann"})}
+	}
 	if g.IntN(30) == 0 {
 		return 0, 0, g.serverPayload()
 	}

@@ -12,7 +12,7 @@ const maxUniqueNameLength = 64;
 const searchTimeoutMs = 2000;
 const timeoutMs = 3000;
 
-type Named = { name: string; displayName?: string };
+type Named = { name: string; displayName?: string; nameIsId?: boolean };
 
 /** Mentions has what a text mentions. */
 export interface Mentions {
@@ -20,7 +20,10 @@ export interface Mentions {
   mentions: string[];
   mentionsEveryone: boolean;
 
-  /** The position of each mention in the text, including its sign. */
+  /**
+   * The position of each mention in the text, including its sign. The name is
+   * empty for a mention of everyone.
+   */
   ranges: { name: string; start: number; end: number }[];
 }
 
@@ -32,14 +35,20 @@ export interface Mentions {
  * not part of a word. Links mention nobody, nor does code in backticks or
  * between lines of ~~~. Only the first 200 signs count, and the result has at
  * most 50 names.
+ *
+ * A member with nameIsId is mentioned only by the display name, and the result
+ * has the ID. chosen has the members whom the user has selected in a
+ * completion. Their display names mention them, whoever else has these names.
  */
-export function findMentions(text: string, members: readonly Named[]): Mentions {
+export function findMentions(text: string, members: readonly Named[], chosen: readonly Named[] = []): Mentions {
   const owners = new Map<string, string>(); // "" for an ambiguous key
   for (const { name, displayName = "" } of members) {
     const key = toKey(displayName.trim());
     owners.set(key, (owners.get(key) ?? name) === name ? name : "");
   }
-  for (const { name } of [...members, { name: "everyone" }]) owners.set(toKey(name), name);
+  for (const { name, nameIsId } of members) if (!nameIsId) owners.set(toKey(name), name);
+  const chosenKeys = chosen.map(({ displayName = "" }) => toKey(displayName.trim()));
+  for (const key of [...chosenKeys, "everyone"]) owners.set(key, "");
   // Pages also mark the mentions in the texts of others. To try each length
   // after each sign would let such a text freeze the page.
   const sizes = new Set([...owners.keys()].map(sizeOf));
@@ -47,14 +56,17 @@ export function findMentions(text: string, members: readonly Named[]): Mentions 
   scan(text, (rest, start) => {
     for (const n of prefixesWithSize(rest, sizes).reverse()) {
       const typed = rest.slice(0, n).join("");
-      const name = owners.get(toKey(typed));
-      if (name) ranges.push({ name, start, end: start + 1 + typed.length });
-      if (name !== undefined) return typed.length;
+      const key = toKey(typed);
+      const owner = owners.get(key);
+      if (owner === undefined) continue;
+      const named = owner ? [owner] : chosen.filter((_, i) => chosenKeys[i] === key).map(({ name }) => name);
+      for (const name of key === "everyone" ? [""] : named) ranges.push({ name, start, end: start + 1 + typed.length });
+      return typed.length;
     }
     return 0;
   });
   const names = new Set(ranges.map((r) => r.name));
-  const mentionsEveryone = names.delete("everyone");
+  const mentionsEveryone = names.delete("");
   return { mentions: [...names].slice(0, maxMentions), mentionsEveryone, ranges };
 }
 
@@ -69,7 +81,12 @@ export function findMentions(text: string, members: readonly Named[]): Mentions 
  * searched. If no node answers within 3 s, the word after each @ counts as a
  * name. The cluster drops the names of those who cannot read the room.
  */
-export async function findRoomMentions(client: Client, roomId: string, text: string): Promise<Mentions> {
+export async function findRoomMentions(
+  client: Client,
+  roomId: string,
+  text: string,
+  chosen: readonly Named[] = [],
+): Promise<Mentions> {
   const patterns = new Set<string>();
   const possible: string[] = [];
   const guesses: Named[] = [];
@@ -89,7 +106,7 @@ export async function findRoomMentions(client: Client, roomId: string, text: str
   } catch {
     for (const name of possible) found.add(name);
   }
-  return findMentions(text, await readAccounts(client, [...found], signal).catch(() => guesses));
+  return findMentions(text, await readAccounts(client, [...found], signal).catch(() => guesses), chosen);
 }
 
 async function* matchingMembers(client: Client, roomId: string, patterns: Set<string>): AsyncGenerator<string> {

@@ -1,0 +1,90 @@
+package rpc
+
+import (
+	"context"
+	"hash/maphash"
+	"strings"
+	"unicode/utf8"
+
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/text"
+	"example.com/chat/rpc/chatpb"
+)
+
+// profile returns the fields of a user as they are stored. They often come from
+// an identity provider, and must not keep the user from the chat. So a long
+// display name is cut, and an address that cannot be stored is omitted.
+func (u Identity) profile() (displayName, avatarURI string) {
+	cut := func(s string, size int) string { return strings.ToValidUTF8(s[:min(len(s), size)], "") }
+	displayName = strings.TrimSpace(cut(text.CleanLabel(cut(u.DisplayName, maxRawLabelBytes)), state.MaxDisplayName))
+	if len(u.AvatarURI) > state.MaxTopic || !utf8.ValidString(u.AvatarURI) {
+		return displayName, ""
+	}
+	return displayName, u.AvatarURI
+}
+
+// profileSeed is the seed for the keys of Service.profileChanges.
+var profileSeed = maphash.MakeSeed()
+
+// storeHostProfile stores the profile that the Authenticator has returned for
+// an account, if the state has another one. It does not wait for the result, so
+// that reads need no leader. After a failure, a later call tries again.
+//
+// Two clients of a user can have tokens with different profiles, and each of
+// their calls would change the state. So a node proposes the same profile at
+// most once a minute.
+func (s *Service) storeHostProfile(account uint64, user Identity) error {
+	if user.DisplayName == "" && user.AvatarURI == "" {
+		return nil
+	}
+	change := &state.SetHostProfile{Account: account}
+	change.DisplayName, change.AvatarUri = user.profile()
+	var isNeeded bool
+	err := s.withView(func(v *state.View) (err error) {
+		isNeeded, err = v.NeedsHostProfile(change)
+		return err
+	})
+	if err != nil || !isNeeded || s.profileChanges.Take(maphash.Comparable(profileSeed, user)) > 0 {
+		return err
+	}
+	c, err := state.NewCommand(state.Actor{}, nil, change)
+	if err == nil {
+		s.options.Replica.Submit(context.Background(), []*state.Command{c}, func(int, *state.Result, error) {})
+	}
+	return err
+}
+
+// isID reports whether the name of an account is an ID that users must not see.
+// The host program has chosen its reserved names for users to read.
+func (s *Service) isID(name string) bool {
+	return s.options.Authenticator != nil && name != "" && !s.isReservedName(name)
+}
+
+// markID sets the field name_is_id, which depends on the options and not on the
+// state. It returns its argument.
+func (s *Service) markID(a *chatpb.Account) *chatpb.Account {
+	a.NameIsId = s.isID(a.Name)
+	return a
+}
+
+// userMatcher returns the function that selects users by a pattern, which was
+// parsed from raw. A few letters occur in many random IDs, so an ID matches
+// only as a whole.
+func (s *Service) userMatcher(pattern text.Pattern, raw string) func(name, displayName string) bool {
+	return func(name, displayName string) bool {
+		if s.isID(name) {
+			return name == raw || pattern.Matches("", displayName)
+		}
+		return pattern.Matches(name, displayName)
+	}
+}
+
+// shownName returns the name by which other users know a user. That is the
+// display name in place of an ID, and can then be empty.
+func (s *Service) shownName(v *state.View, name string) (string, error) {
+	if !s.isID(name) {
+		return name, nil
+	}
+	a, _, err := v.AccountByName(name)
+	return a.DisplayName, err
+}
