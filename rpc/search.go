@@ -48,11 +48,12 @@ func (s messageService) SearchMessages(
 			}
 		}
 		if sender != "" {
-			a, exists, err := v.AccountByName(sender)
-			if err != nil || !exists {
+			if q.Sender, err = v.AccountID(sender); err != nil {
 				return err
 			}
-			q.Sender = a.ID
+			// Errors and page tokens must not reveal whether a user exists. So
+			// search anyway, for an account that never is a sender.
+			q.Sender = cmp.Or(q.Sender, state.Host)
 		}
 		pageBytes := 0
 		next, err := search.ReadPage(v, s.searchCache, q, from, func(m state.Message) bool {

@@ -121,6 +121,11 @@ func TestHostStartsConversations(t *testing.T) {
 		}
 		for _, user := range []string{"eve", "nobody"} {
 			wantError(t, "block "+user, ann.Block(ctx, user), client.ErrNoSuchUser)
+			var searchErr error
+			for _, err := range ann.Search(ctx, "", client.SearchQuery{In: client.ToRoom("r999"), Sender: user}) {
+				searchErr = err
+			}
+			wantError(t, "search for messages of "+user, searchErr, client.ErrNoSuchRoom)
 			for a, err := range ann.Users(ctx, user) {
 				t.Errorf("the search finds the stranger %q, %v", a.Name, err)
 			}
