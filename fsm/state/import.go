@@ -221,6 +221,8 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 		outcome = ImportWithoutThread
 	}
 	switch {
+	case im.mayHaveExpired(m):
+		return ImportExists
 	case im.room.rec.LastSeq > im.room.rec.ImportedSeq || to.rec.LastSeq > to.rec.ImportedSeq:
 		return ImportLive
 	case max(m.TimeMs, m.UpdateTimeMs) > im.batch.meta.TimeMs:
@@ -298,6 +300,18 @@ func (im *importer) openThread(of *fsmpb.Imported) *conversation {
 	}
 	im.threads, im.threadByRoot[rootSeq] = append(im.threads, c), c
 	return c
+}
+
+// mayHaveExpired reports whether the retention may have removed a message of an
+// earlier import. Its key is gone then, so a second import would bring it back,
+// even if it was deleted or erased.
+func (im *importer) mayHaveExpired(m *ImportedMessage) bool {
+	rec := im.room.rec
+	if rec.ImportedSeq == 0 || firstSeq(rec) == 1 {
+		return false
+	}
+	retention := retentionMS(rec.Rules, im.settings())
+	return retention != 0 && im.batch.meta.TimeMs-m.TimeMs > retention
 }
 
 // countReply counts a further reply in the root of a thread. It returns the ID

@@ -64,6 +64,23 @@ func TestImportMessages_Outcomes(t *testing.T) {
 	}
 }
 
+// TestImportMessages_Expired repeats an import whose messages have expired,
+// together with their keys. They must not return.
+func TestImportMessages_Expired(t *testing.T) {
+	h := newHarness(t)
+	alice, c := h.addUser("alice"), oldMessages()
+	room := h.mustApply(Actor{}, c).Room
+	h.mustApply(alice, &UpdateRoom{Room: room, Rules: &Rules{RetentionMs: new(int64(60_000))}})
+	thread := h.newView().message(room, 1).Thread
+	h.mustApply(Actor{}, &TrimRoom{Room: room, FirstSeq: 2})
+	h.mustApply(Actor{}, &TrimRoom{Room: thread, FirstSeq: 2})
+	c.Messages = append(c.Messages, &ImportedMessage{Key: 3, TimeMs: h.nowMS, Text: "new"})
+	want := []ImportOutcome{ImportExists, ImportExists, ImportAdded}
+	if got := h.mustApply(Actor{}, c).ImportOutcomes; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 // TestImportMessages_Quiet checks that an import causes the same events for
 // live and resumed subscribers, none for sinks, and nothing unread.
 func TestImportMessages_Quiet(t *testing.T) {
