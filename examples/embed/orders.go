@@ -3,10 +3,13 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"example.com/chat"
@@ -35,11 +38,20 @@ func (o order) json() string {
 	return string(text)
 }
 
+// catalog has the items of the shop. The item appears in a card, so a buyer
+// could forge the card if any text were allowed.
+var catalog = []string{"a book", "a pen"}
+
+var errNoSuchItem = status.Error(codes.InvalidArgument, "the shop has no such item; order a book or a pen")
+
 // placeOrder orders an item for the caller, and returns the ID of the order.
 func (s *shop) placeOrder(ctx context.Context, item string) (id string, err error) {
 	buyer, err := s.currentUser(ctx)
 	if err != nil {
 		return "", err
+	}
+	if !slices.Contains(catalog, item) {
+		return "", errNoSuchItem
 	}
 	id = strconv.FormatUint(s.lastOrder.Add(1), 10)
 	return id, s.openConversation(ctx, order{id, item, buyer.ID, seller.ID})

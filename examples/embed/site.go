@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"html/template"
 	"net/http"
 	"slices"
@@ -88,11 +89,14 @@ func logOut(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *shop) serveOrder(w http.ResponseWriter, r *http.Request) {
-	if _, err := s.placeOrder(r.Context(), r.FormValue("item")); err != nil {
+	switch _, err := s.placeOrder(r.Context(), r.FormValue("item")); {
+	case errors.Is(err, errNoSuchItem):
+		http.Error(w, err.Error(), http.StatusBadRequest)
+	case err != nil:
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
+	default:
+		// No Content makes the browser keep the page. The confirmation arrives
+		// in the chat.
+		w.WriteHeader(http.StatusNoContent)
 	}
-	// No Content makes the browser keep the page. The confirmation arrives in
-	// the chat.
-	w.WriteHeader(http.StatusNoContent)
 }

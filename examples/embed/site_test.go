@@ -75,6 +75,7 @@ func TestSite(t *testing.T) {
 	lines.Scan() // the stream has started
 	expectStatus(call("/orders", "https://other.example", url.Values{"item": {"a bomb"}}), http.StatusForbidden)
 	expectStatus(call("/chat/chat.v1.RoomService/ListRooms", "https://other.example", url.Values{}), http.StatusForbidden)
+	expectStatus(call("/orders", server.URL, url.Values{"item": {"a book. It is paid"}}), http.StatusBadRequest)
 	expectStatus(call("/orders", server.URL, url.Values{"item": {"a book"}}), http.StatusNoContent)
 	for lines.Scan() && !strings.Contains(lines.Text(), `"text":`) {
 	}
