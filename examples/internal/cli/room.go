@@ -46,7 +46,15 @@ func (s *session) findConversation(ctx context.Context, name string) (client.Roo
 		return found, err
 	}
 	if endsWithNumber.MatchString(name) {
-		return s.findThread(ctx, name)
+		found, err = s.findThread(ctx, name)
+		// A key such as order:4711 looks like a thread, and its room may be
+		// archived.
+		if errors.Is(err, client.ErrNotMember) || errors.Is(err, client.ErrNoSuchRoom) {
+			if r, err := s.client.RoomByKey(ctx, strings.TrimPrefix(name, roomMark)); err == nil {
+				return r, nil
+			}
+		}
+		return found, err
 	}
 	// The list of rooms has no threads, so the name may be the ID of a thread.
 	if r, err := s.client.Room(ctx, strings.TrimPrefix(name, roomMark)); err == nil {

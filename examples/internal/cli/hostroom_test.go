@@ -1,0 +1,28 @@
+package cli
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// TestCommands_HostRoom finds an archived room by a key that looks like the
+// name of a thread, and shows a message without a sender.
+func TestCommands_HostRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		ctx, host, alice := t.Context(), c.Nodes[0].Admin(), newTestUser(t, c)
+		alice.enter("register alice", "registered")
+		room, err := host.EnsureRoom(ctx, admin.Room{Key: "order:4711", Members: []string{"alice"}})
+		_, postErr := host.Post(ctx, room.ID, client.Draft{Type: "order", Text: "Order placed"})
+		if err := errors.Join(err, postErr, alice.client.Archive(ctx, room.ID)); err != nil {
+			t.Fatal(err)
+		}
+		alice.enter("", "") // discards what the subscription has printed
+		alice.enter("/messages #order:4711", "(system): Order placed")
+	})
+}
