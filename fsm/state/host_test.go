@@ -112,3 +112,16 @@ func TestPostMessage_NoSenderIsNotErased(t *testing.T) {
 		t.Errorf("got %v, %v", erased, err)
 	}
 }
+
+// A room never passes to a member whom the same command has removed.
+func TestRemoveMembers_Owner(t *testing.T) {
+	h := newHarness(t)
+	room := h.mustApply(h.addUser("alice"), &CreateRoom{Name: "general", Kind: PublicRoom, Skeleton: "general"}).Room
+	h.mustApply(h.addUser("bob"), &JoinRoom{Room: room})
+	carol := h.addUser("carol")
+	h.mustApply(carol, &JoinRoom{Room: room})
+	h.mustApply(Actor{}, &RemoveMembers{Room: room, Members: []string{"alice", "bob"}})
+	if owner := h.newView().room(room).Owner; owner != carol.Account {
+		t.Errorf("account %d owns the room, want %d", owner, carol.Account)
+	}
+}
