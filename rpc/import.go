@@ -52,6 +52,8 @@ var outcomeNotes = map[state.ImportOutcome]struct {
 	state.ImportFromFuture: {noteRefused, "the time or that of the edit is in the future; correct it or its zone"},
 	state.ImportLive: {noteRefused, "the room or thread has a message that was not imported; " +
 		"import into a new room"},
+	state.ImportRoomDeleted: {noteRefused, "the room, or a user of the direct room, was deleted after an earlier import; " +
+		"to bring the messages back, import them under another room name or key, or with the ID of a new room"},
 }
 
 // importCall is the state of one call of ImportMessages. A request can need

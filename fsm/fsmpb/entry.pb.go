@@ -279,6 +279,8 @@ const (
 	ImportOutcome_IMPORT_OUTCOME_FROM_FUTURE ImportOutcome = 5
 	// Its room or its thread has a message that was not imported.
 	ImportOutcome_IMPORT_OUTCOME_LIVE ImportOutcome = 6
+	// The room of an earlier import was deleted, or a user of this direct room.
+	ImportOutcome_IMPORT_OUTCOME_ROOM_DELETED ImportOutcome = 7
 )
 
 // Enum value maps for ImportOutcome.
@@ -291,6 +293,7 @@ var (
 		4: "IMPORT_OUTCOME_OUT_OF_ORDER",
 		5: "IMPORT_OUTCOME_FROM_FUTURE",
 		6: "IMPORT_OUTCOME_LIVE",
+		7: "IMPORT_OUTCOME_ROOM_DELETED",
 	}
 	ImportOutcome_value = map[string]int32{
 		"IMPORT_OUTCOME_UNSPECIFIED":    0,
@@ -300,6 +303,7 @@ var (
 		"IMPORT_OUTCOME_OUT_OF_ORDER":   4,
 		"IMPORT_OUTCOME_FROM_FUTURE":    5,
 		"IMPORT_OUTCOME_LIVE":           6,
+		"IMPORT_OUTCOME_ROOM_DELETED":   7,
 	}
 )
 
@@ -6208,7 +6212,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x13KIND_REMOVE_MEMBERS\x10L\x12\x15\n" +
 	"\x11KIND_POST_MESSAGE\x10M\x12\x15\n" +
 	"\x11KIND_ARCHIVE_ROOM\x10P\x12\x18\n" +
-	"\x14KIND_IMPORT_MESSAGES\x10U*\xe9\x01\n" +
+	"\x14KIND_IMPORT_MESSAGES\x10U*\x8a\x02\n" +
 	"\rImportOutcome\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
@@ -6216,7 +6220,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x15IMPORT_OUTCOME_EXISTS\x10\x03\x12\x1f\n" +
 	"\x1bIMPORT_OUTCOME_OUT_OF_ORDER\x10\x04\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_FROM_FUTURE\x10\x05\x12\x17\n" +
-	"\x13IMPORT_OUTCOME_LIVE\x10\x06*\x91\x01\n" +
+	"\x13IMPORT_OUTCOME_LIVE\x10\x06\x12\x1f\n" +
+	"\x1bIMPORT_OUTCOME_ROOM_DELETED\x10\a*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +

@@ -2,7 +2,9 @@ package state
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"slices"
+	"strings"
 
 	"example.com/chat/fsm/fsmpb"
 	"example.com/chat/internal/cursor"
@@ -25,6 +27,7 @@ const (
 	ImportOutOfOrder    = fsmpb.ImportOutcome_IMPORT_OUTCOME_OUT_OF_ORDER
 	ImportFromFuture    = fsmpb.ImportOutcome_IMPORT_OUTCOME_FROM_FUTURE
 	ImportLive          = fsmpb.ImportOutcome_IMPORT_OUTCOME_LIVE
+	ImportRoomDeleted   = fsmpb.ImportOutcome_IMPORT_OUTCOME_ROOM_DELETED
 )
 
 // ImportCost returns the work to import a message, in the unit of [Cost].
@@ -112,9 +115,15 @@ func validImport(c *ImportMessages) bool {
 // if the command ends here.
 func (im *importer) openRoom() *Result {
 	c, members := im.command, im.command.Members
-	id, r := c.Room, (*Result)(nil)
+	id, r, source := c.Room, (*Result)(nil), roomSourceKey(c)
+	if id == 0 {
+		if id = im.readID(source); id != 0 && im.isDeleted(id) {
+			return &Result{ImportOutcomes: slices.Repeat([]ImportOutcome{ImportRoomDeleted}, len(c.Messages))}
+		}
+	}
+	isKnown := id != 0
 	switch {
-	case id != 0:
+	case isKnown:
 	case c.RoomKey != "":
 		id, r = im.openKeyedRoom()
 	case len(c.Direct) == 2:
@@ -138,16 +147,54 @@ func (im *importer) openRoom() *Result {
 	if !isManaged(rec) {
 		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
 	}
+	if !isKnown {
+		im.setID(source, id)
+	}
 	im.room = &conversation{id: id, rec: rec, authors: map[uint64]bool{}}
 	if rec.LastSeq > 0 || rec.Kind == DirectRoom {
 		return nil
 	}
 	for _, user := range members {
+		// A room without messages takes its members in each run, which must
+		// not create the account of a deleted member again.
+		name := c.Users[user].Name
+		if k := sourceKey("member", name); !im.has(k) {
+			im.setID(k, im.ensureAccount(user))
+		} else if isKnown && im.accountID(name) == 0 {
+			continue
+		}
 		if account := im.ensureAccount(user); r == nil && im.member(account, id) == nil {
 			r = im.ensureMember(id, rec, account, 0)
 		}
 	}
 	return r
+}
+
+// sourceKey returns the key of an ImportSource record. The record outlasts an
+// erasure, so it has only a hash of the names.
+func sourceKey(parts ...string) []byte {
+	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
+	return append([]byte{keyImportSource}, sum[:]...)
+}
+
+// roomSourceKey returns the sourceKey of a room that is not given by its ID.
+func roomSourceKey(c *ImportMessages) []byte {
+	switch {
+	case c.RoomKey != "":
+		return sourceKey("key", c.RoomKey)
+	case len(c.Direct) == 2:
+		a, b := c.Users[c.Direct[0]].Name, c.Users[c.Direct[1]].Name
+		return sourceKey("direct", min(a, b), max(a, b))
+	default:
+		return sourceKey("name", c.Name)
+	}
+}
+
+// isDeleted reports whether a room was deleted, or a user of a direct room.
+func (im *importer) isDeleted(room uint64) bool {
+	rec := im.tx.room(room)
+	return rec == nil || rec.DeleteTimeMs != 0 ||
+		slices.ContainsFunc(rec.Pair, func(account uint64) bool { return im.activeAccount(account) == nil })
 }
 
 // openKeyedRoom creates a missing room, and leaves an existing one as it is.

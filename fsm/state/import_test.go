@@ -81,6 +81,52 @@ func TestImportMessages_Expired(t *testing.T) {
 	}
 }
 
+// TestImportMessages_DeletedRoom repeats an import after its room was deleted.
+// Only another name or key brings the messages back.
+func TestImportMessages_DeletedRoom(t *testing.T) {
+	for _, roomKey := range []string{"", "key"} {
+		h, c := newHarness(t), oldMessages()
+		c.RoomKey = roomKey
+		room := h.mustApply(Actor{}, c).Room
+		h.mustApply(Actor{}, &AdminDeleteRoom{Room: room})
+		for range 5 { // before, during and after the cleanup
+			r := h.mustApply(Actor{}, c)
+			if r.Room != 0 || !slices.Equal(r.ImportOutcomes, []ImportOutcome{ImportRoomDeleted, ImportRoomDeleted}) {
+				t.Fatalf("key %q: got %v, want no room and no messages", roomKey, r)
+			}
+			h.mustApply(Actor{}, &CleanRoom{Room: room})
+		}
+		c.Name, c.RoomKey = "other", roomKey+roomKey
+		if r := h.mustApply(Actor{}, c); r.ImportOutcomes[0] != ImportAdded {
+			t.Errorf("key %q: got %v for another room, want its messages", roomKey, r)
+		}
+	}
+}
+
+// TestImportMessages_ErasedUser repeats the imports of a public, an empty and a
+// direct room after one of their users was erased.
+func TestImportMessages_ErasedUser(t *testing.T) {
+	h := newHarness(t)
+	ada, public, empty, direct := h.addUser("ada"), oldMessages(), oldMessages(), oldMessages()
+	empty.Name, empty.Members, empty.Messages = "empty", []uint32{1, 0}, nil
+	direct.Name, direct.Members, direct.Direct = "", nil, []uint32{0, 1}
+	imports := []*ImportMessages{public, empty, direct}
+	for _, c := range imports {
+		h.mustApply(Actor{}, c)
+	}
+	h.mustApply(ada, &DeleteAccount{PasswordVersion: 1, Erase: true})
+	rooms := h.countRecords(keyRoom)
+	direct.Direct = []uint32{1, 0}
+	for i, c := range imports {
+		if r := h.mustApply(Actor{}, c); slices.Contains(r.ImportOutcomes, ImportAdded) {
+			t.Errorf("import %d has added messages again: %v", i, r)
+		}
+		if h.newView().accountID("ada") != 0 || h.countRecords(keyRoom) != rooms {
+			t.Fatalf("import %d has created the account or a room again", i)
+		}
+	}
+}
+
 // TestImportMessages_Quiet checks that an import causes the same events for
 // live and resumed subscribers, none for sinks, and nothing unread.
 func TestImportMessages_Quiet(t *testing.T) {

@@ -619,8 +619,8 @@ type ImportMessagesRequest struct {
 	Topic       string `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
 	// Up to 100 users who join a public or private room. The list counts only
 	// while the room has no messages, and only for users who never had a role in
-	// it. So a second import brings nobody back who has left. Senders do not
-	// become members.
+	// it. So a second import brings nobody back who has left or was deleted.
+	// Senders do not become members.
 	Members []string `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
 	// Up to 1,000 messages. Times must not decrease within the room, or within a
 	// thread, which begins with its root message.
@@ -937,7 +937,7 @@ func (x *ImportedReaction) GetUsers() []string {
 
 type ImportMessagesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty with validate_only.
+	// Empty with validate_only, and if the room was deleted.
 	RoomId string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	// Number of messages that the call has added, or that are valid.
 	Added int32 `protobuf:"varint,2,opt,name=added,proto3" json:"added,omitempty"`

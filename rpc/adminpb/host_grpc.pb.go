@@ -99,6 +99,13 @@ type HostServiceClient interface {
 	// Wait for its success before the next call for the same room: a message
 	// cannot be inserted before a newer one.
 	//
+	// The cluster remembers for good which room the first call has found or
+	// created for a room_key, a room_name or direct_users. Later calls use that
+	// room, even if it has another name by then. If the room or one of its direct
+	// users was deleted, they create nothing, and refuse each message with a
+	// note. To import such messages again, choose another key or name, or create
+	// a room and use its room_id.
+	//
 	// A bad message does not fail the call. It is skipped, and has a note in the
 	// response. Use validate_only first to find most of these messages.
 	//
@@ -251,6 +258,13 @@ type HostServiceServer interface {
 	// message. So a call can be repeated at any time, and adds nothing twice.
 	// Wait for its success before the next call for the same room: a message
 	// cannot be inserted before a newer one.
+	//
+	// The cluster remembers for good which room the first call has found or
+	// created for a room_key, a room_name or direct_users. Later calls use that
+	// room, even if it has another name by then. If the room or one of its direct
+	// users was deleted, they create nothing, and refuse each message with a
+	// note. To import such messages again, choose another key or name, or create
+	// a room and use its room_id.
 	//
 	// A bad message does not fail the call. It is skipped, and has a note in the
 	// response. Use validate_only first to find most of these messages.

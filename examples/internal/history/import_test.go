@@ -13,6 +13,7 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -83,6 +84,10 @@ func TestImport_Lines(t *testing.T) {
 		room := expectHistory(t, cluster, client.ToKey("k"),
 			"ada: a 👍1|ada: same|ada: same|ada: b|ada: "+strings.Repeat("x", 60)+"|ada: yz")
 		expectHistory(t, cluster, client.ToThread(room, 1), "ada: c")
+		if _, err := cluster.DeleteRoom(t.Context(), &adminpb.DeleteRoomRequest{RoomId: room}); err != nil {
+			t.Fatal(err)
+		}
+		expectImport(t, cluster, start, Options{}, "0 0; error the line 1,line 2")
 	})
 }
 

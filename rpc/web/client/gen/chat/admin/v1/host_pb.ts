@@ -310,8 +310,8 @@ export type ImportMessagesRequest = Message<"chat.admin.v1.ImportMessagesRequest
   /**
    * Up to 100 users who join a public or private room. The list counts only
    * while the room has no messages, and only for users who never had a role in
-   * it. So a second import brings nobody back who has left. Senders do not
-   * become members.
+   * it. So a second import brings nobody back who has left or was deleted.
+   * Senders do not become members.
    *
    * @generated from field: repeated string members = 6;
    */
@@ -474,7 +474,7 @@ export const ImportedReactionSchema: GenMessage<ImportedReaction> = /*@__PURE__*
  */
 export type ImportMessagesResponse = Message<"chat.admin.v1.ImportMessagesResponse"> & {
   /**
-   * Empty with validate_only.
+   * Empty with validate_only, and if the room was deleted.
    *
    * @generated from field: string room_id = 1;
    */
@@ -694,6 +694,13 @@ export const HostService: GenService<{
    * message. So a call can be repeated at any time, and adds nothing twice.
    * Wait for its success before the next call for the same room: a message
    * cannot be inserted before a newer one.
+   *
+   * The cluster remembers for good which room the first call has found or
+   * created for a room_key, a room_name or direct_users. Later calls use that
+   * room, even if it has another name by then. If the room or one of its direct
+   * users was deleted, they create nothing, and refuse each message with a
+   * note. To import such messages again, choose another key or name, or create
+   * a room and use its room_id.
    *
    * A bad message does not fail the call. It is skipped, and has a note in the
    * response. Use validate_only first to find most of these messages.
