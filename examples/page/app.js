@@ -56,7 +56,7 @@ function show(chat, me) {
     // On a phone, the keyboard would cover the messages.
     if (isOther && !isTouch() && document.hasFocus()) view.composer.focus();
     if (roomId && !mirror.get(roomId)) openIfThread(roomId, seq);
-    else if (seq) view.messages.jump(seq);
+    if (seq) view.messages.jump(seq);
   }
 
   /**

@@ -2,7 +2,7 @@ import { MessageFilter, Order, timestampDate, toRoom } from "/chat/client.js";
 import { dayAndTime, h, iconButton, setText } from "./dom.js";
 import { explain } from "./errors.js";
 import { openPanel } from "./panel.js";
-import { nameElement, senderName, shortName } from "./person.js";
+import { loadNames, nameElement, senderName, shortName } from "./person.js";
 import { describePlace } from "./room.js";
 import { fileLink } from "./text.js";
 
@@ -74,11 +74,19 @@ function showCollection(app, heading, empty, read, { remove, goBack }) {
  */
 export function entry(app, m, { remove, content = [m.text], withPlace = m.roomId !== app.roomId }) {
   const time = dayAndTime.format(timestampDate(m.createTime));
-  const describe = () => `${senderName(app.mirror, m)}${withPlace ? describeDestination(app, m) : ""}, ${time}`;
+  let room = app.mirror.get(m.roomId)?.room;
+  const describe = () => `${senderName(app.mirror, m)}${withPlace ? describeDestination(app, m, room) : ""}, ${time}`;
+  const by = nameElement("span", { className: "by" }, app.mirror, [m.sender], describe);
+  if (withPlace && !room) {
+    loadRoom(app, m.roomId).then((loaded) => {
+      room = loaded;
+      setText(by, describe());
+    });
+  }
   const text = h(
     "button",
     { type: "button", className: "jump", onclick: () => app.open(m.roomId, m.seq) },
-    nameElement("span", { className: "by" }, app.mirror, [m.sender], describe),
+    by,
     h("span", { dir: "auto" }, ...content),
   );
   const e = h("li", {}, text, ...m.attachments.map((a) => h("p", {}, fileLink(a))));
@@ -93,9 +101,26 @@ export function entry(app, m, { remove, content = [m.text], withPlace = m.roomId
   return e;
 }
 
-function describeDestination({ mirror, me }, { roomId, sender }) {
-  const peer = mirror.get(roomId)?.room.peer;
-  if (peer) return ` to ${sender === me ? shortName(mirror, peer) : "you"}`;
-  // The mirror has only the threads that the user follows.
-  return describePlace(mirror, roomId) || " in a thread";
+/** The calls of loadRoom that are in progress, by the ID of the room. */
+const loading = new Map();
+
+/**
+ * loadRoom reads a room that the mirror does not have, such as an archived room
+ * or a thread that the user does not follow. It returns undefined if that
+ * fails. The entries of one room share a call.
+ */
+function loadRoom({ chat, mirror }, roomId) {
+  const load = async () => {
+    const { room } = await chat.rooms.getRoom({ roomId }).catch(() => ({}));
+    if (room?.peer) await loadNames(mirror, [room.peer]);
+    loading.delete(roomId);
+    return room;
+  };
+  if (!loading.has(roomId)) loading.set(roomId, load());
+  return loading.get(roomId);
+}
+
+function describeDestination({ mirror, me }, { roomId, sender }, room) {
+  if (room?.peer) return ` to ${sender === me ? shortName(mirror, room.peer) : "you"}`;
+  return describePlace(mirror, roomId, room);
 }

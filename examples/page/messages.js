@@ -1,13 +1,13 @@
 import { timestampDate } from "/chat/client.js";
 import { Actions } from "./actions.js";
 import { showFrom } from "./collection.js";
-import { setText, sync } from "./dom.js";
+import { dateFormat, setText, sync } from "./dom.js";
 import { createMessage, updateMessage } from "./message.js";
 import { formatUnread } from "./notifications.js";
 import { listNames } from "./person.js";
 import { isDirect, title } from "./room.js";
 
-const day = new Intl.DateTimeFormat(undefined, { weekday: "long", day: "numeric", month: "long" });
+const day = dateFormat({ weekday: "long", day: "numeric", month: "long" });
 
 /** The longest time in milliseconds between two messages of one group. */
 const groupTime = 300_000;
@@ -206,6 +206,10 @@ export class Messages {
   async jump(seq) {
     const { mirror } = this.app;
     const { key } = this.view;
+    // The mirror reads an archived room only when it is opened, and the newest
+    // messages are necessary to tell how far the jump is.
+    if (!mirror.get(key)?.messages.length) await mirror.loadEarlier(key).catch(() => {});
+    if (key !== this.view.key) return;
     const messages = mirror.get(key)?.messages ?? [];
     if (messages.length && messages[0].seq - seq > maxJump) return showFrom(this.app, messages[0].roomId, seq);
     // If the call fails, the message is not found below.

@@ -196,7 +196,7 @@ export class Rooms {
           open: () => chat.rooms.openDirectRoom({ name }),
         })),
     ];
-    this.#showFound(found);
+    this.#showFound("Results", found);
     const [list, asGuest] = [$("#found ul"), isGuest(this.app.mirror)];
     if (asGuest && !found.length) list.append(h("li", { className: "empty" }, guestHint));
     if (text)
@@ -214,15 +214,17 @@ export class Rooms {
     if (number !== this.#search) return;
     const { rooms, nextPageToken, error } = page;
     if (!rooms.length && nextPageToken) return this.#showArchived(nextPageToken);
-    this.#showFound(rooms.map((room) => ({ room, open: async () => ({ room }) })));
+    const found = rooms.map((room) => ({ room, open: async () => ({ room }) }));
+    this.#showFound("Archived rooms", found);
     const list = $("#found ul");
     if (!rooms.length) list.append(h("li", { className: "empty" }, error ?? "No archived rooms."));
     if (nextPageToken) list.append(offer("down", "Older rooms", () => this.#showArchived(nextPageToken)));
     list.append(offer("close", "Close", () => this.#clear()));
   }
 
-  #showFound(found) {
+  #showFound(heading, found) {
     const { mirror } = this.app;
+    setText($("#found h2"), heading);
     $("#found").hidden = false;
     sync(
       $("#found ul"),

@@ -1,6 +1,7 @@
 package browsertest
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -59,4 +60,47 @@ func TestPage_Export(t *testing.T) {
 		data, err := os.ReadFile(filepath.Join(dir, "chat-"+ann.name+".jsonl"))
 		return err == nil && strings.HasPrefix(string(data), `{"account":`) && strings.Contains(string(data), `"text":"my words"`)
 	})
+}
+
+// TestPage_Archive: an archived room leaves the list, but the user can still
+// find and read it. It returns with a message, or when the user restores it.
+func TestPage_Archive(t *testing.T) {
+	ann, ben, room := registerPair(t)
+	name := "room-" + ann.name
+	const send = `await chat.messages.send({ target: (await import("/chat/client.js")).toRoom(roomId), text: %q })`
+	ann.run(send, "Lunch on Friday?")
+	ben.setSize(1440, 900)
+	ben.loadPage(room)
+	archive := func() {
+		ben.click("#rooms button", name)
+		ben.click("#title", name)
+		ben.click("#panel button", "Archive room")
+		ben.submit("Archive")
+		ben.misses("#rooms button", name)
+	}
+	archive()
+	ben.loadPage("")
+	ben.setValue("#find", "lunch")
+	ben.click("#found button", "Search messages")
+	ben.click("#panel .by", " in "+name)
+	ben.sees(".messages > li:focus", "Lunch on Friday?")
+	ann.run(send, "Or on Monday?")
+	ben.hasOnce("Or on Monday?")
+
+	archive()
+	ben.choose("[title='Add rooms']", "Show archived rooms")
+	ben.sees("#found h2", "Archived rooms")
+	ben.click("#found button", name)
+	ben.click("#title", name)
+	ben.click("#panel button", "Restore from archive")
+	ben.submit("Restore")
+	ben.sees("#rooms button", name)
+}
+
+// TestPage_Year: a date has its year, unless that is the current one.
+func TestPage_Year(t *testing.T) {
+	ann := register(t, "ann")
+	const hasYear = `import("/me/dom.js").then(({ dayAndTime }) => /\d{4}/.test(dayAndTime.format(new Date(%s))))`
+	ann.expect(fmt.Sprintf(hasYear, "2016, 6, 23"), "true")
+	ann.expect(fmt.Sprintf(hasYear, ""), "false")
 }
