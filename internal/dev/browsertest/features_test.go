@@ -60,10 +60,11 @@ func TestPage_Features(t *testing.T) {
 
 	// Save and hide affect only bob, and a deletion both.
 	bob.openMenu("look at", "Save for me")
-	waitFor(t, bob, `performance.getEntriesByType("resource").some((e) => e.name.endsWith("/SaveMessage") && e.responseStatus === 200)`)
-	bob.click("#account", "")
-	bob.click(".menu button", "Saved messages")
-	bob.sees("#panel .collection", "look at")
+	waitUntil(t, "bob has saved the message", func() bool {
+		bob.choose("#account", "Saved messages") // the panel reads its list only once
+		bob.misses("#panel .empty", "Loading")
+		return eval[bool](t, bob, bob.find("#panel .collection", "look at")+" !== undefined")
+	})
 	bob.openMenu("look at", "Hide for me")
 	bob.misses(".messages > li > .bubble > .text", "look at")
 	alice.sees(".messages > li", "look at")
