@@ -140,7 +140,10 @@ func (s *shell) command(line string) *exec.Cmd {
 	s.t.Helper()
 	line = s.replacePorts(line)
 	line = strings.ReplaceAll(line, "go run ./examples/", "./")
-	words := strings.Fields(strings.ReplaceAll(line, "'", ""))
+	words := regexp.MustCompile(`"[^"]*"|'[^']*'|\S+`).FindAllString(line, -1)
+	for i, word := range words {
+		words[i] = strings.Trim(word, `"'`)
+	}
 	ctx, cancel := context.WithTimeout(s.t.Context(), 3*time.Minute) // also for nodes
 	s.t.Cleanup(cancel)
 	c := exec.CommandContext(ctx, filepath.Join(s.dir, words[0]), words[1:]...)
