@@ -125,6 +125,7 @@ func TestRunDemo_ParentKilled(t *testing.T) {
 // TestSmoke_Interrupted checks that Ctrl-C ends --smoke with an error, also in
 // the report on its last line, and that no files remain.
 func TestSmoke_Interrupted(t *testing.T) {
+	heavy.Only(t)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

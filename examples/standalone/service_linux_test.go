@@ -13,6 +13,7 @@ import (
 
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/internal/demo"
+	"example.com/chat/internal/dev/heavy"
 )
 
 // findInFile returns the first group of the first match in a file of deploy.
@@ -33,6 +34,7 @@ func findInFile(t *testing.T, name, pattern string) string {
 // The node must survive SIGHUP, and systemd must start the node again after a
 // crash, but not after wrong usage.
 func TestService(t *testing.T) {
+	heavy.Only(t)
 	t.Parallel()
 	ports, err := demo.FreePorts(randomPort(), 3)
 	if err != nil {

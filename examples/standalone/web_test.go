@@ -136,6 +136,7 @@ func TestDemo_Host(t *testing.T) {
 // TestDemoPage checks that the page gets sessions for its users, also after
 // they have logged out, and that the nodes accept its calls.
 func TestDemoPage(t *testing.T) {
+	heavy.Only(t)
 	t.Parallel()
 	url, stop := startDemoPage(t)
 	for path, want := range map[string]string{"/": "Kill the leader", "/demo.js": "demo/kill", "/me/": "login", "/me/session.json": "endpoints", "/chat/client.js": "export"} {

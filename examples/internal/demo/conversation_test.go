@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/client"
 )
 
@@ -39,6 +40,7 @@ func startNode(t *testing.T) []string {
 // TestOpenConversations_Twice checks that a second start with the same data
 // sends no message again.
 func TestOpenConversations_Twice(t *testing.T) {
+	heavy.Only(t)
 	t.Parallel()
 	addrs := startNode(t)
 	open := func() client.Room {

@@ -31,6 +31,7 @@ import (
 // TestLimitListener opens more connections from one address than the process of
 // a node may have. Users at other addresses can send messages and connect.
 func TestLimitListener(t *testing.T) {
+	heavy.Only(t)
 	if os.Getenv("CHAT_LIMITED_NODE") != "" {
 		runLimitedNode(t)
 		return

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/client"
 )
 
@@ -24,6 +25,7 @@ import (
 // descriptors, and continues afterwards. The test runs in a process of its own,
 // because it lowers the limit of the process.
 func TestDescriptors(t *testing.T) {
+	heavy.Only(t)
 	if os.Getenv("CHAT_FEW_DESCRIPTORS") == "" {
 		child := exec.Command(os.Args[0], "-test.run=^TestDescriptors$", "-test.v")
 		child.Env = append(os.Environ(), "CHAT_FEW_DESCRIPTORS=1")
