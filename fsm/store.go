@@ -18,6 +18,7 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/files"
+	"example.com/chat/internal/memory"
 )
 
 // The name of a state directory is "state-" and a number. The directory with
@@ -57,8 +58,16 @@ func openStore(fs files.FS, dir string, readOnly bool, log *zap.Logger, onFault 
 	return &store{fs: fs, dir: dir, db: db, refs: 1, retired: make(chan struct{}), closed: make(chan struct{})}, nil
 }
 
-// blockCacheBytes is the memory for the blocks of tables that were read.
-const blockCacheBytes = 8 << 20
+// blockCacheBytes returns the size of the cache for the blocks of tables, in a
+// process that may use the given bytes of memory. Most of that memory belongs
+// to the host program, so the cache gets a sixteenth, and at most 256 MiB. The
+// cache takes its memory only when blocks are read.
+func blockCacheBytes(available uint64) int64 {
+	if available == memory.Unknown {
+		return 64 << 20
+	}
+	return int64(min(max(available/16, 8<<20), 256<<20))
+}
 
 // minCompactedSublevels is the lowest number of sublevels at which a store
 // compacts level 0.
@@ -90,7 +99,7 @@ func storeOptions() *pebble.Options {
 	}
 	// Pebble subtracts its memtables from the cache: the current one, and one
 	// that is being flushed or kept for reuse.
-	o.CacheSize = 2*int64(o.MemTableSize) + blockCacheBytes
+	o.CacheSize = 2*int64(o.MemTableSize) + blockCacheBytes(memory.OfProcess())
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // most operation IDs are new
 	for i := range o.Levels {
 		// Only the last level is compressed, because the tables of the other

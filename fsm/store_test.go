@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"runtime/debug"
 	"testing"
 	"testing/synctest"
 
@@ -11,6 +12,7 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/files"
+	"example.com/chat/internal/memory"
 )
 
 // Stores with the same writes do not all flush and compact at the same time.
@@ -77,4 +79,19 @@ func TestStore_CacheWithFullMemtables(t *testing.T) {
 			t.Errorf("the second read of a record has read %d blocks from the disk, want 0", n)
 		}
 	})
+}
+
+func TestStore_CacheFollowsMemory(t *testing.T) {
+	for available, want := range map[uint64]int64{
+		64 << 20: 8 << 20, 1 << 30: 64 << 20, 1 << 40: 256 << 20, memory.Unknown: 64 << 20,
+	} {
+		if got := blockCacheBytes(available); got != want {
+			t.Errorf("with %d MiB: got %d MiB, want %d", available>>20, got>>20, want>>20)
+		}
+	}
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(512 << 20))
+	o := storeOptions()
+	if got := o.CacheSize - 2*int64(o.MemTableSize); got != 32<<20 {
+		t.Errorf("with a GOMEMLIMIT of 512 MiB: got %d MiB, want 32", got>>20)
+	}
 }

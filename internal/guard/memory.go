@@ -2,18 +2,14 @@ package guard
 
 import (
 	"cmp"
-	"fmt"
-	"io/fs"
-	"math"
 	"net/netip"
-	"os"
-	"path"
 	"runtime"
 	"runtime/metrics"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
+
+	"example.com/chat/internal/memory"
 )
 
 // gRPC and net/http keep received data where no handler can count or free it.
@@ -73,7 +69,7 @@ type memoryGuard struct {
 
 // watchMemory starts the memory guard, which runs until the process ends.
 func watchMemory() {
-	machine := readMachineMemory(os.DirFS("/"))
+	machine := memory.OfMachine()
 	g := &memoryGuard{measure: func() float64 { return measureMemory(machine) }}
 	afterEachCollection(g.check)
 }
@@ -175,31 +171,4 @@ func measureMemory(machine uint64) float64 {
 		return float64(read("/gc/heap/live:bytes")+stacks) / float64(max(min(limit, machine), 1))
 	}
 	return float64(read("/gc/heap/goal:bytes")+stacks) / float64(machine/3*2)
-}
-
-// readMachineMemory returns how many bytes of memory Linux and the control
-// groups of the process allow, or math.MaxInt64 on other systems.
-func readMachineMemory(root fs.FS) uint64 {
-	bytes := uint64(math.MaxInt64)
-	readLimit := func(name, format string, unit uint64) {
-		data, _ := fs.ReadFile(root, name) // a missing file means no limit
-		var n uint64
-		if _, err := fmt.Sscanf(string(data), format, &n); err == nil && n > 0 {
-			bytes = min(bytes, n*unit)
-		}
-	}
-	readLimit("proc/meminfo", "MemTotal: %d", 1<<10)
-	groups, _ := fs.ReadFile(root, "proc/self/cgroup") // as above
-	for line := range strings.Lines(string(groups)) {
-		controller, group, _ := strings.Cut(strings.TrimSpace(line), ":/")
-		dir := "" // the limits of all parents apply, too
-		for name := range strings.SplitSeq("/"+group, "/") {
-			if dir = path.Join(dir, name); controller == "0:" {
-				readLimit(path.Join("sys/fs/cgroup", dir, "memory.max"), "%d", 1)
-			} else if strings.HasSuffix(controller, ":memory") { // version 1
-				readLimit(path.Join("sys/fs/cgroup/memory", dir, "memory.limit_in_bytes"), "%d", 1)
-			}
-		}
-	}
-	return bytes
 }
