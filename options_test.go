@@ -34,6 +34,9 @@ func TestOptions_Faults(t *testing.T) {
 		"users without a login": {func(o *Options) {
 			o.LookupUser = func(context.Context, string) (Identity, error) { return Identity{}, nil }
 		}, "LookupUser is set, but Authenticator is not"},
+		"hidden rooms without refused calls": {func(o *Options) {
+			o.BatchAuthorizer = func(context.Context, []Action) ([]bool, error) { return nil, nil }
+		}, "BatchAuthorizer is set, but Authorizer is not"},
 		"no node id":                 {func(o *Options) { o.NodeID = "" }, `NodeID "": want 1 to 64 letters`},
 		"a node id of 65 bytes":      {func(o *Options) { o.NodeID = strings.Repeat("x", 65) }, "NodeID"},
 		"a node id of 64 bytes":      {func(o *Options) { o.NodeID = strings.Repeat("x", 64) }, ""},

@@ -318,8 +318,9 @@ func (s accountService) ListAccounts(
 		return nil, err
 	}
 	resp := &chatpb.ListAccountsResponse{}
-	resp.Accounts, resp.NextPageToken, err = page.finish(encodePageToken(next), func(a *chatpb.Account) bool {
-		return page.visibility.hidesUser(ctx, chatpb.AccountService_ListAccounts_FullMethodName, a.Name)
+	resp.Accounts, resp.NextPageToken, err = page.finish(encodePageToken(next), func(a []*chatpb.Account) []*chatpb.Account {
+		const method = chatpb.AccountService_ListAccounts_FullMethodName
+		return omitHiddenUsers(ctx, page.visibility, method, a, (*chatpb.Account).GetName)
 	})
 	return resp, err
 }

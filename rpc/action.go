@@ -187,55 +187,51 @@ func namesDirectRoom(req proto.Message) bool {
 
 // completeAction adds to an Action what only the state knows: the names of the
 // caller and of the room, and the ID and the other user of a direct room. It
-// replaces a thread by its parent room.
+// replaces a thread by its parent room, so that the host's rules for a room
+// also apply to its threads.
+//
+// It returns ErrNoSuchRoom for an ID that has no room yet, because the ID could
+// belong to a thread by the time that the command is applied.
 func (s *Service) completeAction(ctx context.Context, a *Action) error {
-	room, err := parseRoomID(a.RoomID)
-	if err == nil { // otherwise the handler returns the error
-		if room, err = s.findParent(ctx, room); err != nil {
-			return err
-		}
-		a.RoomID = formatRoomID(room)
-	}
-	return s.withView(func(v *state.View) error {
+	room, _ := parseRoomID(a.RoomID) // the handler returns the error
+	return s.withViewOfRooms(ctx, func(v *state.View) error {
 		caller, ok, err := v.Account(callerFromContext(ctx).Account)
 		if !ok {
 			return cmp.Or(err, chaterr.ErrUnauthenticated)
 		}
+		a.User = caller.Name
 		if room == 0 && a.Target != "" && namesDirectRoom(a.Request) {
-			// If DirectRoom fails, RoomNames returns the same error below.
-			if room, _ = v.DirectRoom(caller.ID, a.Target); room != 0 {
-				a.RoomID = formatRoomID(room)
+			if room, err = v.DirectRoom(caller.ID, a.Target); errors.Is(err, chaterr.ErrNoSuchUser) {
+				return nil
 			}
 		}
-		a.RoomKey, _ = v.RoomKey(room) // RoomNames returns the error
-		name, peer, err := v.RoomNames(caller.ID, room)
-		a.User, a.RoomName, a.Target = caller.Name, cmp.Or(name, a.RoomName), cmp.Or(a.Target, peer)
+		if room == 0 {
+			return err
+		}
+		names, err := v.RoomNames(caller.ID, room)
+		if err == nil {
+			a.setRoom(names)
+		}
 		return err
 	})
 }
 
-// findParent returns the parent room of a thread, so that the host's rules for
-// a room also apply to its threads. For any other room, it returns the room
-// itself.
-//
-// It returns ErrNoSuchRoom for an ID that has no room yet, because the ID could
-// belong to a thread by the time that the command is applied.
-func (s *Service) findParent(ctx context.Context, room uint64) (parent uint64, err error) {
-	read := func(v *state.View) (err error) {
-		parent, err = v.Parent(room)
+// setRoom describes a room that exists. A Target that the call names stays.
+func (a *Action) setRoom(names state.RoomNames) {
+	a.RoomID, a.RoomKey = formatRoomID(names.ID), names.Key
+	a.RoomName, a.Target = cmp.Or(names.Name, a.RoomName), cmp.Or(a.Target, names.Peer)
+}
+
+// withViewOfRooms is withView for rooms that may be newer than the state of
+// this node. If read returns ErrNoSuchRoom, it runs again on the newest state.
+func (s *Service) withViewOfRooms(ctx context.Context, read func(*state.View) error) error {
+	if err := s.withView(read); !errors.Is(err, chaterr.ErrNoSuchRoom) {
 		return err
 	}
-	if err := s.withView(read); err != nil || parent != 0 {
-		return parent, err
-	}
-	// The room may be newer than the state of this node.
 	if err := s.waitLinearizable(ctx); err != nil {
-		return 0, err
+		return err
 	}
-	if err := s.withView(read); err != nil || parent != 0 {
-		return parent, err
-	}
-	return 0, chaterr.ErrNoSuchRoom
+	return s.withView(read)
 }
 
 // refuse handles an error that a function of the host program has returned for

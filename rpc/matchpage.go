@@ -1,6 +1,8 @@
 package rpc
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/text"
@@ -22,7 +24,10 @@ func parseNamePattern(pattern string) (text.Pattern, error) {
 // by letter. But the Authorizer cannot be asked while a view is open. So with
 // an Authorizer, the page first collects all matches among the examined
 // records, and finish then selects the results.
-type matchPage[T proto.Message] struct {
+type matchPage[T interface {
+	proto.Message
+	comparable
+}] struct {
 	size       int
 	visibility *visibility // nil if nothing is hidden
 
@@ -44,17 +49,19 @@ func (p *matchPage[T]) hasRoomAfter(result T, results int) bool {
 }
 
 // finish returns the results and the token of the next page. next continues the
-// list after the examined records. No view may be open.
-func (p *matchPage[T]) finish(next string, hides func(T) bool) (results []T, token string, err error) {
+// list after the examined records. omitHidden deletes the hidden matches from a
+// slice. No view may be open.
+func (p *matchPage[T]) finish(next string, omitHidden func([]T) []T) (results []T, token string, err error) {
 	if p.visibility == nil {
 		return p.matches, next, nil
 	}
-	for i, match := range p.matches {
-		if hides(match) {
-			continue
-		}
-		if results = append(results, match); !p.hasRoomAfter(match, len(results)) {
-			return results, p.tokens[i], p.visibility.Err()
+	// The first matches usually fill the page. If they are hidden, doubling the
+	// step keeps the number of questions to the host program small.
+	for from, step := 0, p.size; from < len(p.matches); from, step = from+step, 2*step {
+		for _, match := range omitHidden(slices.Clone(p.matches[from:min(from+step, len(p.matches))])) {
+			if results = append(results, match); !p.hasRoomAfter(match, len(results)) {
+				return results, p.tokens[slices.Index(p.matches, match)], p.visibility.Err()
+			}
 		}
 	}
 	return results, next, p.visibility.Err()

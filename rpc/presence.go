@@ -96,12 +96,20 @@ func (s *Service) parseWatchedUsers(
 		}
 	}
 	slices.Sort(valid)
-	visibility := s.newVisibility(ctx)
 	for _, name := range slices.Compact(valid) {
-		refused := visibility.hidesUser(ctx, chatpb.AccountService_BatchGetPresences_FullMethodName, name)
-		users = append(users, &watchedUser{name: name, refused: refused})
+		users = append(users, &watchedUser{name: name, refused: true})
+	}
+	visibility := s.newVisibility(ctx)
+	for _, u := range omitHiddenPresences(ctx, visibility, slices.Clone(users)) {
+		u.refused = false
 	}
 	return users, visibility.Err()
+}
+
+// omitHiddenPresences deletes the users whose presence the Authorizer hides.
+func omitHiddenPresences(ctx context.Context, v *visibility, users []*watchedUser) []*watchedUser {
+	const method = chatpb.AccountService_BatchGetPresences_FullMethodName
+	return omitHiddenUsers(ctx, v, method, users, func(u *watchedUser) string { return u.name })
 }
 
 func (u *watchedUser) needsAccount() bool { return u.account == 0 && !u.refused }
@@ -215,9 +223,9 @@ func (s *eventStream) collectPresences(ctx context.Context, sub *fanout.Subscrip
 // the client has already. A repeated presence would reveal the moment at which
 // a user with hidden presence connects.
 func (s *eventStream) updatePresences(ctx context.Context, users []*watchedUser) error {
-	for _, u := range users {
-		u.mustAsk = u.mustAsk &&
-			s.visibility.hidesUser(ctx, chatpb.AccountService_BatchGetPresences_FullMethodName, u.name)
+	unknown := slices.DeleteFunc(slices.Clone(users), func(u *watchedUser) bool { return !u.mustAsk })
+	for _, u := range omitHiddenPresences(ctx, s.visibility, unknown) {
+		u.mustAsk = false
 	}
 	if err := s.visibility.Err(); err != nil {
 		return err

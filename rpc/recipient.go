@@ -3,9 +3,11 @@ package rpc
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/chaterr"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -78,12 +80,15 @@ func (s *Service) authorizeRecipient(ctx context.Context, user string, room uint
 		Target: &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: formatRoomID(room)}},
 	}
 	err := s.withView(func(v *state.View) error {
-		account, ok, _ := v.AccountByName(user) // Parent returns the error
-		parent, err := v.Parent(room)
-		if ok && parent != 0 {
-			a.RoomID = formatRoomID(parent)
-			a.RoomKey, _ = v.RoomKey(parent) // RoomNames returns the error
-			a.RoomName, a.Target, err = v.RoomNames(account.ID, parent)
+		account, ok, err := v.AccountByName(user)
+		if !ok {
+			return err
+		}
+		names, err := v.RoomNames(account.ID, room)
+		if err == nil {
+			a.setRoom(names)
+		} else if errors.Is(err, chaterr.ErrNoSuchRoom) {
+			return nil
 		}
 		return err
 	})

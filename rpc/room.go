@@ -286,8 +286,8 @@ func (s roomService) SearchRooms(
 		return nil, err
 	}
 	resp := &chatpb.SearchRoomsResponse{}
-	resp.Rooms, resp.NextPageToken, err = page.finish(encodePageToken(next), func(room *chatpb.Room) bool {
-		return page.visibility.hidesRoomID(ctx, room.Id)
+	resp.Rooms, resp.NextPageToken, err = page.finish(encodePageToken(next), func(rooms []*chatpb.Room) []*chatpb.Room {
+		return omitHiddenRooms(ctx, page.visibility, rooms, idOfRoom)
 	})
 	return resp, err
 }
@@ -344,8 +344,9 @@ func (s roomService) ListMembers(
 		return nil, err
 	}
 	resp := &chatpb.ListMembersResponse{}
-	resp.Members, resp.NextPageToken, err = page.finish(encodeNumberToken(next), func(m *chatpb.Member) bool {
-		return page.visibility.hidesUser(ctx, chatpb.AccountService_BatchGetAccounts_FullMethodName, m.Name)
+	resp.Members, resp.NextPageToken, err = page.finish(encodeNumberToken(next), func(m []*chatpb.Member) []*chatpb.Member {
+		const method = chatpb.AccountService_BatchGetAccounts_FullMethodName
+		return omitHiddenUsers(ctx, page.visibility, method, m, (*chatpb.Member).GetName)
 	})
 	return resp, err
 }

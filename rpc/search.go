@@ -116,7 +116,10 @@ func (s *Service) findAllowedRooms(ctx context.Context, q search.Query, from sea
 	}
 	allowed := map[uint64]bool{}
 	for _, room := range rooms {
-		allowed[room.ID] = !visibility.hidesRoom(ctx, room.ID)
+		allowed[room.ID] = false
+	}
+	for _, room := range omitHiddenRooms(ctx, visibility, rooms, func(r state.SearchRoom) uint64 { return r.ID }) {
+		allowed[room.ID] = true
 	}
 	return allowed, visibility.Err()
 }

@@ -147,6 +147,11 @@ type Options struct {
 	// the chat apply.
 	Authorizer func(ctx context.Context, a Action) error
 
+	// BatchAuthorizer replaces the Authorizer for the rooms and users in
+	// results. It returns one answer for each action, or an error that fails
+	// the call. It may be nil, and has no effect without an Authorizer.
+	BatchAuthorizer func(ctx context.Context, actions []Action) (allowed []bool, err error)
+
 	// BeforeCommit runs before a message is sent or edited. It can change the
 	// content of the message in draft, such as the text and the attachments, or
 	// refuse the message by returning an error. It may be nil.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"regexp"
-	"slices"
 	"time"
 
 	"example.com/chat/fsm/state"
@@ -66,10 +65,7 @@ func (s *eventStream) collectSignals(ctx context.Context, sub *fanout.Subscripti
 	if err := s.collectPresences(ctx, sub); err != nil {
 		return err
 	}
-	queued := sub.TakeSignals()
-	if s.visibility != nil {
-		queued = slices.DeleteFunc(queued, func(q *fanout.Signal) bool { return s.visibility.hidesRoom(ctx, q.Room) })
-	}
+	queued := omitHiddenRooms(ctx, s.visibility, sub.TakeSignals(), func(q *fanout.Signal) uint64 { return q.Room })
 	if err := s.visibility.Err(); err != nil || len(queued) == 0 {
 		return err
 	}

@@ -380,8 +380,9 @@ func (s *eventStream) sendStored(ctx context.Context, sub *fanout.Subscription) 
 		}); err != nil {
 			return err
 		}
-		events = slices.DeleteFunc(events, func(e state.Event) bool {
-			return s.blocks.Hides(&e) || s.visibility.hidesEvent(ctx, &e)
+		events = slices.DeleteFunc(events, func(e state.Event) bool { return s.blocks.Hides(&e) })
+		events = omitHiddenRooms(ctx, s.visibility, events, func(e state.Event) uint64 {
+			return s.visibility.roomOfEvent(&e)
 		})
 		if err := s.visibility.Err(); err != nil {
 			return err
@@ -541,16 +542,18 @@ func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) 
 func (s *eventStream) omitUnreadable(
 	ctx context.Context, batches []*fanout.Batch,
 ) (readable []*fanout.Batch, err error) {
-	readable = slices.DeleteFunc(batches, func(b *fanout.Batch) bool {
-		// The first event decides for its batch, because any further events are
-		// messages in the same room.
-		e := &b.Events[0]
-		s.updateAll = s.updateAll || e.Kind == state.AccountChanged
-		s.hasHidden = s.hasHidden || e.Kind == state.MessagesHidden
+	// The first event decides for its batch, because any further events are
+	// messages in the same room.
+	for _, b := range batches {
+		s.updateAll = s.updateAll || b.Events[0].Kind == state.AccountChanged
+		s.hasHidden = s.hasHidden || b.Events[0].Kind == state.MessagesHidden
 		s.noteSharedRooms(b.Events)
-		if s.visibility.hidesEvent(ctx, e) {
-			return true
-		}
+	}
+	batches = omitHiddenRooms(ctx, s.visibility, batches, func(b *fanout.Batch) uint64 {
+		return s.visibility.roomOfEvent(&b.Events[0])
+	})
+	readable = slices.DeleteFunc(batches, func(b *fanout.Batch) bool {
+		e := &b.Events[0]
 		needsView := e.Restricted || e.Kind == state.BlocksChanged || s.hasHidden && e.Kind == state.MessageChanged
 		if !needsView || err != nil {
 			return false

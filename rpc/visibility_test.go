@@ -239,8 +239,61 @@ func TestVisibility_Presence(t *testing.T) {
 // TestVisibility_KnownRoom: the check of an event allocates nothing, because it
 // runs for each subscriber.
 func TestVisibility_KnownRoom(t *testing.T) {
-	v, e := &visibility{rooms: map[uint64]roomDecision{1000: {}}}, &state.Event{Room: 1000}
-	if n := testing.AllocsPerRun(100, func() { v.hidesEvent(t.Context(), e) }); n != 0 {
+	v, e := &visibility{rooms: map[uint64]roomDecision{1000: {}}}, []*state.Event{{Room: 1000}}
+	if n := testing.AllocsPerRun(100, func() { omitHiddenRooms(t.Context(), v, e, v.roomOfEvent) }); n != 0 {
 		t.Errorf("got %v allocations, want 0", n)
+	}
+}
+
+// TestBatchAuthorizer: the host program decides about a page in one call. If it
+// fails or miscounts, the call fails and reveals nothing.
+func TestBatchAuthorizer(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	alice, _ := h.addSecrets()
+	h.mustPropose(alice.Actor, &state.CreateRoom{Name: "shown"})
+	ctx, rooms := alice.withToken(t.Context()), chatpb.NewRoomServiceClient(h.conn)
+	var calls []int // the number of actions in each, and 0 for the Authorizer
+	h.options.Authorizer = func(context.Context, Action) error {
+		calls = append(calls, 0)
+		return nil
+	}
+	h.options.BatchAuthorizer = func(ctx context.Context, actions []Action) (allowed []bool, _ error) {
+		calls = append(calls, len(actions))
+		for _, a := range actions {
+			allowed = append(allowed, hideLobbyAndBob(ctx, a) == nil)
+		}
+		return allowed, nil
+	}
+	list, err := rooms.ListRooms(ctx, &chatpb.ListRoomsRequest{})
+	if got := joinNames(list.GetRooms()); err != nil || got != "shown" || hasSecret(list) {
+		t.Errorf("ListRooms: got %v, %v, want only the room shown", list, err)
+	}
+	found, err := chatpb.NewMessageServiceClient(h.conn).SearchMessages(ctx, &chatpb.SearchMessagesRequest{Words: "secret"})
+	if err != nil || hasSecret(found) {
+		t.Errorf("SearchMessages: got %v, %v, want nothing", found, err)
+	}
+	accounts, err := chatpb.NewAccountServiceClient(h.conn).ListAccounts(ctx, &chatpb.ListAccountsRequest{})
+	if got := joinNames(accounts.GetAccounts()); err != nil || got != "alice" {
+		t.Errorf("ListAccounts: got %q, %v, want only alice", got, err)
+	}
+	if len(calls) != 6 || calls[1] != 3 || calls[5] != 2 {
+		t.Errorf("got the calls %v, want one of each function for each page", calls)
+	}
+
+	for _, c := range []struct {
+		allowed []bool
+		err     error
+		want    codes.Code
+	}{
+		{nil, nil, codes.Internal},
+		{[]bool{true, true}, nil, codes.Internal},
+		{[]bool{true, true, true, true}, nil, codes.Internal},
+		{[]bool{true, true, true}, errors.New("the database is down"), codes.Internal},
+		{nil, gstatus.Error(codes.Unavailable, "later"), codes.Unavailable},
+	} {
+		h.options.BatchAuthorizer = func(context.Context, []Action) ([]bool, error) { return c.allowed, c.err }
+		if _, err := rooms.ListRooms(ctx, &chatpb.ListRoomsRequest{}); gstatus.Code(err) != c.want {
+			t.Errorf("answer %v, %v: got %v, want %v", c.allowed, c.err, err, c.want)
+		}
 	}
 }

@@ -170,9 +170,6 @@ func (v *View) RoomByKey(account uint64, roomKey string) (uint64, error) {
 	return 0, cmp.Or(v.err, chaterr.ErrNoSuchRoom)
 }
 
-// RoomKey returns the key of any room, or "" if it has none.
-func (v *View) RoomKey(room uint64) (string, error) { return roomKey(v.room(room)), v.err }
-
 // HostRoom returns any room, also a deleted one, without the fields that depend
 // on an account.
 func (v *View) HostRoom(room uint64) (Room, error) {

@@ -42,5 +42,6 @@ var (
 	userOf          func(context.Context) (chat.Identity, error)
 	findCustomer    func(id string) chat.Identity
 	isCustomer      func(user string) bool
+	mayRead         func(context.Context, []chat.Action) ([]bool, error)
 	sendMail        func(user string, e chat.Event) error
 )
