@@ -2,7 +2,7 @@ import { MessageFilter, Order, timestampDate, toRoom } from "/chat/client.js";
 import { dayAndTime, h, iconButton, setText } from "./dom.js";
 import { explain } from "./errors.js";
 import { openPanel } from "./panel.js";
-import { loadNames, nameElement, senderName, shortName } from "./person.js";
+import { loadNames, nameElement, nameText, senderName } from "./person.js";
 import { describePlace } from "./room.js";
 import { fileLink } from "./text.js";
 
@@ -75,8 +75,9 @@ function showCollection(app, heading, empty, read, { remove, goBack }) {
 export function entry(app, m, { remove, content = [m.text], withPlace = m.roomId !== app.roomId }) {
   const time = dayAndTime.format(timestampDate(m.createTime));
   let room = app.mirror.get(m.roomId)?.room;
-  const describe = () => `${senderName(app.mirror, m)}${withPlace ? describeDestination(app, m, room) : ""}, ${time}`;
-  const by = nameElement("span", { className: "by" }, app.mirror, [m.sender], describe);
+  const sender = () => (m.sender ? nameText(app.mirror, m.sender) : senderName(app.mirror, m));
+  const describe = () => `${sender()}${withPlace ? describeDestination(app, m, room) : ""}, ${time}`;
+  const by = nameElement("span", { className: "by" }, app.mirror, [m.sender, room?.peer], describe);
   if (withPlace && !room) {
     loadRoom(app, m.roomId).then((loaded) => {
       room = loaded;
@@ -121,6 +122,6 @@ function loadRoom({ chat, mirror }, roomId) {
 }
 
 function describeDestination({ mirror, me }, { roomId, sender }, room) {
-  if (room?.peer) return ` to ${sender === me ? shortName(mirror, room.peer) : "you"}`;
+  if (room?.peer) return ` to ${sender === me ? nameText(mirror, room.peer) : "you"}`;
   return describePlace(mirror, roomId, room);
 }

@@ -44,7 +44,8 @@ export class ViewHeaders {
     if (!room) return;
     drawLabel($("#title"), mirror, room);
     const members = `${room.members} ${room.members === 1n ? "member" : "members"}`;
-    setText($("#topic"), isDirect(room) ? presenceText(mirror, room.peer) : room.topic || members);
+    const topic = isDirect(room) ? presenceText(mirror, room.peer) : room.topic || members;
+    setText($("#topic"), [room.archived && "Archived", topic].filter(Boolean).join(" · "));
     $("#title").classList.toggle("with-topic", $("#topic").textContent !== "");
     setIcon(this.#bell, isMuted(room) ? "muted" : "bell");
     if (!thread.mirrored) return;

@@ -38,11 +38,11 @@ export const senderName = (mirror, m) => (m.system ? "system" : shortName(mirror
 const profileTimeoutMs = 3000;
 
 /**
- * loadNames waits for the profiles that shortName needs. It is for texts that
- * the page does not draw again after each change of the mirror.
+ * loadNames waits for the profiles that shortName and nameText need. It is for
+ * texts that the page does not draw again after each change of the mirror.
  */
 export function loadNames(mirror, users) {
-  const isLoaded = () => users.filter((user) => hasID(mirror, user) && !mirror.profile(user)).length === 0;
+  const isLoaded = () => users.filter((user) => user && !mirror.profile(user)).length === 0;
   if (isLoaded()) return Promise.resolve();
   return new Promise((resolve) => {
     const finish = () => (unsubscribe(), resolve());

@@ -13,6 +13,9 @@ func TestPage_DisplayNames(t *testing.T) {
 	ann.sees(".composer [placeholder*=Quentin]", "")
 	ann.run(`const e = document.querySelector("#find"); e.value = "quent"; e.oninput()`)
 	ann.sees("#found li", "Quentin Acme @"+ben.name)
+	ann.click("[title='Search messages']", "")
+	ann.fill("#panel input", "hello")
+	ann.sees("#panel .by", "Quentin Acme")
 }
 
 // TestPage_AttachmentName: U+202E cannot make a program look like a document.

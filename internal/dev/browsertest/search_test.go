@@ -84,8 +84,10 @@ func TestPage_Archive(t *testing.T) {
 	ben.click("#found button", "Search messages")
 	ben.click("#panel .by", " in "+name)
 	ben.sees(".messages > li:focus", "Lunch on Friday?")
+	ben.sees("#topic", "Archived")
 	ann.run(send, "Or on Monday?")
 	ben.hasOnce("Or on Monday?")
+	ben.misses("#topic", "Archived")
 
 	archive()
 	ben.choose("[title='Add rooms']", "Show archived rooms")
