@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
 	"testing"
 	"time"
@@ -23,12 +24,13 @@ var tokenTime = flag.Duration("token-time", 0, "makes TestScript also talk for s
 
 // TestScript runs client.js in Node.js, with tokens that expire: once as it is,
 // and once without the functions that React Native lacks. The node refuses old
-// tokens under /chat, and a middleware under /guarded.
+// tokens under /chat, and a middleware under /guarded. Without Node.js the test
+// is skipped, and fails if CHAT_BROWSER=required.
 //
 //	go test -tags heavy ./rpc/web -run TestScript -token-time 10s
 func TestScript(t *testing.T) {
 	heavy.Only(t)
-	if _, err := exec.LookPath("node"); err != nil {
+	if _, err := exec.LookPath("node"); err != nil && os.Getenv("CHAT_BROWSER") != "required" {
 		t.Skip("no Node.js; install it with: apt-get install nodejs")
 	}
 	c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {

@@ -18,7 +18,7 @@ import { createOperationId } from "./operation.ts";
 import { isExposed, tlsRequired } from "./plaintext.ts";
 import { TokenSource, type TokenFunction } from "./renewal.ts";
 import { Session } from "./session.ts";
-import { canShare, SharedStream, subscribeShared } from "./sharedstream.ts";
+import { canShare, SharedStream, subscribeShared, type Subscribe } from "./sharedstream.ts";
 import { maxPresenceUsers, SignalRequest } from "./signals.ts";
 import { subscribe, type SubscriptionOptions } from "./subscription.ts";
 import { FailoverTransport } from "./transport.ts";
@@ -326,6 +326,16 @@ export class Client {
       if (now !== live) o.onLive?.(now);
       live = now;
     };
+    let wasAccepted = false;
+    const open = (options: SubscriptionOptions) =>
+      subscribe(this.#transport, token, {
+        ...options,
+        wasAccepted,
+        onLost(cause) {
+          queueMicrotask(() => o.onError?.(cause)); // as the callbacks in events
+          options.onLost(cause);
+        },
+      });
     const options = {
       cursor: o.cursor,
       signal: o.signal ?? new AbortController().signal,
@@ -336,7 +346,8 @@ export class Client {
     try {
       for (let cursor = o.cursor ?? ""; ; ) {
         try {
-          for await (const frame of this.#readFrames(token, { ...options, cursor }, o.onError)) {
+          for await (const frame of this.#readFrames(token, { ...options, cursor }, open)) {
+            wasAccepted = true;
             setLive(true);
             // A newer node may send kinds of events that this client does not
             // know.
@@ -356,16 +367,8 @@ export class Client {
   #readFrames(
     token: string | TokenSource,
     options: SubscriptionOptions,
-    onError: EventOptions["onError"],
+    open: Subscribe,
   ): AsyncGenerator<SubscribeResponse> {
-    const open = (options: SubscriptionOptions) =>
-      subscribe(this.#transport, token, {
-        ...options,
-        onLost(cause) {
-          queueMicrotask(() => onError?.(cause)); // as the callbacks in events
-          options.onLost();
-        },
-      });
     // The tokens of a function differ between the tabs.
     const owner = (typeof token === "string" && token) || this.#session.user;
     if (!canShare() || !owner) return open(options);

@@ -1,4 +1,5 @@
 import type { Client } from "./client.ts";
+import { retryable } from "./errors.ts";
 import type { Account } from "./gen/chat/v1/account_pb.ts";
 
 /**
@@ -41,13 +42,20 @@ export class ProfileCache {
       if (Date.now() - requestTime > 2 * maxAge) this.#entries.delete(name);
     for (const wanted = this.#wanted.splice(0); wanted.length;) {
       const names = wanted.splice(0, batchSize);
-      const response = await this.#client.accounts.batchGetAccounts({ names }).catch(() => {});
-      // After a failure, these accounts are requested again after maxAge.
+      const response = await this.#client.accounts.batchGetAccounts({ names }).catch((err) => {
+        // After a refusal, the accounts are requested again after maxAge. After
+        // an outage or a failure of the token function, the next get does so.
+        if (retryable(err)) for (const name of [...names, ...wanted]) this.#expire(name);
+      });
       if (!response) return;
       const requestTime = Date.now();
       for (const name of names)
         this.#entries.set(name, { account: response.accounts.find((a) => a.name === name), requestTime });
       this.#onChange();
     }
+  }
+
+  #expire(name: string) {
+    this.#entries.set(name, { ...this.#entries.get(name), requestTime: Date.now() - maxAge - 1 });
   }
 }

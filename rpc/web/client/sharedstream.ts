@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { anySignal } from "./abort.ts";
 import { isAfter } from "./cursor.ts";
+import { reason } from "./errors.ts";
 import { SubscribeResponseSchema, type SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
 import { SharedSignals } from "./sharedsignals.ts";
 import { SignalRequest } from "./signals.ts";
@@ -26,7 +27,7 @@ const ping = "ping";
  */
 const maxQueueLength = 1_000;
 
-type Subscribe = (o: SubscriptionOptions) => AsyncGenerator<SubscribeResponse>;
+export type Subscribe = (o: SubscriptionOptions) => AsyncGenerator<SubscribeResponse>;
 
 /**
  * canShare reports whether the browser supports SharedStream. Web Locks need
@@ -204,7 +205,7 @@ export class SharedStream {
       const lost = new AbortController();
       const options = steal ? { steal } : { signal: anySignal(signal, this.#lockRequest.signal) };
       await navigator.locks
-        .request(this.#name, options, () => this.#connect(anySignal(signal, lost.signal)))
+        .request(this.#name, options, () => this.#connect(anySignal(signal, lost.signal), lost))
         // An AbortError means that the request was aborted, or that another tab
         // has taken the lock.
         .catch((err) => err.name === "AbortError" || this.#fail(err));
@@ -215,19 +216,21 @@ export class SharedStream {
 
   /**
    * #connect reads frames from a node and posts them to all tabs, until signal
-   * aborts.
+   * aborts. If the token function of this tab fails, that of another tab may
+   * still work, so #connect gives up the lock by aborting lost.
    */
-  async #connect(signal: AbortSignal) {
+  async #connect(signal: AbortSignal, lost: AbortController) {
     this.#connection = signal;
     // The last frames of the previous tab can arrive late and change #received.
     // So this connection keeps its own cursor.
     let after = this.#received;
     this.#lastActive = Date.now();
     const onProgress = () => void (this.#lastActive = Date.now());
-    const onLost = () => {
+    const onLost = (cause: unknown) => {
       this.#lastActive = Date.now();
       this.#live = false;
       this.#post({ after });
+      if (reason(cause) === "NO_TOKEN") lost.abort();
     };
     try {
       const request = await this.#signals.combineRequests(signal);

@@ -42,6 +42,12 @@ export interface SubscriptionOptions {
   signal: AbortSignal;
   request: SignalRequest;
 
+  /**
+   * Whether the program has received frames already, for example from another
+   * tab. The subscription then counts as accepted from the start.
+   */
+  wasAccepted?: boolean;
+
   /** onLost is called when the connection is lost, or an attempt has failed. */
   onLost: (cause?: unknown) => void;
 
@@ -62,7 +68,7 @@ export async function* subscribe(
   o: SubscriptionOptions,
 ): AsyncGenerator<SubscribeResponse> {
   let cursor = o.cursor ?? "";
-  let accepted = false; // by any node
+  let accepted = !!o.wasAccepted; // by any node
   // This is the time that the next stream has for its first frame.
   let timeout = answerTimeout;
   let polls = !("body" in (globalThis.Response?.prototype ?? {})); // see pollTime

@@ -63,15 +63,23 @@ export class Watchdog {
   /**
    * fetch is for the unary calls of the library connect. React Native cannot
    * create a Response from a stream, so the result has only what connect uses.
+   *
+   * connect and stop abort each call at its end, and a browser would then show
+   * the request as failed. So no abort reaches a request that is complete.
    */
   readonly fetch: typeof fetch = async (input, init) => {
-    const response = await this.request(input, init);
+    const request = new AbortController();
+    const abort = () => request.abort(init?.signal?.reason);
+    if (init?.signal?.aborted) abort();
+    init?.signal?.addEventListener("abort", abort);
+    const response = await this.request(input, { ...init, signal: request.signal });
     const arrayBuffer = async () => {
       const parts: Uint8Array[] = [];
-      for await (const part of this.read(response, init?.signal)) parts.push(part);
+      for await (const part of this.read(response, request.signal)) parts.push(part);
+      init?.signal?.removeEventListener("abort", abort);
       return concat(parts).buffer;
     };
-    const json = () => untilAborted(response.json(), init?.signal);
+    const json = async () => JSON.parse(new TextDecoder().decode(await arrayBuffer()));
     return { status: response.status, headers: response.headers, arrayBuffer, json } as Response;
   };
 
