@@ -40,7 +40,7 @@ type Recipient struct {
 	SinceMS           int64    // no affected notification is older
 	Mentioned         bool     // the message mentions the account or everyone
 	Inviter           string   // only for an invitation
-	From              string   // left to the caller, who knows which names are IDs
+	From              string   // name of the sender; the caller sets it
 	PushTokens        []string // of its sessions, without duplicates
 }
 

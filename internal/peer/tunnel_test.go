@@ -24,6 +24,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/peer/peerpb"
 )
@@ -147,6 +148,7 @@ func TestConn_Bound(t *testing.T) {
 // meanwhile. With streams that were not bound to their connection, time stood
 // still in this test in nine of twelve runs.
 func TestDial_ConnectionBreaks(t *testing.T) {
+	heavy.OrRace(t) // it needs 2,700 handshakes
 	synctest.Test(t, func(t *testing.T) {
 		n, a, b, _ := newPair(t, func(a, _ *Options) {
 			reach := a.Dial

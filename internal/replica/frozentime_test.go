@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"example.com/chat/internal/dev/heavy"
 )
 
 // progressCount increases while time passes in a simulation. simulationCount is
@@ -39,7 +41,7 @@ func TestMain(m *testing.M) {
 			}
 		}
 	}()
-	os.Exit(m.Run())
+	os.Exit(heavy.Run(m))
 }
 
 // allStacks returns the stacks of all goroutines.

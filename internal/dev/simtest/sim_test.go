@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 )
@@ -76,6 +77,9 @@ func TestSimulation(t *testing.T) {
 			n = (n + 4) / 5
 		}
 		t.Run(schedule.name, func(t *testing.T) {
+			if i > 0 {
+				heavy.OrRace(t)
+			}
 			for seed := range uint64(n) {
 				t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 					t.Parallel()
