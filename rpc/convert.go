@@ -259,7 +259,9 @@ func toEvent(e *state.Event, cursor string) *chatpb.Event {
 		member.ReadSeq = 0
 		out.Kind = &chatpb.Event_MemberChanged{MemberChanged: &chatpb.MemberChanged{RoomId: room, Member: member}}
 	case state.RoomChanged:
-		out.Kind = &chatpb.Event_RoomChanged{RoomChanged: &chatpb.RoomChanged{Room: toRoom(e.Object.(state.Room))}}
+		out.Kind = &chatpb.Event_RoomChanged{
+			RoomChanged: &chatpb.RoomChanged{Room: toRoom(e.Object.(state.Room)), Imported: e.Imported},
+		}
 	case state.MarkerMoved:
 		out.Kind = &chatpb.Event_MarkerMoved{MarkerMoved: &chatpb.MarkerMoved{RoomId: room, Seq: e.Seq}}
 	case state.MessagesHidden:

@@ -142,16 +142,16 @@ func TestConversions_Complete(t *testing.T) {
 	checkConversion(t, newFilled[state.Report](t), func(r state.Report) proto.Message { return toReport(r) }, nil)
 
 	for kind, private := range map[state.Kind][]string{
-		state.MessageSent:     {"Position", "Restricted", "IsReadReceipt", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.MessageChanged:  {"Position", "Restricted", "IsReadReceipt", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.MemberChanged:   {"Position", "Restricted", "IsReadReceipt", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.RoomChanged:     {"Position", "Restricted", "IsReadReceipt", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.MarkerMoved:     {"Position", "Restricted", "IsReadReceipt", "Parent", "Account", "Name", "Seqs", "Text", "Session"},
-		state.MessagesHidden:  {"Position", "Restricted", "IsReadReceipt", "Parent", "Account", "Name", "Seq", "Text", "Session"},
-		state.SettingsChanged: {"Position", "Restricted", "IsReadReceipt", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.AccountChanged:  {"Position", "Restricted", "IsReadReceipt", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.ArchiveChanged:  {"Position", "Restricted", "IsReadReceipt", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.BlocksChanged:   {"Position", "Restricted", "IsReadReceipt", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
+		state.MessageSent:     {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
+		state.MessageChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
+		state.MemberChanged:   {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
+		state.RoomChanged:     {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
+		state.MarkerMoved:     {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seqs", "Text", "Session"},
+		state.MessagesHidden:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Text", "Session"},
+		state.SettingsChanged: {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
+		state.AccountChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
+		state.ArchiveChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
+		state.BlocksChanged:   {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
 	} {
 		e := newFilledEvent(t, kind)
 		unset := []string{"chat.v1.Event.room", "chat.v1.Event.user"}

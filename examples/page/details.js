@@ -36,7 +36,10 @@ export function showDetails(app) {
     members.draw(room);
   };
   const unsubscribe = mirror.subscribe((event) => {
-    if (event?.kind.case === "memberChanged" && event.kind.value.roomId === roomId) members.load();
+    // In a large room, roomChanged stands for the changes of other members.
+    const { case: kind, value } = event?.kind ?? {};
+    if (kind === "memberChanged" ? value.roomId === roomId : kind === "roomChanged" && value.room.id === roomId)
+      members.load();
     draw();
   });
   openPanel(title(mirror.get(roomId).room, mirror), [about, settings, members.element], { whenClosed: unsubscribe });

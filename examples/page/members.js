@@ -105,6 +105,7 @@ export class MemberList {
     await this.app.chat.rooms
       .setRole({ roomId: this.roomId, user, role, endBan })
       .catch((err) => setText(this.#error, explain(err)));
+    await this.load(); // a large room has no event for a removal
   }
 
   #transfer(user) {
@@ -127,7 +128,10 @@ export class MemberList {
     const suggest = async (text) => (await search(chat.accounts.listAccounts, text)).accounts.map(toSuggestion);
     ask(
       { title: "Invite a user", fields: [{ name: "user", label: "Name", required: true, suggest }], action: "Invite" },
-      ({ user }) => chat.rooms.setRole({ roomId: this.roomId, user: users.get(user) ?? user, role: INVITED }),
+      async ({ user }) => {
+        await chat.rooms.setRole({ roomId: this.roomId, user: users.get(user) ?? user, role: INVITED });
+        void this.load(); // a large room has no event for an invitation
+      },
     );
   }
 }

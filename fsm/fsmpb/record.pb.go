@@ -1289,7 +1289,12 @@ type RoomDetails struct {
 	// Key of the Skeleton record of a public room.
 	SkeletonHash uint64 `protobuf:"fixed64,9,opt,name=skeleton_hash,json=skeletonHash,proto3" json:"skeleton_hash,omitempty"`
 	// Account that has last set one of the texts, and is charged for them.
-	Payer         uint64 `protobuf:"varint,12,opt,name=payer,proto3" json:"payer,omitempty"`
+	Payer uint64 `protobuf:"varint,12,opt,name=payer,proto3" json:"payer,omitempty"`
+	// Number of members in the last RoomChanged; see largeroom.go.
+	AnnouncedMembers uint64 `protobuf:"varint,13,opt,name=announced_members,json=announcedMembers,proto3" json:"announced_members,omitempty"`
+	// Log position of the last import, under which RoomEvent has its entry.
+	ImportIndex   uint64 `protobuf:"varint,14,opt,name=import_index,json=importIndex,proto3" json:"import_index,omitempty"`
+	ImportNumber  uint32 `protobuf:"varint,15,opt,name=import_number,json=importNumber,proto3" json:"import_number,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1390,6 +1395,27 @@ func (x *RoomDetails) GetSkeletonHash() uint64 {
 func (x *RoomDetails) GetPayer() uint64 {
 	if x != nil {
 		return x.Payer
+	}
+	return 0
+}
+
+func (x *RoomDetails) GetAnnouncedMembers() uint64 {
+	if x != nil {
+		return x.AnnouncedMembers
+	}
+	return 0
+}
+
+func (x *RoomDetails) GetImportIndex() uint64 {
+	if x != nil {
+		return x.ImportIndex
+	}
+	return 0
+}
+
+func (x *RoomDetails) GetImportNumber() uint32 {
+	if x != nil {
+		return x.ImportNumber
 	}
 	return 0
 }
@@ -2200,6 +2226,7 @@ type RoomEvent struct {
 	//	*RoomEvent_Message
 	//	*RoomEvent_Member
 	//	*RoomEvent_Room
+	//	*RoomEvent_Imported
 	Change        isRoomEvent_Change `protobuf_oneof:"change"`
 	TimeMs        int64              `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2270,6 +2297,15 @@ func (x *RoomEvent) GetRoom() bool {
 	return false
 }
 
+func (x *RoomEvent) GetImported() bool {
+	if x != nil {
+		if x, ok := x.Change.(*RoomEvent_Imported); ok {
+			return x.Imported
+		}
+	}
+	return false
+}
+
 func (x *RoomEvent) GetTimeMs() int64 {
 	if x != nil {
 		return x.TimeMs
@@ -2296,11 +2332,18 @@ type RoomEvent_Room struct {
 	Room bool `protobuf:"varint,3,opt,name=room,proto3,oneof"`
 }
 
+type RoomEvent_Imported struct {
+	// An import has added messages to the room or to its threads.
+	Imported bool `protobuf:"varint,5,opt,name=imported,proto3,oneof"`
+}
+
 func (*RoomEvent_Message) isRoomEvent_Change() {}
 
 func (*RoomEvent_Member) isRoomEvent_Change() {}
 
 func (*RoomEvent_Room) isRoomEvent_Change() {}
+
+func (*RoomEvent_Imported) isRoomEvent_Change() {}
 
 // AccountEvent is the last change of an object that only one account can read.
 // Its key contains the account and the log position.
@@ -2311,7 +2354,7 @@ type AccountEvent struct {
 	//	*AccountEvent_Settings
 	//	*AccountEvent_Account
 	//	*AccountEvent_Blocks
-	//	*AccountEvent_Departure
+	//	*AccountEvent_Membership
 	//	*AccountEvent_Archived
 	//	*AccountEvent_Restored
 	Change isAccountEvent_Change `protobuf_oneof:"change"`
@@ -2386,10 +2429,10 @@ func (x *AccountEvent) GetBlocks() bool {
 	return false
 }
 
-func (x *AccountEvent) GetDeparture() uint64 {
+func (x *AccountEvent) GetMembership() uint64 {
 	if x != nil {
-		if x, ok := x.Change.(*AccountEvent_Departure); ok {
-			return x.Departure
+		if x, ok := x.Change.(*AccountEvent_Membership); ok {
+			return x.Membership
 		}
 	}
 	return 0
@@ -2446,10 +2489,11 @@ type AccountEvent_Blocks struct {
 	Blocks bool `protobuf:"varint,3,opt,name=blocks,proto3,oneof"`
 }
 
-type AccountEvent_Departure struct {
-	// Room in which the role of the account has changed to one that cannot
-	// read the room. RoomEvent has an entry at the same position.
-	Departure uint64 `protobuf:"varint,50,opt,name=departure,proto3,oneof"`
+type AccountEvent_Membership struct {
+	// Room in which the role of the account has changed, if the account cannot
+	// find the change in RoomEvent: it cannot read the room, or the room is
+	// large.
+	Membership uint64 `protobuf:"varint,50,opt,name=membership,proto3,oneof"`
 }
 
 type AccountEvent_Archived struct {
@@ -2468,7 +2512,7 @@ func (*AccountEvent_Account) isAccountEvent_Change() {}
 
 func (*AccountEvent_Blocks) isAccountEvent_Change() {}
 
-func (*AccountEvent_Departure) isAccountEvent_Change() {}
+func (*AccountEvent_Membership) isAccountEvent_Change() {}
 
 func (*AccountEvent_Archived) isAccountEvent_Change() {}
 
@@ -3573,7 +3617,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\vActiveRooms\x12\x14\n" +
 	"\x05usual\x18\x01 \x03(\x04R\x05usual\x12!\n" +
 	"\fby_strangers\x18\x02 \x03(\x04R\vbyStrangers\x12\x14\n" +
-	"\x05large\x18\x03 \x03(\x04R\x05large\"\xc4\x02\n" +
+	"\x05large\x18\x03 \x03(\x04R\x05large\"\xb9\x03\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -3585,7 +3629,10 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rinvite_losses\x18\a \x03(\x03R\finviteLosses\x12!\n" +
 	"\fnext_invited\x18\b \x01(\x04R\vnextInvited\x12#\n" +
 	"\rskeleton_hash\x18\t \x01(\x06R\fskeletonHash\x12\x14\n" +
-	"\x05payer\x18\f \x01(\x04R\x05payer\"\x82\b\n" +
+	"\x05payer\x18\f \x01(\x04R\x05payer\x12+\n" +
+	"\x11announced_members\x18\r \x01(\x04R\x10announcedMembers\x12!\n" +
+	"\fimport_index\x18\x0e \x01(\x04R\vimportIndex\x12#\n" +
+	"\rimport_number\x18\x0f \x01(\rR\fimportNumber\"\x82\b\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -3669,18 +3716,21 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x04keys\x18\x01 \x03(\tR\x04keys\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
-	"generation\"z\n" +
+	"generation\"\x98\x01\n" +
 	"\tRoomEvent\x12\x1a\n" +
 	"\amessage\x18\x01 \x01(\x04H\x00R\amessage\x12\x18\n" +
 	"\x06member\x18\x02 \x01(\x04H\x00R\x06member\x12\x14\n" +
-	"\x04room\x18\x03 \x01(\bH\x00R\x04room\x12\x17\n" +
+	"\x04room\x18\x03 \x01(\bH\x00R\x04room\x12\x1c\n" +
+	"\bimported\x18\x05 \x01(\bH\x00R\bimported\x12\x17\n" +
 	"\atime_ms\x18\x04 \x01(\x03R\x06timeMsB\b\n" +
-	"\x06change\"\x80\x02\n" +
+	"\x06change\"\x82\x02\n" +
 	"\fAccountEvent\x12\x1c\n" +
 	"\bsettings\x18\x01 \x01(\x04H\x00R\bsettings\x12\x1a\n" +
 	"\aaccount\x18\x02 \x01(\bH\x00R\aaccount\x12\x18\n" +
-	"\x06blocks\x18\x03 \x01(\bH\x00R\x06blocks\x12\x1e\n" +
-	"\tdeparture\x182 \x01(\x04H\x00R\tdeparture\x12\x1c\n" +
+	"\x06blocks\x18\x03 \x01(\bH\x00R\x06blocks\x12 \n" +
+	"\n" +
+	"membership\x182 \x01(\x04H\x00R\n" +
+	"membership\x12\x1c\n" +
 	"\barchived\x183 \x01(\x04H\x00R\barchived\x12\x1c\n" +
 	"\brestored\x184 \x01(\x04H\x00R\brestored\x12\x17\n" +
 	"\atime_ms\x18\x04 \x01(\x03R\x06timeMs\x12\x1d\n" +
@@ -3877,12 +3927,13 @@ func file_chat_fsm_v1_record_proto_init() {
 		(*RoomEvent_Message)(nil),
 		(*RoomEvent_Member)(nil),
 		(*RoomEvent_Room)(nil),
+		(*RoomEvent_Imported)(nil),
 	}
 	file_chat_fsm_v1_record_proto_msgTypes[18].OneofWrappers = []any{
 		(*AccountEvent_Settings)(nil),
 		(*AccountEvent_Account)(nil),
 		(*AccountEvent_Blocks)(nil),
-		(*AccountEvent_Departure)(nil),
+		(*AccountEvent_Membership)(nil),
 		(*AccountEvent_Archived)(nil),
 		(*AccountEvent_Restored)(nil),
 	}

@@ -20,7 +20,7 @@ func receives(e Event, account uint64, rooms map[uint64]bool) bool {
 	switch {
 	case e.Kind == SessionEnded, e.Kind == MemberChanged && e.Account == account && e.Object.(Member).Archived:
 		return false
-	case e.Kind.Private() || e.Kind == MemberChanged && e.Account == account:
+	case e.Kind.Private() || e.AccountOnly || e.Kind == MemberChanged && e.Account == account:
 		return e.Account == account
 	default:
 		return rooms[e.Room] && (e.Parent == 0 || rooms[e.Parent])
@@ -136,6 +136,8 @@ func (c *clientState) add(events []Event) {
 				delete(c.read, e.Room)
 				continue
 			}
+			// The client lists the members again.
+			maps.DeleteFunc(objects, func(what, _ string) bool { return strings.HasPrefix(what, "member ") })
 			r.Members, r.LastSeq = 0, 0 // there are no events for their changes
 			objects["room"] = fmt.Sprint(r)
 		case MarkerMoved:
@@ -196,7 +198,7 @@ func checkOrder(t *testing.T, events []Event) {
 		if i > 0 && !e.After(events[i-1].Position) {
 			t.Errorf("out of order: %v", formatEvents(events[i-1:i+1]))
 		}
-		object := fmt.Sprint(e.Kind, e.Room, e.Account)
+		object := fmt.Sprint(e.Kind, e.Room, e.Account, e.Imported)
 		if e.Kind == MessageChanged {
 			object += fmt.Sprint(" ", e.Seq)
 		}
@@ -233,6 +235,7 @@ func (h *harness) eventsSince(account uint64, from Position, page int) (events [
 // other changed object once in its current state.
 func TestEventsSince_EqualsLive(t *testing.T) {
 	limitActiveRooms(t, 3)
+	limitMemberEvents(t, 2)
 	h, g := newHarness(t), statetest.NewGenerator(1)
 	g.KeepAccounts = true // the events of a deleted account have no name
 	h.applyRandom(g, 1300)
@@ -265,6 +268,7 @@ func TestEventsSince_ChangesBetweenPages(t *testing.T) {
 	received := 0
 	for seed := range uint64(5) {
 		limitActiveRooms(t, int(seed))
+		limitMemberEvents(t, seed%2*2)
 		h, g := newHarness(t), statetest.NewGenerator(seed)
 		g.KeepAccounts = true
 		h.applyRandom(g, 20)

@@ -438,9 +438,22 @@ func (im *importer) finish() {
 		im.room.changed = true
 	}
 	if im.room.changed {
-		im.recordRoom(im.room.id, im.room.rec, im.details(im.room.id))
+		im.recordImport(im.room.id, im.room.rec)
 	}
 	for i := im.eventsBefore; i < len(im.batch.events); i++ {
-		im.batch.events[i].imported = true
+		im.batch.events[i].subscribersOnly = true
 	}
+}
+
+// recordImport is recordRoom for an import. The import has its own entry in the
+// index of changes, because only this change makes clients read the messages
+// again.
+func (t *tx) recordImport(room uint64, rec *fsmpb.Room) {
+	details := t.details(room)
+	e := Event{Kind: RoomChanged, Imported: true, Object: newRoom(room, rec, details)}
+	change := &fsmpb.RoomEvent{Change: &fsmpb.RoomEvent_Imported{Imported: true}}
+	p := t.recordChange(room, change, cursor.At(details.ImportIndex, details.ImportNumber), e)
+	details.ImportIndex, details.ImportNumber = p.Index, p.Number
+	t.put(key(keyDetails, room), details)
+	t.putRoom(room, rec, p)
 }

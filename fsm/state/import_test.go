@@ -135,7 +135,7 @@ func TestImportMessages_Quiet(t *testing.T) {
 	h.addSink("sink")
 	room := h.mustApply(Actor{}, oldMessages()).Room
 	for _, events := range [][]Event{h.events, h.eventsSince(alice.Account, Position{}, 10)} {
-		if len(events) != 2 || events[0].Kind != MemberChanged || events[1].Kind != RoomChanged {
+		if len(events) != 2 || events[0].Kind != MemberChanged || events[1].Kind != RoomChanged || !events[1].Imported {
 			t.Errorf("got the events %+v, want MemberChanged and RoomChanged", events)
 		}
 	}

@@ -1030,6 +1030,7 @@ func TestModel(t *testing.T) {
 	for seed := range heavy.Choose[uint64](5, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			limitActiveRooms(t, int(seed%3))
+			limitMemberEvents(t, seed%2*2)
 			h, m, g := newHarness(t), newModel(), statetest.NewGenerator(seed)
 			for i := range 1000 {
 				h.nowMS += g.Int64N(10_000)

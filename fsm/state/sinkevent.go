@@ -45,7 +45,7 @@ func (b *Batch) writeSinkEvents(first int) error {
 	for i := range events {
 		e := &events[i]
 		kind := slices.Index(sinkKinds, e.Kind)
-		if kind < 0 || e.imported {
+		if kind < 0 || e.subscribersOnly {
 			e.effect = nil
 			continue
 		}

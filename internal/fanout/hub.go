@@ -233,27 +233,31 @@ func (h *Hub) publishBatchLocked(events []state.Event) {
 	}
 }
 
-// deliverMemberChangeLocked delivers the change of a membership to the members
-// of the room, and to the account that the change concerns. Afterwards the
-// subscriptions of that account receive the events of the room only if the
-// account may read them. An account that has archived the room receives
-// nothing.
+// deliverMemberChangeLocked delivers the change of a membership to the account
+// that the change concerns, unless that account has archived the room. The
+// other members receive the change unless it is only for the account.
+// Afterwards the subscriptions of the account receive the events of the room
+// only if the account may read them.
 func (h *Hub) deliverMemberChangeLocked(events []state.Event) {
 	first := &events[0]
-	if first.Object.(state.Member).Archived {
-		h.deliverLocked(h.rooms[first.Room], events)
-		return
+	member := first.Object.(state.Member)
+	var own map[*Subscription]struct{}
+	if !member.Archived {
+		own = h.accounts[first.Account]
 	}
-	for s := range h.accounts[first.Account] {
+	for s := range own {
 		s.recordChangeLocked(first.Room)
 		s.addRoomLocked(first.Room)
 	}
-	h.deliverLocked(h.rooms[first.Room], events)
-	if first.Object.(state.Member).Role >= state.RoleReader {
-		return
+	if first.AccountOnly {
+		h.deliverLocked(own, events)
+	} else {
+		h.deliverLocked(h.rooms[first.Room], events)
 	}
-	for s := range h.accounts[first.Account] {
-		s.removeRoomLocked(first.Room)
+	if member.Role < state.RoleReader {
+		for s := range own {
+			s.removeRoomLocked(first.Room)
+		}
 	}
 }
 

@@ -1057,7 +1057,8 @@ type Event_MemberChanged struct {
 	// A user, possibly the caller, joined or left a room of the caller, was
 	// invited or banned, or has another role. The caller also receives this
 	// event for a room to which the caller is invited or from which the caller
-	// was removed.
+	// was removed. In a room of more than 1,000 members, only the user
+	// concerned and the sinks receive this event; see RoomChanged.
 	MemberChanged *MemberChanged `protobuf:"bytes,11,opt,name=member_changed,json=memberChanged,proto3,oneof"`
 }
 
@@ -1187,12 +1188,28 @@ func (x *MessageChanged) GetUserReactions() *UserReactions {
 	return nil
 }
 
+// RoomChanged reports a change of the room itself.
+//
+// In a room of more than 1,000 members, it also stands for the member_changed
+// of other users. Subscribers then receive it:
+//
+//   - when the room grows above 1,000 members, and when it returns to 1,000;
+//   - when Room.members differs by 1 % from the last such event;
+//   - when a user is banned or becomes the owner, a moderator or a reader, and
+//     when that ends.
+//
+// So a client knows the number of members within 1 %, and can keep the lists of
+// moderators and bans exact. A list of all members is exact only at the time at
+// which it is read.
 type RoomChanged struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The current state of the room, without the fields that belong to the
 	// caller: peer, read_seq, unread, unread_mentions, role, inviter,
 	// last_message, notification_settings and archived. Keep their stored values.
-	Room          *Room `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Room *Room `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	// An import has added messages to the room or to its threads. These messages
+	// have no events of their own.
+	Imported      bool `protobuf:"varint,2,opt,name=imported,proto3" json:"imported,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1232,6 +1249,13 @@ func (x *RoomChanged) GetRoom() *Room {
 		return x.Room
 	}
 	return nil
+}
+
+func (x *RoomChanged) GetImported() bool {
+	if x != nil {
+		return x.Imported
+	}
+	return false
 }
 
 type MemberChanged struct {
@@ -1648,9 +1672,10 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x04kind\"{\n" +
 	"\x0eMessageChanged\x12*\n" +
 	"\amessage\x18\x01 \x01(\v2\x10.chat.v1.MessageR\amessage\x12=\n" +
-	"\x0euser_reactions\x18\x02 \x01(\v2\x16.chat.v1.UserReactionsR\ruserReactions\"0\n" +
+	"\x0euser_reactions\x18\x02 \x01(\v2\x16.chat.v1.UserReactionsR\ruserReactions\"L\n" +
 	"\vRoomChanged\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"Q\n" +
+	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\x12\x1a\n" +
+	"\bimported\x18\x02 \x01(\bR\bimported\"Q\n" +
 	"\rMemberChanged\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12'\n" +
 	"\x06member\x18\x02 \x01(\v2\x0f.chat.v1.MemberR\x06member\"E\n" +

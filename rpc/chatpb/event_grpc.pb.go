@@ -53,6 +53,11 @@ type EventServiceClient interface {
 	//   - After each archive_changed, discard the room and its threads. Read them
 	//     again if the room is active. Keep no room that has Room.archived,
 	//     because no events would update it.
+	//   - After each room_changed, list the members again if you keep them. In a
+	//     room of more than 1,000 members, this event replaces the
+	//     member_changed of other users; see RoomChanged.
+	//   - After a room_changed with imported, read the messages of the room and
+	//     its threads again.
 	//   - Call GetRoom if an event names an unknown room. After a resumption,
 	//     each object is sent at the position of its last change, so the messages
 	//     of a room can arrive before the event of the caller's membership.
@@ -249,6 +254,11 @@ type EventServiceServer interface {
 	//   - After each archive_changed, discard the room and its threads. Read them
 	//     again if the room is active. Keep no room that has Room.archived,
 	//     because no events would update it.
+	//   - After each room_changed, list the members again if you keep them. In a
+	//     room of more than 1,000 members, this event replaces the
+	//     member_changed of other users; see RoomChanged.
+	//   - After a room_changed with imported, read the messages of the room and
+	//     its threads again.
 	//   - Call GetRoom if an event names an unknown room. After a resumption,
 	//     each object is sent at the position of its last change, so the messages
 	//     of a room can arrive before the event of the caller's membership.

@@ -256,7 +256,8 @@ type Room struct {
 	// deleted.
 	Peer       string                 `protobuf:"bytes,4,opt,name=peer,proto3" json:"peer,omitempty"`
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	// The number of members. It is 0 for a thread.
+	// The number of members. It is 0 for a thread. Above 1,000 members, events
+	// report only changes of 1 %; see RoomChanged.
 	Members uint64 `protobuf:"varint,6,opt,name=members,proto3" json:"members,omitempty"`
 	// The sequence number of the last message, or 0 if there is none. The numbers
 	// have no gaps.

@@ -68,7 +68,7 @@ type MirrorOptions struct {
 // The copy differs from the results of [Client.Room] and [Client.History] in a
 // few ways:
 //
-//   - [Room.Members] can be out of date.
+//   - Above 1,000 members, [Room.Members] can be wrong by up to 1 %.
 //   - A room to which this user is invited keeps the fields that it had at the
 //     time of the invitation.
 //   - [Room.LastMessage] and [Message.Quoted] are always nil.
@@ -347,8 +347,8 @@ func (m *Mirror) markThreadsStale(ctx context.Context, roomID string) error {
 }
 
 // loadStaleRoom reads one of the stale rooms and returns its ID, or "" if no
-// room is stale. If withThreads is set and the messages of the room are stale,
-// the threads of the room become stale, too.
+// room is stale. If withThreads is set and the messages of the room are stale
+// or have expired, the threads of the room become stale, too.
 //
 // The room that is read includes all events that the subscription has received,
 // and perhaps later changes. The events of these later changes are then applied
@@ -372,7 +372,7 @@ func (m *Mirror) loadStaleRoom(ctx context.Context, withThreads bool) (id string
 	}
 	ctx = WithConsistency(ctx, ReadYourWrites)
 	room, err := m.client.Room(ctx, id) // before the messages, so that they include LastSeq
-	withMessages = withMessages || room.Rules.HideHistory != old.Rules.HideHistory || room.FirstSeq != old.FirstSeq
+	withMessages = withMessages || room.Rules.HideHistory != old.Rules.HideHistory
 	if room.Archived || room.Kind == Thread && room.Notifications.Level == NotifyNone {
 		err = chaterr.ErrNotMember // no events would update the room
 	}
@@ -380,7 +380,8 @@ func (m *Mirror) loadStaleRoom(ctx context.Context, withThreads bool) (id string
 	if err == nil && withMessages && room.Role >= RoleReader {
 		messages, err = m.loadMessages(ctx, id, old.limit)
 	}
-	if withThreads && cmp.Or(room.Kind, old.Kind) != Thread && (withMessages || err != nil) {
+	hasExpired := room.FirstSeq != old.FirstSeq
+	if withThreads && cmp.Or(room.Kind, old.Kind) != Thread && (withMessages || hasExpired || err != nil) {
 		err = cmp.Or(m.markThreadsStale(ctx, id), err)
 	}
 	m.mu.Lock()
@@ -397,6 +398,7 @@ func (m *Mirror) loadStaleRoom(ctx context.Context, withThreads bool) (id string
 	if r.Room = room; withMessages {
 		r.messages = messages
 	}
+	r.messages = slices.DeleteFunc(r.messages, func(m Message) bool { return m.Seq < room.FirstSeq })
 	m.rooms[id] = r
 	return id, nil
 }
@@ -434,7 +436,8 @@ func (m *Mirror) apply(e *Event) {
 		})
 		return
 	case r == nil, e.Kind == MessagesHidden, e.Kind == ArchiveChanged,
-		e.Kind == RoomChanged, // it lacks the fields of this user, and may stand for imported messages
+		// Events were omitted for the messages that become readable.
+		e.Kind == RoomChanged && (e.Imported || e.Room.Rules.HideHistory != r.Rules.HideHistory),
 		e.Kind == MemberChanged && e.User == m.user,
 		e.Kind == SettingsChanged && r.Kind == Thread:
 		m.stale[e.RoomID] = true
@@ -444,6 +447,13 @@ func (m *Mirror) apply(e *Event) {
 	switch e.Kind {
 	case MessageSent:
 		r.addMessage(e.Message, m.user)
+	case MemberChanged:
+		isStale = true // the number of members may have changed
+	case RoomChanged:
+		// Only the node knows the counts after messages have expired.
+		if isStale = e.Room.FirstSeq != r.FirstSeq || !e.Room.DeleteTime.IsZero(); !isStale {
+			r.setSharedFields(&e.Room)
+		}
 	case SettingsChanged:
 		r.Notifications = e.Room.Notifications
 	case MessageChanged:
@@ -459,6 +469,13 @@ func (m *Mirror) apply(e *Event) {
 	if isStale {
 		m.stale[e.RoomID] = m.stale[e.RoomID] || false // keeps true
 	}
+}
+
+// setSharedFields copies the fields that RoomChanged can change without an
+// effect on the messages.
+func (r *mirroredRoom) setSharedFields(from *Room) {
+	r.Name, r.DisplayName, r.Topic, r.AvatarURI = from.Name, from.DisplayName, from.Topic, from.AvatarURI
+	r.Data, r.Rules, r.Members = from.Data, from.Rules, from.Members
 }
 
 // mayChangeCounts reports whether the change of a message may have changed the

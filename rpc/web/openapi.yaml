@@ -3072,7 +3072,9 @@ definitions:
       members:
         type: string
         format: uint64
-        description: The number of members. It is 0 for a thread.
+        description: |-
+          The number of members. It is 0 for a thread. Above 1,000 members, events
+          report only changes of 1 %; see RoomChanged.
       lastSeq:
         type: string
         format: uint64

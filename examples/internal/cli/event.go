@@ -232,6 +232,10 @@ func changeObject(e client.Event, r client.Room) map[string]any {
 	}
 }
 
+// maxMembersWithEvents is the number of members above which RoomChanged stands
+// for the changes of other members.
+const maxMembersWithEvents = 1000
+
 // describeChange returns a sentence about any event except a new message. The
 // sentence is empty for events that are not worth a line, such as those that
 // only synchronize the sessions of this user.
@@ -246,6 +250,11 @@ func describeChange(e client.Event, r client.Room, v view) string {
 		return "the topic of " + placeName(e.Room) + " is now: " + e.Room.Topic
 	case e.Kind == client.RoomChanged && e.Room.FirstSeq != r.FirstSeq:
 		return "old messages of " + placeName(r) + " have expired"
+	case e.Kind == client.RoomChanged && e.Imported:
+		return "old messages were imported into " + placeName(r)
+	case e.Kind == client.RoomChanged && e.Room.Name == r.Name && e.Room.Rules == r.Rules &&
+		max(e.Room.Members, r.Members) > maxMembersWithEvents:
+		return placeName(r) + " has " + plural(e.Room.Members, "member")
 	case e.Kind == client.RoomChanged:
 		return "the name or the rules of " + placeName(e.Room) + " have changed"
 	case e.Kind != client.MessageChanged:

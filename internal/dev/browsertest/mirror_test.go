@@ -123,3 +123,30 @@ func TestMirror_Archive(t *testing.T) {
 	eval[any](t, tab, `(async () => { while (mirror.hasMoreRooms) await mirror.loadRooms(); })()`)
 	waitFor(t, tab, texts+` === "five"`)
 }
+
+// TestMirror_RoomChanged: a new topic needs no call, and leaves the loaded
+// messages in the mirror.
+func TestMirror_RoomChanged(t *testing.T) {
+	tab, other, texts := openMirror(t)
+	eval[any](t, tab, `mirror.loadEarlier(roomId)`)
+	waitFor(t, tab, texts+` === "one,two"`)
+	eval[any](t, other, `bob.rooms.updateRoom({ roomId, topic: "news" }).then(() => 0)`)
+	waitFor(t, tab, `mirror.get(roomId).room.topic === "news"`)
+	if got := eval[string](t, tab, texts); got != "one,two" {
+		t.Errorf("the mirror has the messages %q, want both", got)
+	}
+}
+
+// TestMirror_Import: the mirror reads the messages of a room again after an
+// import, whose messages have no events.
+func TestMirror_Import(t *testing.T) {
+	c := startCluster(t)
+	ann := c.register(t, newProfile(t), "ann")
+	c.makeOperator(ann)
+	ann.run(`globalThis.roomId = (await chat.rooms.createRoom({ name: "old" })).room.id;
+	  globalThis.mirror = new Mirror(chat, { user: "ann" })`)
+	waitFor(t, ann, `mirror.state === "live"`)
+	ann.run(`const message = { id: "1", sender: "ann", text: "imported", createTime: { seconds: 1_000_000_000n } };
+	  await admin.importMessages({ roomId, messages: [message] })`)
+	waitFor(t, ann, `mirror.get(roomId).messages[0]?.text === "imported"`)
+}

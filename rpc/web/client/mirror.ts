@@ -5,7 +5,7 @@ import { reason } from "./errors.ts";
 import type { Account, Presence } from "./gen/chat/v1/account_pb.ts";
 import type { Event, Signal } from "./gen/chat/v1/event_pb.ts";
 import type { Message } from "./gen/chat/v1/message_pb.ts";
-import { MemberRole, NotificationSettingsSchema, type NotificationSettings } from "./gen/chat/v1/room_pb.ts";
+import { MemberRole, NotificationSettingsSchema, type NotificationSettings, type Room } from "./gen/chat/v1/room_pb.ts";
 import {
   canRead,
   hasEvents,
@@ -471,9 +471,7 @@ export class Mirror {
         return;
       }
       case "roomChanged":
-        // The event lacks the fields that belong to this user, and it may stand
-        // for imported messages.
-        return this.#reload(kind.value.room!.id, true);
+        return this.#changeRoom(kind.value.room!, kind.value.imported);
       case "memberChanged": {
         const { roomId, member } = kind.value;
         // The user may have left the room and joined it again. The events
@@ -520,6 +518,23 @@ export class Mirror {
       case "readMarker":
         return void this.#exclusive(() => this.#moveReadMarker(kind.value.roomId, kind.value.user, kind.value.seq));
     }
+  }
+
+  /**
+   * #changeRoom applies a change of the room itself. All members receive it at
+   * the same time, so the mirror makes as few calls as possible.
+   */
+  #changeRoom(changed: Room, imported: boolean) {
+    const room = this.get(changed.id)?.room;
+    // Events were omitted for the messages that become readable.
+    if (!room || imported || !room.rules?.hideHistory !== !changed.rules?.hideHistory)
+      return this.#reload(changed.id, true);
+    // Only the node knows the counts after messages have expired.
+    if (room.firstSeq !== changed.firstSeq || changed.deleteTime) return this.#reload(changed.id);
+    const { name, displayName, topic, avatarUri, data, rules, members } = changed;
+    this.#store.update(room.id, { room: { ...room, name, displayName, topic, avatarUri, data, rules, members } });
+    // The event may stand for the changes of members.
+    this.#loadReadMarkers([room.id]);
   }
 
   #addMessage(m: Message) {

@@ -22,7 +22,8 @@ export interface MirroredRoom {
    * use {@link messages} instead.
    *
    * Room.lastSeq may omit the newest messages of blocked users. The id of a
-   * thread is empty until the thread has a reply and is loaded.
+   * thread is empty until the thread has a reply and is loaded. Above 1,000
+   * members, Room.members can be wrong by up to 1 %.
    */
   readonly room: Room;
 

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/v1/event.proto.
  */
 export const file_chat_v1_event: GenFile = /*@__PURE__*/
-  fileDesc("ChNjaGF0L3YxL2V2ZW50LnByb3RvEgdjaGF0LnYxIjUKDkNvbm5lY3RSZXF1ZXN0EiMKBXNlbmRzGAEgAygLMhQuY2hhdC52MS5TZW5kUmVxdWVzdCJfCg9Db25uZWN0UmVzcG9uc2USJgoIb3V0Y29tZXMYASADKAsyFC5jaGF0LnYxLlNlbmRPdXRjb21lEg0KBWluZGV4GAIgASgEEhUKDW1heF9pbl9mbGlnaHQYAyABKA0icgoLU2VuZE91dGNvbWUSDgoGbnVtYmVyGAEgASgEEiMKB3JlY2VpcHQYAiABKAsyEC5jaGF0LnYxLlJlY2VpcHRIABIjCgdmYWlsdXJlGAMgASgLMhAuY2hhdC52MS5GYWlsdXJlSABCCQoHb3V0Y29tZSJoCgdGYWlsdXJlEgwKBGNvZGUYASABKAUSDgoGcmVhc29uGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSLgoLcmV0cnlfZGVsYXkYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iXgoQU3Vic2NyaWJlUmVxdWVzdBIOCgZjdXJzb3IYASABKAkSFgoOcHJlc2VuY2VfdXNlcnMYAyADKAkSDAoEYXdheRgEIAEoCBIUCgxyb29tX3NpZ25hbHMYBSABKAgilgEKEVN1YnNjcmliZVJlc3BvbnNlEh4KBmV2ZW50cxgBIAMoCzIOLmNoYXQudjEuRXZlbnQSDgoGY3Vyc29yGAIgASgJEi8KC3NlcnZlcl90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIgCgdzaWduYWxzGAUgAygLMg8uY2hhdC52MS5TaWduYWwijwEKBlNpZ25hbBIlCghwcmVzZW5jZRgBIAEoCzIRLmNoYXQudjEuUHJlc2VuY2VIABIqCgt1c2VyX3NpZ25hbBgCIAEoCzITLmNoYXQudjEuVXNlclNpZ25hbEgAEioKC3JlYWRfbWFya2VyGAMgASgLMhMuY2hhdC52MS5SZWFkTWFya2VySABCBgoEa2luZCJHCgpVc2VyU2lnbmFsEg8KB3Jvb21faWQYASABKAkSDAoEdXNlchgCIAEoCRIMCgRuYW1lGAMgASgJEgwKBGRhdGEYBCABKAwiOAoKUmVhZE1hcmtlchIPCgdyb29tX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSCwoDc2VxGAMgASgEIlAKEVNlbmRTaWduYWxSZXF1ZXN0Eh8KBnRhcmdldBgBIAEoCzIPLmNoYXQudjEuVGFyZ2V0EgwKBG5hbWUYAiABKAkSDAoEZGF0YRgDIAEoDCIUChJTZW5kU2lnbmFsUmVzcG9uc2Ui5AUKBUV2ZW50Eg4KBmN1cnNvchgBIAEoCRIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIjCgdtZXNzYWdlGAMgASgLMhAuY2hhdC52MS5NZXNzYWdlSAASLAoMbWFya2VyX21vdmVkGAYgASgLMhQuY2hhdC52MS5NYXJrZXJNb3ZlZEgAEjIKD21lc3NhZ2VzX2hpZGRlbhgHIAEoCzIXLmNoYXQudjEuTWVzc2FnZXNIaWRkZW5IABIyCg9tZXNzYWdlX2NoYW5nZWQYCCABKAsyFy5jaGF0LnYxLk1lc3NhZ2VDaGFuZ2VkSAASLAoMcm9vbV9jaGFuZ2VkGAogASgLMhQuY2hhdC52MS5Sb29tQ2hhbmdlZEgAEjAKDm1lbWJlcl9jaGFuZ2VkGAsgASgLMhYuY2hhdC52MS5NZW1iZXJDaGFuZ2VkSAASNAoQc2V0dGluZ3NfY2hhbmdlZBgMIAEoCzIYLmNoYXQudjEuU2V0dGluZ3NDaGFuZ2VkSAASKwoPYWNjb3VudF9jaGFuZ2VkGA0gASgLMhAuY2hhdC52MS5BY2NvdW50SAASMAoOYmxvY2tzX2NoYW5nZWQYDiABKAsyFi5jaGF0LnYxLkJsb2Nrc0NoYW5nZWRIABIyCg9hcmNoaXZlX2NoYW5nZWQYDyABKAsyFy5jaGF0LnYxLkFyY2hpdmVDaGFuZ2VkSAASKwoQbWVzc2FnZV9yZXBvcnRlZBgeIAEoCzIPLmNoYXQudjEuUmVwb3J0SAASKwoPYWNjb3VudF9kZWxldGVkGB8gASgLMhAuY2hhdC52MS5BY2NvdW50SAASMAoOZXZlbnRzX3NraXBwZWQYICABKAsyFi5jaGF0LnYxLkV2ZW50c1NraXBwZWRIABIbCgRyb29tGCEgASgLMg0uY2hhdC52MS5Sb29tEgwKBHVzZXIYIiABKAlCBgoEa2luZCJjCg5NZXNzYWdlQ2hhbmdlZBIhCgdtZXNzYWdlGAEgASgLMhAuY2hhdC52MS5NZXNzYWdlEi4KDnVzZXJfcmVhY3Rpb25zGAIgASgLMhYuY2hhdC52MS5Vc2VyUmVhY3Rpb25zIioKC1Jvb21DaGFuZ2VkEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20iQQoNTWVtYmVyQ2hhbmdlZBIPCgdyb29tX2lkGAEgASgJEh8KBm1lbWJlchgCIAEoCzIPLmNoYXQudjEuTWVtYmVyIjMKDkFyY2hpdmVDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSEAoIYXJjaGl2ZWQYAiABKAgiYAoPU2V0dGluZ3NDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGAIgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyIPCg1CbG9ja3NDaGFuZ2VkIg8KDUV2ZW50c1NraXBwZWQiKwoLTWFya2VyTW92ZWQSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQiLwoOTWVzc2FnZXNIaWRkZW4SDwoHcm9vbV9pZBgBIAEoCRIMCgRzZXFzGAIgAygEMt0BCgxFdmVudFNlcnZpY2USRAoJU3Vic2NyaWJlEhkuY2hhdC52MS5TdWJzY3JpYmVSZXF1ZXN0GhouY2hhdC52MS5TdWJzY3JpYmVSZXNwb25zZTABEkAKB0Nvbm5lY3QSFy5jaGF0LnYxLkNvbm5lY3RSZXF1ZXN0GhguY2hhdC52MS5Db25uZWN0UmVzcG9uc2UoATABEkUKClNlbmRTaWduYWwSGi5jaGF0LnYxLlNlbmRTaWduYWxSZXF1ZXN0GhsuY2hhdC52MS5TZW5kU2lnbmFsUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_chat_v1_account, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChNjaGF0L3YxL2V2ZW50LnByb3RvEgdjaGF0LnYxIjUKDkNvbm5lY3RSZXF1ZXN0EiMKBXNlbmRzGAEgAygLMhQuY2hhdC52MS5TZW5kUmVxdWVzdCJfCg9Db25uZWN0UmVzcG9uc2USJgoIb3V0Y29tZXMYASADKAsyFC5jaGF0LnYxLlNlbmRPdXRjb21lEg0KBWluZGV4GAIgASgEEhUKDW1heF9pbl9mbGlnaHQYAyABKA0icgoLU2VuZE91dGNvbWUSDgoGbnVtYmVyGAEgASgEEiMKB3JlY2VpcHQYAiABKAsyEC5jaGF0LnYxLlJlY2VpcHRIABIjCgdmYWlsdXJlGAMgASgLMhAuY2hhdC52MS5GYWlsdXJlSABCCQoHb3V0Y29tZSJoCgdGYWlsdXJlEgwKBGNvZGUYASABKAUSDgoGcmVhc29uGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSLgoLcmV0cnlfZGVsYXkYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iXgoQU3Vic2NyaWJlUmVxdWVzdBIOCgZjdXJzb3IYASABKAkSFgoOcHJlc2VuY2VfdXNlcnMYAyADKAkSDAoEYXdheRgEIAEoCBIUCgxyb29tX3NpZ25hbHMYBSABKAgilgEKEVN1YnNjcmliZVJlc3BvbnNlEh4KBmV2ZW50cxgBIAMoCzIOLmNoYXQudjEuRXZlbnQSDgoGY3Vyc29yGAIgASgJEi8KC3NlcnZlcl90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIgCgdzaWduYWxzGAUgAygLMg8uY2hhdC52MS5TaWduYWwijwEKBlNpZ25hbBIlCghwcmVzZW5jZRgBIAEoCzIRLmNoYXQudjEuUHJlc2VuY2VIABIqCgt1c2VyX3NpZ25hbBgCIAEoCzITLmNoYXQudjEuVXNlclNpZ25hbEgAEioKC3JlYWRfbWFya2VyGAMgASgLMhMuY2hhdC52MS5SZWFkTWFya2VySABCBgoEa2luZCJHCgpVc2VyU2lnbmFsEg8KB3Jvb21faWQYASABKAkSDAoEdXNlchgCIAEoCRIMCgRuYW1lGAMgASgJEgwKBGRhdGEYBCABKAwiOAoKUmVhZE1hcmtlchIPCgdyb29tX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSCwoDc2VxGAMgASgEIlAKEVNlbmRTaWduYWxSZXF1ZXN0Eh8KBnRhcmdldBgBIAEoCzIPLmNoYXQudjEuVGFyZ2V0EgwKBG5hbWUYAiABKAkSDAoEZGF0YRgDIAEoDCIUChJTZW5kU2lnbmFsUmVzcG9uc2Ui5AUKBUV2ZW50Eg4KBmN1cnNvchgBIAEoCRIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIjCgdtZXNzYWdlGAMgASgLMhAuY2hhdC52MS5NZXNzYWdlSAASLAoMbWFya2VyX21vdmVkGAYgASgLMhQuY2hhdC52MS5NYXJrZXJNb3ZlZEgAEjIKD21lc3NhZ2VzX2hpZGRlbhgHIAEoCzIXLmNoYXQudjEuTWVzc2FnZXNIaWRkZW5IABIyCg9tZXNzYWdlX2NoYW5nZWQYCCABKAsyFy5jaGF0LnYxLk1lc3NhZ2VDaGFuZ2VkSAASLAoMcm9vbV9jaGFuZ2VkGAogASgLMhQuY2hhdC52MS5Sb29tQ2hhbmdlZEgAEjAKDm1lbWJlcl9jaGFuZ2VkGAsgASgLMhYuY2hhdC52MS5NZW1iZXJDaGFuZ2VkSAASNAoQc2V0dGluZ3NfY2hhbmdlZBgMIAEoCzIYLmNoYXQudjEuU2V0dGluZ3NDaGFuZ2VkSAASKwoPYWNjb3VudF9jaGFuZ2VkGA0gASgLMhAuY2hhdC52MS5BY2NvdW50SAASMAoOYmxvY2tzX2NoYW5nZWQYDiABKAsyFi5jaGF0LnYxLkJsb2Nrc0NoYW5nZWRIABIyCg9hcmNoaXZlX2NoYW5nZWQYDyABKAsyFy5jaGF0LnYxLkFyY2hpdmVDaGFuZ2VkSAASKwoQbWVzc2FnZV9yZXBvcnRlZBgeIAEoCzIPLmNoYXQudjEuUmVwb3J0SAASKwoPYWNjb3VudF9kZWxldGVkGB8gASgLMhAuY2hhdC52MS5BY2NvdW50SAASMAoOZXZlbnRzX3NraXBwZWQYICABKAsyFi5jaGF0LnYxLkV2ZW50c1NraXBwZWRIABIbCgRyb29tGCEgASgLMg0uY2hhdC52MS5Sb29tEgwKBHVzZXIYIiABKAlCBgoEa2luZCJjCg5NZXNzYWdlQ2hhbmdlZBIhCgdtZXNzYWdlGAEgASgLMhAuY2hhdC52MS5NZXNzYWdlEi4KDnVzZXJfcmVhY3Rpb25zGAIgASgLMhYuY2hhdC52MS5Vc2VyUmVhY3Rpb25zIjwKC1Jvb21DaGFuZ2VkEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20SEAoIaW1wb3J0ZWQYAiABKAgiQQoNTWVtYmVyQ2hhbmdlZBIPCgdyb29tX2lkGAEgASgJEh8KBm1lbWJlchgCIAEoCzIPLmNoYXQudjEuTWVtYmVyIjMKDkFyY2hpdmVDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSEAoIYXJjaGl2ZWQYAiABKAgiYAoPU2V0dGluZ3NDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGAIgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyIPCg1CbG9ja3NDaGFuZ2VkIg8KDUV2ZW50c1NraXBwZWQiKwoLTWFya2VyTW92ZWQSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQiLwoOTWVzc2FnZXNIaWRkZW4SDwoHcm9vbV9pZBgBIAEoCRIMCgRzZXFzGAIgAygEMt0BCgxFdmVudFNlcnZpY2USRAoJU3Vic2NyaWJlEhkuY2hhdC52MS5TdWJzY3JpYmVSZXF1ZXN0GhouY2hhdC52MS5TdWJzY3JpYmVSZXNwb25zZTABEkAKB0Nvbm5lY3QSFy5jaGF0LnYxLkNvbm5lY3RSZXF1ZXN0GhguY2hhdC52MS5Db25uZWN0UmVzcG9uc2UoATABEkUKClNlbmRTaWduYWwSGi5jaGF0LnYxLlNlbmRTaWduYWxSZXF1ZXN0GhsuY2hhdC52MS5TZW5kU2lnbmFsUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_chat_v1_account, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * ConnectRequest is a frame of the client.
@@ -494,7 +494,8 @@ export type Event = Message<"chat.v1.Event"> & {
      * A user, possibly the caller, joined or left a room of the caller, was
      * invited or banned, or has another role. The caller also receives this
      * event for a room to which the caller is invited or from which the caller
-     * was removed.
+     * was removed. In a room of more than 1,000 members, only the user
+     * concerned and the sinks receive this event; see RoomChanged.
      *
      * @generated from field: chat.v1.MemberChanged member_changed = 11;
      */
@@ -619,6 +620,20 @@ export const MessageChangedSchema: GenMessage<MessageChanged> = /*@__PURE__*/
   messageDesc(file_chat_v1_event, 12);
 
 /**
+ * RoomChanged reports a change of the room itself.
+ *
+ * In a room of more than 1,000 members, it also stands for the member_changed
+ * of other users. Subscribers then receive it:
+ *
+ *   - when the room grows above 1,000 members, and when it returns to 1,000;
+ *   - when Room.members differs by 1 % from the last such event;
+ *   - when a user is banned or becomes the owner, a moderator or a reader, and
+ *     when that ends.
+ *
+ * So a client knows the number of members within 1 %, and can keep the lists of
+ * moderators and bans exact. A list of all members is exact only at the time at
+ * which it is read.
+ *
  * @generated from message chat.v1.RoomChanged
  */
 export type RoomChanged = Message<"chat.v1.RoomChanged"> & {
@@ -630,6 +645,14 @@ export type RoomChanged = Message<"chat.v1.RoomChanged"> & {
    * @generated from field: chat.v1.Room room = 1;
    */
   room?: Room | undefined;
+
+  /**
+   * An import has added messages to the room or to its threads. These messages
+   * have no events of their own.
+   *
+   * @generated from field: bool imported = 2;
+   */
+  imported: boolean;
 };
 
 /**
@@ -812,6 +835,11 @@ export const EventService: GenService<{
    *   - After each archive_changed, discard the room and its threads. Read them
    *     again if the room is active. Keep no room that has Room.archived,
    *     because no events would update it.
+   *   - After each room_changed, list the members again if you keep them. In a
+   *     room of more than 1,000 members, this event replaces the
+   *     member_changed of other users; see RoomChanged.
+   *   - After a room_changed with imported, read the messages of the room and
+   *     its threads again.
    *   - Call GetRoom if an event names an unknown room. After a resumption,
    *     each object is sent at the position of its last change, so the messages
    *     of a room can arrive before the event of the caller's membership.

@@ -56,7 +56,8 @@ export type Room = Message<"chat.v1.Room"> & {
   createTime?: Timestamp | undefined;
 
   /**
-   * The number of members. It is 0 for a thread.
+   * The number of members. It is 0 for a thread. Above 1,000 members, events
+   * report only changes of 1 %; see RoomChanged.
    *
    * @generated from field: uint64 members = 6;
    */

@@ -686,9 +686,9 @@ export const HostService: GenService<{
    * the host program sends a message to it.
    *
    * An import notifies nobody, reaches no sink, leaves nothing unread, and has
-   * no rate. Subscribers receive room_changed in place of the messages. Missing
-   * senders, reactors and members become accounts without a password. An
-   * existing account with the same name counts as that user.
+   * no rate. Subscribers receive room_changed with imported in place of the
+   * messages. Missing senders, reactors and members become accounts without a
+   * password. An existing account with the same name counts as that user.
    *
    * The room remembers the ID of each message for as long as it has the
    * message. So a call can be repeated at any time, and adds nothing twice.
