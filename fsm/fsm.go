@@ -231,13 +231,13 @@ func (f *FSM) View() (*state.View, error) {
 		return nil, err
 	}
 	f.mu.Lock()
-	s := f.store
+	s, st := f.store, f.state
 	ok := s != nil && s.acquire()
 	f.mu.Unlock()
 	if !ok {
 		return nil, chaterr.ErrClosed
 	}
-	return state.NewView(s.db, s.release)
+	return st.NewView(s.release)
 }
 
 // TimeMS returns the latest time of all applied entries, in milliseconds

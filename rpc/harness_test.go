@@ -189,7 +189,7 @@ func (r *fakeReplica) View() (*state.View, error) {
 	if closed {
 		return nil, chaterr.ErrClosed
 	}
-	v, err := state.NewView(r.db, func() {})
+	v, err := r.state.NewView(func() {})
 	time.Sleep(r.delay)
 	return v, err
 }

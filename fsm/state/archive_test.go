@@ -375,7 +375,7 @@ func TestArchive_Reads(t *testing.T) {
 		count := func(a Actor) int {
 			v := h.newView()
 			reads := &readCounter{Reader: v.store}
-			v.store = reads
+			v.store, v.shared = reads, nil
 			v.StopWhen(func() error { reads.n++; return nil })
 			if err := read(v, a.Account); err != nil {
 				t.Fatal(err)

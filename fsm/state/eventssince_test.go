@@ -393,7 +393,7 @@ func TestFirstMessageAfter(t *testing.T) {
 		t.Fatal(err)
 	}
 	reads := &readCounter{Reader: v.store}
-	v.store = reads
+	v.store, v.shared = reads, nil
 	for seq, limit := range map[uint64]int{last - 1: 3, last - 8: 9, 0: 15} {
 		reads.n = 0
 		if got := v.firstMessageAfter(room, 1, last, at[seq]); got != seq+1 || reads.n > limit {

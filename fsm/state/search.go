@@ -3,8 +3,6 @@ package state
 import (
 	"cmp"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"example.com/chat/fsm/fsmpb"
 	"example.com/chat/internal/cursor"
 )
@@ -68,11 +66,11 @@ func (v *View) LastThread(room SearchRoom, lastRoot uint64) (thread SearchRoom, 
 	}
 	lower := key(keyList, room.ID, listThreads, room.FirstRoot)
 	upper := prefixEnd(key(keyList, room.ID, listThreads, lastRoot))
-	it, err := v.store.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	it, err := v.openIterator(lower, upper)
 	if !v.noError(lower, err) {
 		return thread, 0
 	}
-	defer func() { v.noError(lower, it.Close()) }()
+	defer func() { v.noError(lower, v.closeIterator(it)) }()
 	if value, err := moveIterator(it, it.Last); !v.noError(lower, err) || value == nil {
 		return thread, 0
 	}

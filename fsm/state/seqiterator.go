@@ -28,7 +28,7 @@ func (v *View) newSeqIterator(prefix []byte, first, last uint64, descending bool
 	lower := binary.BigEndian.AppendUint64(slices.Clone(prefix), first)
 	upper := binary.BigEndian.AppendUint64(prefix, last)
 	var err error
-	if s.iter, err = v.store.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: append(upper, 0)}); err != nil {
+	if s.iter, err = v.openIterator(lower, append(upper, 0)); err != nil {
 		v.setError(prefix, err)
 		return s
 	}
@@ -84,7 +84,8 @@ func (s *seqIterator) close() {
 	if s == nil || s.iter == nil {
 		return
 	}
-	if err := s.iter.Close(); err != nil {
+	if err := s.reader.closeIterator(s.iter); err != nil {
 		s.reader.setError(nil, err)
 	}
+	s.iter, s.value = nil, nil
 }

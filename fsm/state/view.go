@@ -2,6 +2,7 @@ package state
 
 import (
 	"encoding/binary"
+	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -26,29 +27,34 @@ type View struct {
 	countCost   int // of all unread counts so far; see limitCounts
 }
 
-// NewView returns a view of the current state in a store. release is called
-// when the view is closed, or if NewView fails. The owner of the store then
-// knows when it can close the store.
-func NewView(db *pebble.DB, release func()) (*View, error) {
-	s := db.NewSnapshot()
-	meta, err := readMeta(s)
+// NewView returns a view of the committed state. It may be called while a batch
+// is applied. release is called when the view is closed, or if NewView fails.
+// The owner of the store then knows when it can close the store.
+func (s *State) NewView(release func()) (*View, error) {
+	snapshot, meta, err := s.shared.newSnapshot(s.db)
 	if err != nil {
-		_ = s.Close() // err is the cause
+		_ = snapshot.Close() // err is the cause
 		release()
 		return nil, err
 	}
-	return &View{reader: reader{store: s}, meta: meta, db: db, snapshot: s, release: release}, nil
+	return &View{
+		reader: reader{store: snapshot, shared: s.shared.records, applied: meta.Index},
+		meta:   meta, db: s.db, snapshot: snapshot, release: release,
+	}, nil
 }
 
 // Close releases the view. Further calls have no effect.
-func (v *View) Close() error {
+func (v *View) Close() (err error) {
 	if v.snapshot == nil {
 		return nil
 	}
 	defer v.release()
+	for _, it := range v.idleIterators {
+		err = errors.Join(err, it.Close())
+	}
 	s := v.snapshot
-	v.snapshot = nil
-	return s.Close()
+	v.snapshot, v.shared, v.idleIterators = nil, nil, nil
+	return errors.Join(err, s.Close())
 }
 
 // StopWhen sets a function that the view calls before it reads a record. The

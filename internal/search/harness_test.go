@@ -76,7 +76,7 @@ func (s *testState) send(room uint64, n int, text string) {
 
 // openView returns a view that lasts until the end of the test.
 func (s *testState) openView() *state.View {
-	v := must(state.NewView(s.db, func() {}))
+	v := must(s.state.NewView(func() {}))
 	s.t.Cleanup(func() { must(0, v.Close()) })
 	return v
 }

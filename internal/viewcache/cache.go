@@ -1,0 +1,91 @@
+// Package viewcache keeps the records that many views of the state read, such
+// as sessions, accounts and rooms. Each view reads the state at its own log
+// index, and must never get an older or a newer value from the cache.
+//
+// The cache has only the newest value of a record. It also knows, for groups of
+// keys, the index of the last write. A view uses the cache for a key only if
+// that index is not after its own, because then the newest value is also the
+// value that the view would read from the store. The same condition decides
+// whether the view may add a value.
+package viewcache
+
+import (
+	"iter"
+	"sync"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// groups is the number of groups of keys. A write makes older views read the
+// other keys of its group from the store, which only costs time.
+const groups = 4096
+
+// entryOverhead is the estimated size of an entry without its key and value.
+const entryOverhead = 96
+
+// Cache holds the records of one store. It is safe for concurrent use.
+//
+// It has two generations. A record that is used moves to the young generation.
+// When that is full, it becomes the old one, and the records of the previous
+// old generation are dropped.
+type Cache struct {
+	limit int // of bytes
+
+	mu         sync.RWMutex      // guards the fields below
+	young, old map[string][]byte // nil for a key without a record
+	bytes      int               // of young
+	lastWrite  [groups]uint64    // log index, by the hash of the key
+}
+
+// New returns an empty cache that holds about maxBytes at most.
+func New(maxBytes int) *Cache { return &Cache{limit: maxBytes / 2, young: map[string][]byte{}} }
+
+// Get returns the value that a key has at a log index, or nil if it has no
+// record then. ok is false if the cache does not know. Do not modify the value.
+func (c *Cache) Get(key []byte, index uint64) (value []byte, ok bool) {
+	group := xxhash.Sum64(key) % groups
+	isOld := false
+	c.mu.RLock()
+	if c.lastWrite[group] <= index {
+		if value, ok = c.young[string(key)]; !ok {
+			value, isOld = c.old[string(key)]
+		}
+	}
+	c.mu.RUnlock()
+	if isOld {
+		c.Add(key, value, index)
+	}
+	return value, ok || isOld
+}
+
+// Add offers the value that the store has for a key at a log index. nil means
+// that there is no record. The cache may keep the value, so do not modify it.
+func (c *Cache) Add(key, value []byte, index uint64) {
+	group, size := xxhash.Sum64(key)%groups, len(key)+len(value)+entryOverhead
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, isKnown := c.young[string(key)]; isKnown || c.lastWrite[group] > index || size > c.limit {
+		return
+	}
+	if c.bytes+size > c.limit {
+		c.old, c.young, c.bytes = c.young, map[string][]byte{}, 0
+	}
+	c.young[string(key)] = value
+	c.bytes += size
+}
+
+// Invalidate drops the records that the log entries up to index write or
+// delete. Call it before the store has these writes. If they then fail, the
+// cache is still correct.
+func (c *Cache) Invalidate(keys iter.Seq[string], index uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for key := range keys {
+		c.lastWrite[xxhash.Sum64String(key)%groups] = index
+		if value, ok := c.young[key]; ok {
+			c.bytes -= len(key) + len(value) + entryOverhead
+			delete(c.young, key)
+		}
+		delete(c.old, key)
+	}
+}

@@ -1,0 +1,54 @@
+package viewcache
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// TestCache: a reader at any index gets the value of that index or nothing. The
+// cache stays within its size, and keeps no value that was replaced.
+func TestCache(t *testing.T) {
+	const maxBytes = 3000
+	random, c := rand.New(rand.NewPCG(1, 2)), New(maxBytes)
+	history, hits := [][40][]byte{{}}, 0 // the values of all keys, by index
+	for range 5000 {
+		n, newest := random.IntN(40), len(history)-1
+		key := fmt.Append(nil, n)
+		if random.IntN(5) == 0 {
+			c.Invalidate(slices.Values([]string{string(key)}), uint64(newest+1))
+			next := history[newest]
+			if next[n] = nil; random.IntN(4) > 0 {
+				next[n] = fmt.Appendf(nil, "%*d", random.IntN(100), newest)
+			}
+			if random.IntN(10) > 0 { // otherwise the write has failed
+				history = append(history, next)
+			}
+		} else {
+			index := max(0, newest-random.IntN(20))
+			got, ok := c.Get(key, uint64(index))
+			if want := history[index][n]; !ok {
+				c.Add(key, want, uint64(index))
+			} else if hits++; !bytes.Equal(got, want) {
+				t.Fatalf("key %s at index %d: got %q, want %q", key, index, got, want)
+			}
+		}
+		size := 0
+		for _, generation := range []map[string][]byte{c.young, c.old} {
+			if value, ok := generation[string(key)]; ok && !bytes.Equal(value, history[len(history)-1][n]) {
+				t.Fatalf("key %s still has the value %q", key, value)
+			}
+			for k, value := range generation {
+				size += len(k) + len(value) + entryOverhead
+			}
+		}
+		if size > maxBytes {
+			t.Fatalf("the cache has %d bytes, want at most %d", size, maxBytes)
+		}
+	}
+	if hits < 500 {
+		t.Errorf("only %d hits", hits)
+	}
+}
