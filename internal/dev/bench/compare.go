@@ -4,30 +4,42 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"example.com/chat/internal/dev/bench/harness"
+)
+
+const (
+	// beforeTitle is the title of the column for an earlier version.
+	beforeTitle = "before"
+
+	// sourceDir is the directory of this command in a checkout.
+	sourceDir = "internal/dev/bench"
 )
 
 // comparison is a run of the benchmark.
 type comparison struct {
 	profiles []harness.Profile // with the values of the flags
 
-	// These are the values of the flags -before, -dir and -cpuprofile.
-	before, dir, cpuProfiles string
+	// These are the values of the flags.
+	before, texts, save, dir, cpuProfiles string
 
 	out      io.Writer
 	progress progress
 
+	results results
 	temp    string            // directory for the drivers and the data of the nodes
-	drivers map[string]string // paths of the binaries, by their source directories
+	drivers map[string]string // paths of the binaries, by their sources and flags
 }
 
 // column is a system together with the binary of its driver.
@@ -36,11 +48,18 @@ type column struct {
 	binary string
 }
 
+// run measures all profiles. A job that fails does not stop the others.
 func (c *comparison) run(ctx context.Context) (err error) {
+	if err := c.loadResults(); err != nil {
+		return err
+	}
 	if c.temp, err = os.MkdirTemp(c.dir, "bench-"); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(c.temp)) }()
+	if c.temp, err = filepath.Abs(c.temp); err != nil {
+		return err
+	}
 	defer c.progress.replaceLine("")
 
 	// All drivers are built first, so that no build fails after an hour.
@@ -52,115 +71,155 @@ func (c *comparison) run(ctx context.Context) (err error) {
 		}
 	}
 	for i, p := range c.profiles {
-		t, err := c.measureProfile(ctx, p, columns[i])
-		if err != nil {
-			return err
+		if ctx.Err() != nil {
+			break
 		}
-		if err := c.print(fmt.Sprintf("\n%s %s\n\n%s", p.Name, formatFlags(p), t.format())); err != nil {
-			return err
-		}
+		start := time.Now()
+		err = errors.Join(err, c.measureProfile(ctx, p, columns[i]))
+		title := fmt.Sprintf("%s %s (took %v)", p.Name, formatFlags(p), time.Since(start).Round(time.Second))
+		err = errors.Join(err, c.print(fmt.Sprintf("\n%s\n\n%s", title, formatProfile(p, c.results))))
 	}
-	return nil
+	return errors.Join(err, c.print("\n"+formatTargets(c.results)), c.saveResults())
 }
 
 // buildColumns builds the drivers of a profile. With -before, the second column
-// is the first system again, with the driver of the earlier version.
+// is the first system again, with the earlier version of the library.
 func (c *comparison) buildColumns(ctx context.Context, p harness.Profile) (columns []column, err error) {
-	root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "example.com/chat").Output()
+	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "example.com/chat").Output()
 	if err != nil {
 		return nil, fmt.Errorf("find the module of chat: %w", err)
 	}
+	root := strings.TrimSpace(string(out))
 	for _, s := range p.Systems {
-		binary, err := c.buildDriver(ctx, strings.TrimSpace(string(root)), s.Driver)
+		source := filepath.Join(root, sourceDir, "peers", s.Driver)
+		if s.Driver == "chat" {
+			source = filepath.Join(root, sourceDir, "chat")
+		}
+		binary, err := c.buildDriver(ctx, source)
 		if err != nil {
 			return nil, err
 		}
 		columns = append(columns, column{s, binary})
 	}
-	if c.before == "" {
+	if c.before == "" || !p.WithBefore || p.Systems[0].Driver != "chat" {
 		return columns, nil
 	}
 	before := columns[0]
-	before.Title = "before"
-	before.binary, err = c.buildDriver(ctx, c.before, before.Driver)
+	before.Title = beforeTitle
+	before.binary, err = c.buildEarlierDriver(ctx, root)
 	return slices.Insert(columns, 1, before), err
 }
 
-// buildDriver builds a driver from a checkout, unless it has done so already,
-// and returns the path of the binary.
-func (c *comparison) buildDriver(ctx context.Context, checkout, name string) (string, error) {
-	source := filepath.Join(checkout, "internal", "dev", "bench", "peers", name)
-	if name == "chat" {
-		source = filepath.Join(checkout, "internal", "dev", "bench", name)
-	}
-	if binary, ok := c.drivers[source]; ok {
-		return binary, nil
-	}
-	c.progress.beginStep("building the driver %s, which can take minutes the first time", name)
-	binary, err := filepath.Abs(filepath.Join(c.temp, fmt.Sprint("driver", len(c.drivers)), name))
+// buildEarlierDriver builds the driver of chat with the library of the checkout
+// of -before. That checkout may lack a profile, or measure it differently. So
+// an overlay replaces its driver with the driver of the checkout at root.
+func (c *comparison) buildEarlierDriver(ctx context.Context, root string) (string, error) {
+	earlier, err := filepath.Abs(c.before)
 	if err != nil {
 		return "", err
 	}
-	if text, err := exec.CommandContext(ctx, "go", "-C", source, "build", "-o", binary).CombinedOutput(); err != nil {
+	replace := map[string]string{}
+	for _, checkout := range []string{earlier, root} {
+		names, err := fs.Glob(os.DirFS(checkout), sourceDir+"/*/*.go")
+		if err != nil {
+			return "", err
+		}
+		for _, name := range names {
+			replacement := "" // hides the file
+			if checkout == root {
+				replacement = filepath.Join(root, name)
+			}
+			replace[filepath.Join(earlier, name)] = replacement
+		}
+	}
+	data, err := json.Marshal(struct{ Replace map[string]string }{replace})
+	if err != nil {
+		return "", err
+	}
+	overlay := filepath.Join(c.temp, "overlay.json")
+	if err := os.WriteFile(overlay, data, 0o600); err != nil {
+		return "", err
+	}
+	return c.buildDriver(ctx, filepath.Join(earlier, sourceDir, "chat"), "-overlay", overlay, "-tags", "before")
+}
+
+// buildDriver builds the driver in a directory, unless it has done so already,
+// and returns the path of the binary.
+func (c *comparison) buildDriver(ctx context.Context, source string, flags ...string) (string, error) {
+	key := fmt.Sprint(source, flags)
+	if binary, ok := c.drivers[key]; ok {
+		return binary, nil
+	}
+	c.progress.beginStep("building %s, which can take minutes the first time", source)
+	binary := filepath.Join(c.temp, fmt.Sprint("driver", len(c.drivers)), filepath.Base(source))
+	args := append([]string{"-C", source, "build", "-o", binary}, flags...)
+	if text, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build %s: %w\n%s", source, err, text)
 	}
-	c.drivers[source] = binary
+	c.drivers[key] = binary
 	return binary, nil
 }
 
 // measureProfile runs all jobs of a profile. The speed of a machine changes
 // with time, so the systems take turns, and each repetition begins with another
 // system.
-func (c *comparison) measureProfile(ctx context.Context, p harness.Profile, columns []column) (*table, error) {
-	t := &table{}
-	for _, col := range columns {
-		t.titles = append(t.titles, col.Title)
-	}
+func (c *comparison) measureProfile(ctx context.Context, p harness.Profile, columns []column) (errs error) {
 	begun, jobs := 0, p.Repetitions*len(p.N)*len(columns)
 	for repetition := range p.Repetitions {
 		for _, n := range p.N {
 			for turn := range columns {
-				i := (turn + repetition) % len(columns)
-				begun++
-				c.progress.beginStep("%s, %d of %d: %s, n = %d", p.Name, begun, jobs, columns[i].Title, n)
-				job := harness.Job{Profile: p.Name, System: columns[i].System, N: n, Warm: p.Warm, For: p.For}
-				figures, err := c.runJob(ctx, job, columns[i].binary)
-				if err != nil {
-					return nil, fmt.Errorf("%s: %w", c.progress.step, err)
+				if ctx.Err() != nil {
+					return errs
 				}
-				for _, f := range figures {
-					t.add(n, f, i, repetition)
+				col := columns[(turn+repetition)%len(columns)]
+				begun++
+				c.progress.beginStep("%s, %d of %d: %s, n = %d", p.Name, begun, jobs, col.Title, n)
+				job := harness.Job{Profile: p.Name, System: col.System, N: n, Warm: p.Warm, For: p.For, Texts: c.texts}
+				if err := c.runJob(ctx, job, col.binary, repetition); err != nil {
+					errs = errors.Join(errs, fmt.Errorf("%s: %w", c.progress.step, err))
 				}
 			}
 		}
 	}
-	return t, nil
+	return errs
 }
 
-// runJob runs a job in a new directory, which it removes afterwards.
-func (c *comparison) runJob(ctx context.Context, job harness.Job, binary string) (figures []harness.Figure, err error) {
+// runJob runs a job in a new directory, which it removes afterwards. It saves
+// each figure at once.
+func (c *comparison) runJob(ctx context.Context, job harness.Job, binary string, repetition int) (err error) {
 	if job.Dir, err = os.MkdirTemp(c.temp, "data-"); err != nil {
-		return nil, err
+		return err
 	}
 	if c.cpuProfiles != "" {
 		title := strings.NewReplacer(", ", "-", " ", "-").Replace(job.System.Title)
 		job.CPUProfiles = filepath.Join(c.cpuProfiles, fmt.Sprintf("%s-%d-%s", job.Profile, job.N, title))
 		if err := os.MkdirAll(job.CPUProfiles, 0o755); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	var printErr error
+	var outputErr error
 	err = job.Run(ctx, binary, func(r harness.Report) {
 		switch {
 		case r.Progress != "":
 			c.progress.showDetail(r.Progress)
 		case r.Line != "":
-			printErr = c.print(r.Line + "\n")
+			outputErr = c.print(r.Line + "\n")
 		default:
-			figures = append(figures, r.Figure)
+			s := series{job.Profile, r.Figure.N, job.System.Title, r.Figure.Name}
+			c.addResult(result{series: s, repetition: repetition, value: r.Figure.Value})
+			outputErr = c.saveResults()
 		}
 	})
-	return figures, errors.Join(err, printErr, os.RemoveAll(job.Dir))
+	return errors.Join(err, outputErr, os.RemoveAll(job.Dir))
+}
+
+// addResult adds a result. The first result of a profile, a size and a system
+// replaces all results that an earlier run has saved for them.
+func (c *comparison) addResult(r result) {
+	c.results = slices.DeleteFunc(c.results, func(old result) bool {
+		return old.isSaved && old.profile == r.profile && old.n == r.n && old.system == r.system
+	})
+	c.results = append(c.results, r)
 }
 
 // print writes results, which must not begin behind the text of the progress.

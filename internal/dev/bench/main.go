@@ -23,6 +23,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/term"
 
@@ -65,6 +66,9 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 	duration := set.Duration("for", 0, "duration of a measurement")
 	repetitions := set.Int("reps", 0, "number of repetitions; the table has their medians")
 	only := set.String("only", "", "`drivers` to run, with commas: chat, nats, etcd, centrifuge")
+	skip := set.String("skip", "", "`profiles` that all leaves out, with commas")
+	set.StringVar(&c.texts, "texts", "", "`file` with one real message in each line")
+	set.StringVar(&c.save, "save", "", "`directory` whose results.csv, RESULTS.md and charts get the results")
 	set.StringVar(&c.before, "before", "", "`checkout` of an earlier version, which gets a column of its own")
 	set.StringVar(&c.dir, "dir", "", "`directory` on the disk to measure (default: the temporary directory)")
 	set.StringVar(&c.cpuProfiles, "cpuprofile", "", "`directory` for the CPU profiles of all processes")
@@ -77,7 +81,7 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 		err = set.Parse(set.Args()[1:])
 	}
 	switch {
-	case errors.Is(err, flag.ErrHelp) || err == nil && len(names) == 0:
+	case errors.Is(err, flag.ErrHelp) || err == nil && len(names) == 0 && c.save == "":
 		printHelp(helpOut, set)
 		return nil, flag.ErrHelp
 	case err != nil:
@@ -86,11 +90,26 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 		return nil, errors.New("-warm, -for and -reps must be positive")
 	}
 
+	isAll := slices.Equal(names, []string{"all"})
+	if isAll {
+		names = nil
+		for _, p := range harness.Profiles {
+			if !slices.Contains(strings.Split(*skip, ","), p.Name) {
+				names = append(names, p.Name)
+			}
+		}
+	}
 	for _, name := range names {
 		p, err := harness.FindProfile(name)
 		if err != nil {
 			return nil, err
 		}
+		if p.NeedsTexts {
+			if _, err := os.Stat(c.texts); err != nil {
+				return nil, fmt.Errorf("the profile %s needs -texts, a file with a message in each line: %w", name, err)
+			}
+		}
+		p.WithBefore = p.WithBefore || !isAll
 		if sizes != nil {
 			p.N = sizes
 		}
@@ -113,7 +132,9 @@ func printHelp(out io.Writer, set *flag.FlagSet) {
 
 bench starts clusters of chat and of other systems on this machine, gives them
 the same load one after the other, and prints a table with the ratios.
-The defaults of each profile repeat the published figures.
+The defaults of each profile repeat the published figures, and the name "all"
+runs all profiles. With -save, a run replaces only the results that it repeats,
+and a run without a profile only writes the tables and the charts again.
 
 Profiles:
 `)
@@ -152,23 +173,34 @@ func formatFlags(p harness.Profile) string {
 }
 
 // progress shows what the benchmark is doing. On a terminal, each text replaces
-// the previous text. Elsewhere each step gets a line, without its details.
+// the previous text. Elsewhere each step gets a line, and so does a detail
+// after ten seconds without a line.
 type progress struct {
 	out        io.Writer
 	isTerminal bool
 	step       string
+	lastLine   time.Time
 }
 
 func (p *progress) beginStep(format string, args ...any) {
 	p.step = fmt.Sprintf(format, args...)
-	if p.isTerminal {
-		p.replaceLine(p.step)
-	} else {
-		_, _ = fmt.Fprintln(p.out, p.step) // progress is optional output
+	p.show(p.step)
+}
+
+func (p *progress) showDetail(detail string) {
+	if p.isTerminal || time.Since(p.lastLine) > 10*time.Second {
+		p.show(p.step + ": " + detail)
 	}
 }
 
-func (p *progress) showDetail(detail string) { p.replaceLine(p.step + ": " + detail) }
+func (p *progress) show(text string) {
+	if p.isTerminal {
+		p.replaceLine(text)
+	} else {
+		p.lastLine = time.Now()
+		_, _ = fmt.Fprintln(p.out, text) // progress is optional output
+	}
+}
 
 // replaceLine does nothing unless the output is a terminal.
 func (p *progress) replaceLine(text string) {

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -14,29 +15,72 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
-// TestTable_Medians expects the median of the ratios, which is not the ratio of
-// the medians, and empty cells for a system without the figure.
-func TestTable_Medians(t *testing.T) {
-	table := &table{titles: []string{"chat", "NATS", "etcd"}}
+// TestFormatProfile_Medians expects the median of the ratios, which is not the
+// ratio of the medians, and empty cells for a system without the figure.
+func TestFormatProfile_Medians(t *testing.T) {
+	all := results{{series: series{"send", 1024, "etcd", "failed calls"}, value: 1}}
 	for repetition, values := range [][]float64{{1000, 2000}, {4000, 1000}, {20000, 10000}} {
-		for system, value := range values {
-			table.add(1024, harness.Figure{Name: "sends/s", Value: value}, system, repetition)
+		for i, system := range []string{"chat", "NATS"} {
+			s := series{"send", 1024, system, "send, per second"}
+			all = append(all, result{series: s, repetition: repetition, value: values[i]})
 		}
 	}
-	want := `| n | figure | chat | NATS | etcd | chat / NATS | chat / etcd |
+	want := `| figure | n | chat | NATS | etcd | chat / NATS | chat / etcd |
 |---|---|---|---|---|---|---|
-| 1,024 | sends/s | 4,000 | 2,000 |  | 2 |  |
+| failed calls | 1,024 |  |  | 1 |  |  |
+| send, per second | 1,024 | 4,000 | 2,000 |  | 2 |  |
 `
-	if got := table.format(); got != want {
+	if got := formatProfile(harness.Profiles[0], all); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+	if got, want := formatTargets(all), "| 2 | ≥ 1.36 | met |\n"; !strings.HasSuffix(got, want) {
+		t.Errorf("got\n%swant the end %s", got, want)
 	}
 }
 
-func TestFormatMedian(t *testing.T) {
+// TestSaveResults_Merge expects that a second run replaces only the results
+// that it repeats, and keeps the prose of the document.
+func TestSaveResults_Merge(t *testing.T) {
+	dir := t.TempDir()
+	document := filepath.Join(dir, documentName)
+	if err := os.WriteFile(document, []byte("Prose\n<!-- import -->\nold\n<!-- end -->\nMore\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, run := range [][]result{
+		{{series: series{"import", 1, "chat", "a"}, value: 1}, {series: series{"import", 2, "chat", "gone"}, value: 2}},
+		{{series: series{"import", 2, "chat", "a"}, value: 3}, {series: series{"import", 2, "chat", "b"}, value: 4}},
+	} {
+		c := &comparison{save: dir}
+		if err := c.loadResults(); err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range run {
+			c.addResult(r)
+		}
+		if err := c.saveResults(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := `Prose
+<!-- import -->
+| figure | n = 1 | n = 2 |
+|---|---|---|
+| a | 1 | 3 |
+| b |  | 4 |
+
+<!-- end -->
+More
+`
+	if got, err := os.ReadFile(document); err != nil || string(got) != want {
+		t.Errorf("got %v\n%swant\n%s", err, got, want)
+	}
+}
+
+func TestFormatNumber(t *testing.T) {
 	for value, want := range map[float64]string{
 		0: "0", 0.4567: "0.457", 12.34: "12.3", 99.96: "100", 123.4: "123", -123.4: "-123", 1234567: "1,234,567",
 	} {
-		if got := formatMedian([]float64{value}); got != want {
+		if got := formatNumber(value); got != want {
 			t.Errorf("%v: got %q, want %q", value, got, want)
 		}
 	}
@@ -48,7 +92,7 @@ func TestParseArgs_Flags(t *testing.T) {
 		t.Fatalf("got %+v, %v, want two profiles", c, err)
 	}
 	p := c.profiles[0]
-	if got, want := formatFlags(p), "-n 1,2 -warm 1s -for 2s -reps 3"; got != want || len(p.Systems) != 2 {
+	if got, want := formatFlags(p), "-n 1,2 -warm 500ms -for 2s -reps 3"; got != want || len(p.Systems) != 2 {
 		t.Errorf("got %q and %v, want %q and two systems", got, p.Systems, want)
 	}
 }
@@ -56,7 +100,8 @@ func TestParseArgs_Flags(t *testing.T) {
 // TestParseArgs_Errors expects that the error says which values are valid.
 func TestParseArgs_Errors(t *testing.T) {
 	for args, want := range map[string]string{
-		"none":            `unknown profile "none": want send, deliver`,
+		"none":            `unknown profile "none": want send, authorizer`,
+		"all":             "needs -texts",
 		"send -n 0":       "must be positive numbers",
 		"send -n 1,x":     "must be positive numbers",
 		"send -for -1s":   "must be positive",
@@ -94,7 +139,7 @@ func TestComparison_Before(t *testing.T) {
 	if err := c.run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"| chat | before | chat / before |", "| 2 | sends/s |"} {
+	for _, want := range []string{"| chat | before | chat / before |", "| send, per second | 2 |"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q:\n%s", want, &out)
 		}

@@ -21,11 +21,21 @@ const importSenders, importBatch, importMessageBytes = 1000, 1000, 100
 // runImport imports N messages into one room. That is the slowest case, because
 // each call has to wait for the previous one.
 func runImport(ctx context.Context, c *harness.Cluster) (err error) {
-	cluster, err := admin.Dial(ctx, admin.Options{Addresses: grpcAddrs(c.Addrs), ClusterSecret: clusterSecret})
+	cluster, err := dialAdmin(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, cluster.Close()) }()
+	g, err := c.MeasureGrowth(0, func() error { return importMessages(ctx, c, cluster) })
+	if err != nil {
+		return err
+	}
+	c.AddFigure("message, per second", float64(c.N)/g.Elapsed.Seconds())
+	c.AddCost("message", g, c.N)
+	return nil
+}
+
+func importMessages(ctx context.Context, c *harness.Cluster, cluster *admin.Client) error {
 	for first := 0; first < c.N; first += importBatch {
 		r := &adminpb.ImportMessagesRequest{RoomName: "history"}
 		for i := first; i < min(first+importBatch, c.N); i++ {

@@ -22,8 +22,7 @@ import (
 const (
 	longRetention    = time.Minute
 	longSenders      = 8
-	longRoomsEach    = 2   // rooms of a sender
-	longFrameSends   = 256 // messages that a sender has in flight
+	longRoomsEach    = 2 // rooms of a sender
 	longMessageBytes = 40
 )
 
@@ -32,7 +31,7 @@ type longRun struct {
 	*harness.Cluster
 	store   *store
 	admin   *admin.Client
-	senders []*frameSender
+	senders []*longSender
 
 	// reserved counts the messages that senders have begun. It can exceed N,
 	// because each sender reserves a whole frame.
@@ -56,7 +55,7 @@ func runLong(ctx context.Context, c *harness.Cluster) (err error) {
 	if l.store, err = newStore(ctx, c); err != nil {
 		return err
 	}
-	l.admin, err = admin.Dial(ctx, admin.Options{Addresses: l.store.addrs, ClusterSecret: clusterSecret})
+	l.admin, err = dialAdmin(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -72,13 +71,13 @@ func runLong(ctx context.Context, c *harness.Cluster) (err error) {
 		if err != nil {
 			return err
 		}
-		l.senders = append(l.senders, newFrameSender(l, u))
+		l.senders = append(l.senders, newLongSender(l, u))
 	}
 	if err := l.sendMessages(ctx); err != nil {
 		return err
 	}
 	l.AddFigure("messages", float64(l.lastSent))
-	l.AddFigure("sends/s", float64(l.lastSent)/l.lastTime.Sub(l.start).Seconds())
+	l.AddFigure("send, per second", float64(l.lastSent)/l.lastTime.Sub(l.start).Seconds())
 	l.AddFigure("failed calls", float64(l.failed.Load()))
 	l.AddFigure("batches", float64(l.applies.Batches))
 	l.AddFigure(fmt.Sprint("batches with an entry above ", slowApply), float64(l.applies.SlowBatches))
@@ -131,8 +130,8 @@ func (l *longRun) sendMessages(ctx context.Context) error {
 
 // DESIGN.md describes the columns of the curve.
 const (
-	curveHeader = "    s  messages  per_s    stored disk_mib rss_mib term batches  slow entry_ms cpu_ms"
-	curveFormat = "%5.0f %9d %6.0f %9d %8.0f %7.0f %4d %7d %5d %8.1f %6.1f"
+	curveHeader = "    s  messages  per_s    stored disk_mib rss_mib go_mib term batches  slow entry_ms cpu_ms"
+	curveFormat = "%5.0f %9d %6.0f %9d %8.0f %7.0f %6.0f %4d %7d %5d %8.1f %6.1f"
 )
 
 func (l *longRun) printCurveLine(ctx context.Context) error {
@@ -163,8 +162,8 @@ func (l *longRun) printCurveLine(ctx context.Context) error {
 	}
 	rate := float64(sent-l.lastSent) / now.Sub(l.lastTime).Seconds()
 	l.PrintLine(curveFormat, now.Sub(l.start).Seconds(), sent, rate, stored,
-		l.NodeDiskMiB(), sample.NodeMiB(), term, applies.Batches, applies.SlowBatches,
-		harness.Milliseconds(applies.MaxEntry), harness.Milliseconds(applies.MaxProcessor))
+		harness.DiskMiB(l.LargestDir()), sample.Largest().ResidentMiB, sample.Largest().GoMiB, term,
+		applies.Batches, applies.SlowBatches, harness.Milliseconds(applies.MaxEntry), harness.Milliseconds(applies.MaxProcessor))
 	l.lastTime, l.lastSent = now, sent
 	l.applies.merge(applies)
 	return nil

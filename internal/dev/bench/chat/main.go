@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -27,9 +28,15 @@ func main() {
 		StartNode:       startNode,
 		OpenStore:       openStore,
 		FillConcurrency: 2048,
-		OpenGateway:     openGateway,
-		RunImport:       runImport,
-		RunLong:         runLong,
+		DiskParts: []harness.DiskPart{
+			{Name: "of the state", Pattern: "fsm/state-*"},
+			{Name: "of the log", Pattern: "log"},
+			{Name: "only in snapshots", Pattern: "fsm/snapshots"},
+		},
+		OpenGateway: openGateway,
+		Profiles: map[string]func(context.Context, *harness.Cluster) error{
+			"lines": runLines, "import": runImport, "long": runLong,
+		},
 	})
 }
 
@@ -52,12 +59,13 @@ func startNode(config harness.NodeConfig) (describe func(*harness.Usage), err er
 	return func(u *harness.Usage) {
 		status := node.Status()
 		u.LogEntries, u.Term = status.Committed, status.Term
+		u.AuthorizerCalls = authorizerCalls.Load()
 		u.Details, _ = json.Marshal(applies.takeTimes()) // integers always have an encoding
 	}, nil
 }
 
 func nodeOptions(config harness.NodeConfig) chat.Options {
-	return chat.Options{
+	o := chat.Options{
 		NodeID:          config.Name(),
 		DataDir:         config.Dir(),
 		Advertise:       config.Addrs[config.Index].Main,
@@ -67,7 +75,14 @@ func nodeOptions(config harness.NodeConfig) chat.Options {
 		Authenticator:   authenticateByName,
 		Limits:          chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},
 	}
+	if config.Job.System.Authorizer {
+		o.Authorizer = func(context.Context, chat.Action) error { authorizerCalls.Add(1); return nil }
+	}
+	return o
 }
+
+// authorizerCalls counts the calls of the Authorizer in this process.
+var authorizerCalls atomic.Uint64
 
 func grpcAddrs(nodes []harness.NodeAddrs) (addrs []string) {
 	for _, n := range nodes {

@@ -31,6 +31,7 @@ func runJob(ctx context.Context, t *testing.T, job harness.Job, onLine func(stri
 		t.Fatal(err)
 	}
 	job.Warm, job.For, job.Dir = 10*time.Millisecond, 50*time.Millisecond, t.TempDir()
+	job.Texts = "../DESIGN.md"
 	figures := map[string]float64{}
 	err = job.Run(ctx, driver, func(r harness.Report) {
 		if r.Line != "" {
@@ -48,7 +49,7 @@ func runJob(ctx context.Context, t *testing.T, job harness.Job, onLine func(stri
 // TestProfiles runs each profile with each system of this driver. It does not
 // check the values of the figures, which may be 0 on a slow machine.
 func TestProfiles(t *testing.T) {
-	sizes := map[string]int{"fanout": 21, "failover": 2, "load": 300, "connected": 20, "long": 300}
+	sizes := map[string]int{"failover": 2, "load": 300, "lines": 300, "connected": 20, "long": 300}
 	for _, p := range harness.Profiles {
 		for _, s := range p.Systems {
 			if s.Driver != "chat" {

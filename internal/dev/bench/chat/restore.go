@@ -100,7 +100,7 @@ func (l *longRun) restore(backup string) (*chat.Node, error) {
 // more message to each room. original has the rooms of the old cluster after
 // the backup. The result is the number of messages that were read.
 func checkRestoredRooms(
-	ctx context.Context, n *chat.Node, s *frameSender, original map[string]client.Room,
+	ctx context.Context, n *chat.Node, s *longSender, original map[string]client.Room,
 ) (total uint64, err error) {
 	c, err := n.Client(ctx, s.user.name)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/dev/bench/harness"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
 
@@ -134,3 +135,7 @@ func (u *user) Subscribe(ctx context.Context, _ int, onMessage func(text string)
 }
 
 func (u *user) Close() error { return u.client.Close() }
+
+func dialAdmin(ctx context.Context, c *harness.Cluster) (*admin.Client, error) {
+	return admin.Dial(ctx, admin.Options{Addresses: grpcAddrs(c.Addrs), ClusterSecret: clusterSecret})
+}

@@ -31,8 +31,7 @@ type Cluster struct {
 
 	driver Driver
 
-	// processes is empty if the nodes run in this process. The entry of a node
-	// that is down is nil.
+	// The process of a node that is down is nil.
 	processes []*process
 }
 
@@ -62,10 +61,11 @@ func (n NodeConfig) Name() string { return NodeName(n.Index) }
 // Dir returns the data directory of the node.
 func (n NodeConfig) Dir() string { return filepath.Join(n.Job.Dir, n.Name()) }
 
-func (c *Cluster) nodeConfig(i int) NodeConfig { return NodeConfig{c.Job, c.Addrs, i} }
+// NodeConfig returns the configuration of the node with an index.
+func (c *Cluster) NodeConfig(i int) NodeConfig { return NodeConfig{c.Job, c.Addrs, i} }
 
 // start starts all nodes, and waits until they accept clients.
-func (c *Cluster) start(ctx context.Context, oneProcess bool) error {
+func (c *Cluster) start(ctx context.Context) error {
 	nodes := c.System.Nodes
 	c.ShowProgress("starting the nodes")
 	free, err := findFreeAddrs(2 * nodes)
@@ -75,14 +75,8 @@ func (c *Cluster) start(ctx context.Context, oneProcess bool) error {
 	for i := range nodes {
 		c.Addrs = append(c.Addrs, NodeAddrs{free[2*i], free[2*i+1]})
 	}
-	if !oneProcess {
-		c.processes = make([]*process, nodes)
-		return c.startMissingNodes(ctx)
-	}
-	return awaitNodes(ctx, nodes, func(i int) error {
-		_, err := c.driver.StartNode(c.nodeConfig(i))
-		return err
-	})
+	c.processes = make([]*process, nodes)
+	return c.StartMissingNodes(ctx)
 }
 
 // findFreeAddrs returns n addresses on loopback with consecutive free ports.
@@ -105,9 +99,9 @@ func findFreeAddrs(n int) ([]string, error) {
 	return nil, errors.New("no free ports on 127.0.0.1")
 }
 
-// startMissingNodes starts a process for each node that is down, and waits
+// StartMissingNodes starts a process for each node that is down, and waits
 // until all nodes accept clients.
-func (c *Cluster) startMissingNodes(ctx context.Context) error {
+func (c *Cluster) StartMissingNodes(ctx context.Context) error {
 	if err := c.launchMissingNodes(); err != nil {
 		return err
 	}
@@ -119,7 +113,7 @@ func (c *Cluster) startMissingNodes(ctx context.Context) error {
 	})
 }
 
-// launchMissingNodes is like startMissingNodes, but does not wait.
+// launchMissingNodes is like StartMissingNodes, but does not wait.
 func (c *Cluster) launchMissingNodes() error {
 	self, err := os.Executable()
 	if err != nil {
@@ -129,7 +123,7 @@ func (c *Cluster) launchMissingNodes() error {
 		if p != nil {
 			continue
 		}
-		if p, err = startProcess(self, nodeRole, c.nodeConfig(i)); err != nil {
+		if p, err = startProcess(self, nodeRole, c.NodeConfig(i)); err != nil {
 			return err
 		}
 		c.processes[i] = p
@@ -160,16 +154,18 @@ func awaitNodes(ctx context.Context, nodes int, wait func(i int) error) error {
 	return nil
 }
 
-// kill ends the process of a node with SIGKILL.
-func (c *Cluster) kill(i int) {
-	c.processes[i].kill()
-	c.processes[i] = nil
+// Kill ends the process of a node with SIGKILL, unless the node is down.
+func (c *Cluster) Kill(i int) {
+	if p := c.processes[i]; p != nil {
+		p.kill()
+		c.processes[i] = nil
+	}
 }
 
 // KillAll ends the processes of all nodes with SIGKILL.
 func (c *Cluster) KillAll() {
 	for i := range c.processes {
-		c.kill(i)
+		c.Kill(i)
 	}
 }
 

@@ -108,11 +108,11 @@ func (r *gatewayRun) subscribe(ctx context.Context, user int, room string) error
 // makes the nodes grow.
 func (r *gatewayRun) measureMemory(ctx context.Context, collections int, connect func(user int) error) error {
 	r.ShowProgress("connecting %d users", r.N)
-	g, err := r.measureGrowth(collections, func() error {
+	g, err := r.MeasureGrowth(collections, func() error {
 		if err := ForEach(ctx, r.N, SetupConcurrency, connect); err != nil {
 			return err
 		}
-		return sleep(ctx, min(settleTime, r.For))
+		return Sleep(ctx, min(settleTime, r.For))
 	})
 	if err != nil {
 		return err
@@ -122,9 +122,9 @@ func (r *gatewayRun) measureMemory(ctx context.Context, collections int, connect
 }
 
 // measureSilence returns what the nodes use while no client does anything.
-func (r *gatewayRun) measureSilence(ctx context.Context) (growth, error) {
+func (r *gatewayRun) measureSilence(ctx context.Context) (Growth, error) {
 	r.ShowProgress("measuring silent clients for %v", r.For)
-	return r.measureGrowth(0, func() error { return sleep(ctx, r.For) })
+	return r.MeasureGrowth(0, func() error { return Sleep(ctx, r.For) })
 }
 
 func (r *gatewayRun) measureIdle(ctx context.Context) error {
@@ -140,17 +140,16 @@ func (r *gatewayRun) measureIdle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.AddFigure("processor µs/s of a client", float64(g.nodes.Microseconds())/g.elapsed.Seconds()/float64(r.N))
+	r.AddFigure("processor µs/s of a client", float64(g.nodes.Microseconds())/g.Elapsed.Seconds()/float64(r.N))
 	return nil
 }
 
 func (r *gatewayRun) measureCalls(ctx context.Context) error {
-	sends, err := r.runCallers(ctx, r.N, func(int, int) error { return r.gateway.SendToSelf(ctx, 0) })
+	sends, err := r.RunCallers(ctx, r.N, func(int, int) error { return r.gateway.SendToSelf(ctx, 0) })
 	if err != nil {
 		return err
 	}
-	r.AddFigure("sends/s", sends.perSecond)
-	r.AddFigure("processor µs of a send, node", sends.microsecondsEach(sends.usage.nodes))
+	r.AddCalls("send", sends)
 	return nil
 }
 
@@ -183,15 +182,15 @@ func (r *gatewayRun) measureConnected(ctx context.Context) error {
 	// The nodes of chat compare their states within a minute after a change.
 	// That needs log entries, which the silent clients have not caused.
 	r.ShowProgress("waiting for background work")
-	if err := sleep(ctx, time.Until(start.Add(r.Warm))); err != nil {
+	if err := Sleep(ctx, time.Until(start.Add(r.Warm))); err != nil {
 		return err
 	}
 	g, err := r.measureSilence(ctx)
 	if err != nil {
 		return err
 	}
-	r.AddFigure("silent, log entries", float64(g.logEntries))
-	r.AddFigure("silent, elections", float64(g.elections))
+	r.AddFigure("silent, log entries", float64(g.LogEntries))
+	r.AddFigure("silent, elections", float64(g.Elections))
 	r.addBusiestNode("silent", g)
 
 	if err := r.measureDelays(ctx, rooms, "signals", true); err != nil {
@@ -207,12 +206,12 @@ func (r *gatewayRun) measureDelays(ctx context.Context, rooms []string, name str
 	sends := max(int(duration/sendInterval), 1)
 	r.ShowProgress("sending %s for %v", name, duration)
 	var delays []time.Duration
-	g, err := r.measureGrowth(0, func() error {
+	g, err := r.MeasureGrowth(0, func() error {
 		start := time.Now()
 		err := ForEach(ctx, sends, sends, func(i int) error {
 			time.Sleep(time.Until(start.Add(time.Duration(i) * sendInterval)))
 			room := i % len(rooms)
-			return r.gateway.Send(ctx, room*roomSize, rooms[room], newText(), isSignal)
+			return r.gateway.Send(ctx, room*roomSize, rooms[room], NewText(), isSignal)
 		})
 		if err == nil {
 			delays, err = r.recorder.take(ctx, sends*(roomSize-1))
@@ -222,11 +221,11 @@ func (r *gatewayRun) measureDelays(ctx context.Context, rooms []string, name str
 	if err != nil {
 		return err
 	}
-	r.addPercentiles(name, delays)
+	r.AddPercentiles(name, delays)
 	r.addBusiestNode(name, g)
 	return nil
 }
 
-func (r *gatewayRun) addBusiestNode(name string, g growth) {
-	r.AddFigure(name+", % of a core", 100*g.busiestNode.Seconds()/g.elapsed.Seconds())
+func (r *gatewayRun) addBusiestNode(name string, g Growth) {
+	r.AddFigure(name+", % of a core", 100*g.busiestNode.Seconds()/g.Elapsed.Seconds())
 }

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,11 +30,11 @@ func TestPercentile(t *testing.T) {
 // TestDelayRecorder_FindsTexts expects a delay for each text in a frame, and
 // none for other content.
 func TestDelayRecorder_FindsTexts(t *testing.T) {
-	if text := newText(); len(text) != messageBytes {
+	if text := NewText(); len(text) != messageBytes {
 		t.Errorf("%q has %d bytes, want %d", text, len(text), messageBytes)
 	}
 	var r delayRecorder
-	r.record("{" + newText() + "," + timePrefix + "is followed by no time," + newText() + timePrefix)
+	r.record("{" + NewText() + "," + timePrefix + "is followed by no time," + NewText() + timePrefix)
 	delays, err := r.take(t.Context(), 2)
 	if err != nil || len(delays) != 2 || delays[0] < 0 || delays[0] > time.Hour {
 		t.Errorf("got %v, %v, want two delays", delays, err)
@@ -58,7 +58,7 @@ func TestForEach(t *testing.T) {
 func TestDiskMiB_HardLinks(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, "state")
-	if err := os.WriteFile(name, []byte(strings.Repeat(filler, 8)), 0o600); err != nil {
+	if err := os.WriteFile(name, []byte(RandomText(mib)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Link(name, filepath.Join(dir, "snapshot")); err != nil {
@@ -66,5 +66,16 @@ func TestDiskMiB_HardLinks(t *testing.T) {
 	}
 	if got := DiskMiB(dir); got > 1.5 {
 		t.Errorf("got %v MiB, want about 1", got)
+	}
+}
+
+func TestReadLines(t *testing.T) {
+	job := Job{Texts: filepath.Join(t.TempDir(), "lines")}
+	if err := os.WriteFile(job.Texts, []byte("one\r\n \n\x03two\tw\xffords"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	got, err := job.ReadLines()
+	if want := []string{"one", "two words"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 }

@@ -37,6 +37,10 @@ type Job struct {
 	N         int
 	Warm, For time.Duration
 
+	// Texts is the name of a file with one message in each line, if the profile
+	// needs real text.
+	Texts string
+
 	// Dir is an empty directory for the data of the nodes.
 	Dir string
 
@@ -49,6 +53,9 @@ type Job struct {
 type Figure struct {
 	Name  string
 	Value float64
+
+	// N is the size of the load at which the figure was measured.
+	N int
 }
 
 // Report is a line of JSON that a driver prints. One of its fields is set.
@@ -99,21 +106,22 @@ type Driver struct {
 	// calls it to complete each [Usage] of the node.
 	StartNode func(NodeConfig) (describe func(*Usage), err error)
 
-	// OpenStore serves the profiles send, deliver, fanout, failover and load.
+	// OpenStore serves the profiles that measure a [Store].
 	OpenStore func(context.Context, *Cluster) (Store, error)
 
 	// FillConcurrency is the number of sends that the profile load keeps in
 	// flight. Each system fills its store fastest with another number.
 	FillConcurrency int
 
-	// OpenGateway serves the profiles connected, idle and calls.
+	// DiskParts divides the disk space of a node.
+	DiskParts []DiskPart
+
+	// OpenGateway serves the profiles that measure a [Gateway].
 	OpenGateway func(context.Context, *Cluster) (Gateway, error)
 
-	// RunLong is the profile long, which needs the features of chat.
-	RunLong func(context.Context, *Cluster) error
-
-	// RunImport imports N messages, for the profile import.
-	RunImport func(context.Context, *Cluster) error
+	// Profiles has the profiles that need the features of one system, by their
+	// names.
+	Profiles map[string]func(context.Context, *Cluster) error
 }
 
 // IsDriverProcess reports whether this process was started as a driver. A test
@@ -164,8 +172,11 @@ func runJob(d Driver, argument string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.stop(), stopProfile()) }()
-	if err := c.start(ctx, profile.OneProcess); err != nil {
+	if err := c.start(ctx); err != nil {
 		return err
+	}
+	if profile.run == nil {
+		return d.Profiles[c.Profile](ctx, c)
 	}
 	return profile.run(ctx, c)
 }
@@ -206,8 +217,9 @@ func (r *reporter) PrintLine(format string, args ...any) {
 }
 
 // AddFigure adds a row to the table of results. The name includes the unit.
-func (r *reporter) AddFigure(name string, value float64) {
-	r.send(Report{Figure: Figure{name, value}})
+// A profile that measures at several sizes sets c.N before.
+func (c *Cluster) AddFigure(name string, value float64) {
+	c.send(Report{Figure: Figure{name, value, c.N}})
 }
 
 func (r *reporter) send(report Report) {

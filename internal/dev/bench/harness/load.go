@@ -6,23 +6,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
-const (
-	// messageBytes is the size of the texts that newText returns.
-	messageBytes = 200
-
-	// SetupConcurrency is the number of concurrent calls that create accounts,
-	// rooms and connections.
-	SetupConcurrency = 64
-)
+// SetupConcurrency is the number of concurrent calls that create accounts,
+// rooms and connections.
+const SetupConcurrency = 64
 
 // ForEach calls f with each number from 0 to n-1, in at most the given number
 // of goroutines. It stops at the first error, and returns that error.
@@ -56,14 +48,14 @@ func Retry(ctx context.Context, timeout time.Duration, f func(context.Context) e
 		if err == nil {
 			return nil
 		}
-		if cause := sleep(ctx, 5*time.Millisecond); cause != nil {
+		if cause := Sleep(ctx, 5*time.Millisecond); cause != nil {
 			return errors.Join(cause, err)
 		}
 	}
 }
 
-// sleep returns early with the cause if ctx ends.
-func sleep(ctx context.Context, d time.Duration) error {
+// Sleep returns early with the cause if ctx ends.
+func Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):
 		return nil
@@ -72,17 +64,17 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// calls is the result of runCallers.
-type calls struct {
-	latencies []time.Duration // of the successful calls
-	perSecond float64
-	usage     growth
+// Calls is the result of [Cluster.RunCallers].
+type Calls struct {
+	Latencies []time.Duration // of the successful calls
+	PerSecond float64
+	Growth
 }
 
-// runCallers calls f in concurrent loops, and measures the calls that begin and
+// RunCallers calls f in concurrent loops, and measures the calls that begin and
 // end within [Job.For] after the warm-up. If calls fail, it reports their
 // number. It returns an error only if no call succeeds.
-func (c *Cluster) runCallers(ctx context.Context, callers int, f func(caller, i int) error) (calls, error) {
+func (c *Cluster) RunCallers(ctx context.Context, callers int, f func(caller, i int) error) (Calls, error) {
 	from := time.Now().Add(c.Warm)
 	to := from.Add(c.For)
 	latencies, lastErrors := make([][]time.Duration, callers), make([]error, callers)
@@ -102,30 +94,42 @@ func (c *Cluster) runCallers(ctx context.Context, callers int, f func(caller, i 
 		})
 	}
 	c.ShowProgress("warming up for %v", c.Warm)
-	_ = sleep(ctx, time.Until(from)) // the next sleep returns the same error
+	_ = Sleep(ctx, time.Until(from)) // the next Sleep returns the same error
 	c.ShowProgress("measuring for %v", c.For)
-	usage, err := c.measureGrowth(0, func() error { return sleep(ctx, time.Until(to)) })
+	usage, err := c.MeasureGrowth(0, func() error { return Sleep(ctx, time.Until(to)) })
 	group.Wait()
 	if err != nil {
-		return calls{}, err
+		return Calls{}, err
 	}
 	all := slices.Concat(latencies...)
 	if i := slices.IndexFunc(lastErrors, func(err error) bool { return err != nil }); i >= 0 {
 		if len(all) == 0 {
-			return calls{}, fmt.Errorf("all calls failed: %w", lastErrors[i])
+			return Calls{}, fmt.Errorf("all calls failed: %w", lastErrors[i])
 		}
 		c.AddFigure("failed calls", float64(failed.Load()))
 	}
-	return calls{all, float64(len(all)) / c.For.Seconds(), usage}, nil
+	return Calls{all, float64(len(all)) / c.For.Seconds(), usage}, nil
 }
 
-// microsecondsEach returns the share of one call in a processor time.
-func (c calls) microsecondsEach(total time.Duration) float64 {
-	return float64(total.Microseconds()) / float64(max(len(c.latencies), 1))
+// AddCalls reports the rate, the latency and the cost of calls. operation is
+// the noun for one call, such as "send".
+func (c *Cluster) AddCalls(operation string, calls Calls) {
+	c.AddFigure(operation+", per second", calls.PerSecond)
+	c.AddPercentiles(operation, calls.Latencies)
+	c.AddCost(operation, calls.Growth, len(calls.Latencies))
 }
 
-// addPercentiles reports the median and the 99th percentile of durations.
-func (c *Cluster) addPercentiles(name string, durations []time.Duration) {
+// AddCost reports what all nodes together have used for one of count
+// operations.
+func (c *Cluster) AddCost(operation string, g Growth, count int) {
+	n := float64(max(count, 1))
+	c.AddFigure(operation+", processor µs", float64(g.nodes.Microseconds())/n)
+	c.AddFigure(operation+", allocations", float64(g.allocations)/n)
+	c.AddFigure(operation+", reads and writes", float64(g.readsAndWrites)/n)
+}
+
+// AddPercentiles reports the median and the 99th percentile of durations.
+func (c *Cluster) AddPercentiles(name string, durations []time.Duration) {
 	c.AddFigure(name+", p50 ms", Milliseconds(percentile(durations, 50)))
 	c.AddFigure(name+", p99 ms", Milliseconds(percentile(durations, 99)))
 }
@@ -142,74 +146,3 @@ func percentile(durations []time.Duration, p int) time.Duration {
 
 // Milliseconds converts a duration without rounding it.
 func Milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
-
-// filler consists of random letters, digits and punctuation, so that it does
-// not compress well.
-var filler = func() string {
-	random := rand.New(rand.NewPCG(1, 1))
-	b := make([]byte, 128<<10)
-	for i := range b {
-		b[i] = ' ' + byte(random.IntN('~'-' '))
-	}
-	return string(b)
-}()
-
-// RandomText returns a random piece of a fixed text of 128 KiB.
-func RandomText(size int) string {
-	at := rand.IntN(len(filler) - size)
-	return filler[at : at+size]
-}
-
-// A text begins with timePrefix and the time of its creation, which is 19
-// decimal digits of nanoseconds.
-const (
-	timePrefix = "sent@"
-	timeDigits = 19
-)
-
-// newText returns the text of a message, which begins with the current time.
-func newText() string {
-	now := strconv.FormatInt(time.Now().UnixNano(), 10)
-	return timePrefix + now + RandomText(messageBytes-len(timePrefix)-timeDigits)
-}
-
-// delayRecorder records how long texts took from newText to a subscriber. It is
-// safe for concurrent use.
-type delayRecorder struct {
-	mu     sync.Mutex // guards delays
-	delays []time.Duration
-}
-
-// record finds all texts in a frame. It searches for their times, so it needs
-// no knowledge of the frame's encoding.
-func (r *delayRecorder) record(frame string) {
-	now := time.Now()
-	for {
-		_, frame, _ = strings.Cut(frame, timePrefix)
-		if len(frame) < timeDigits {
-			return
-		}
-		if nanoseconds, err := strconv.ParseInt(frame[:timeDigits], 10, 64); err == nil {
-			r.mu.Lock()
-			r.delays = append(r.delays, now.Sub(time.Unix(0, nanoseconds)))
-			r.mu.Unlock()
-		}
-	}
-}
-
-// take waits until the recorder has n delays, and removes and returns them. It
-// fails if deliveries are missing after half a minute.
-func (r *delayRecorder) take(ctx context.Context, n int) (delays []time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	err = Retry(ctx, time.Second, func(context.Context) error {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if len(r.delays) < n {
-			return fmt.Errorf("%d of %d deliveries have arrived", len(r.delays), n)
-		}
-		delays, r.delays = r.delays, nil
-		return nil
-	})
-	return delays, err
-}

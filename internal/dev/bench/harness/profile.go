@@ -26,10 +26,15 @@ type Profile struct {
 	Warm, For   time.Duration
 	Repetitions int
 
-	// OneProcess runs the nodes in the process of the clients. Otherwise each
-	// node has its own process, as in production.
-	OneProcess bool
+	// NeedsTexts is true if the messages are the lines of the file [Job.Texts].
+	// Otherwise they are random.
+	NeedsTexts bool
 
+	// WithBefore is true if the published table has a column for an earlier
+	// version.
+	WithBefore bool
+
+	// run is nil if the function is in [Driver.Profiles].
 	run func(context.Context, *Cluster) error
 }
 
@@ -45,19 +50,22 @@ type System struct {
 	Protocol string
 
 	Nodes int
+
+	// Authorizer gives the nodes of chat an Authorizer that allows everything.
+	Authorizer bool
 }
 
 var (
-	chat       = System{"chat", "chat", "", 3}
-	nats       = System{"NATS", "nats", "", 3}
-	etcd       = System{"etcd", "etcd", "", 3}
-	centrifuge = System{"centrifuge", "centrifuge", "", 1}
-
-	// These are single nodes of chat, with each protocol of its clients.
-	chatGRPC    = System{"gRPC", "chat", "grpc", 1}
-	chatConnect = System{"HTTP, as client.js", "chat", "connect", 1}
-	chatJSON    = System{"HTTP, JSON", "chat", "json", 1}
+	chat       = System{Title: "chat", Driver: "chat", Nodes: 3}
+	nats       = System{Title: "NATS", Driver: "nats", Nodes: 3}
+	etcd       = System{Title: "etcd", Driver: "etcd", Nodes: 3}
+	centrifuge = System{Title: "centrifuge", Driver: "centrifuge", Nodes: 1}
 )
+
+// host returns nodes of chat with an Authorizer, as most host programs have.
+func host(title, protocol string, nodes int) System {
+	return System{Title: title, Driver: "chat", Protocol: protocol, Nodes: nodes, Authorizer: true}
+}
 
 // Profiles lists all profiles. Their defaults repeat the published figures.
 var Profiles = []Profile{
@@ -66,7 +74,15 @@ var Profiles = []Profile{
 		Help: `n senders share 4 clients of the leader and 100 rooms. Each sender
 			waits for its receipt before it sends again.`,
 		Systems: []System{chat, nats, etcd},
-		N:       []int{1, 16, 64, 256, 1024}, Warm: time.Second, For: 5 * time.Second, Repetitions: 3,
+		N:       []int{1, 16, 64, 256, 1024}, Warm: 500 * time.Millisecond, For: 2 * time.Second, Repetitions: 3,
+		run: withStore(storeRun.measureSends),
+	},
+	{
+		Name: "authorizer",
+		Help: `The load of send, with and without an Authorizer that does nothing.
+			There is one node, so that replication does not hide the difference.`,
+		Systems: []System{host("with Authorizer", "", 1), {Title: "without", Driver: "chat", Nodes: 1}},
+		N:       []int{64}, Warm: 500 * time.Millisecond, For: 2 * time.Second, Repetitions: 3,
 		run: withStore(storeRun.measureSends),
 	},
 	{
@@ -74,34 +90,33 @@ var Profiles = []Profile{
 		Help: `n senders at the leader pause for 10 ms before each message. A
 			subscriber at another node measures the age of the messages.`,
 		Systems: []System{chat, nats, etcd},
-		N:       []int{1}, Warm: time.Second, For: 5 * time.Second, Repetitions: 3,
-		OneProcess: true,
-		run:        withStore(storeRun.measureDelivery),
-	},
-	{
-		Name: "fanout",
-		Help: `n subscribers of one room, 20 on each connection, receive one message
-			at a time. Core NATS stores nothing.`,
-		Systems: []System{chat, {"core NATS", "nats", "core", 3}, etcd},
-		N:       []int{1000}, Warm: time.Second, For: 5 * time.Second, Repetitions: 3,
-		OneProcess: true,
-		run:        withStore(storeRun.measureFanout),
+		N:       []int{1}, For: 3 * time.Second, Repetitions: 1,
+		run: withStore(storeRun.measureDelivery),
 	},
 	{
 		Name: "failover",
 		Help: `The leader is killed n times, and a client sends at once. Before each
 			round, the killed node restarts and has -warm to catch up.`,
 		Systems: []System{chat, nats, etcd},
-		N:       []int{3}, Warm: 4 * time.Second, Repetitions: 3,
+		N:       []int{3}, Warm: 2 * time.Second, Repetitions: 1,
 		run: withStore(storeRun.measureFailovers),
 	},
 	{
 		Name: "load",
-		Help: `n messages fill 1,000 rooms. After a pause of -for, memory and disk
-			are measured. Then all nodes are killed and restarted.`,
-		Systems: []System{chat, nats, etcd},
-		N:       []int{1_000_000}, For: 3 * time.Second, Repetitions: 1,
+		Help: `n messages of 200 random bytes fill 1,000 rooms. After a pause of -for,
+			memory and disk are measured. Then all nodes are killed and restarted.`,
+		Systems: []System{chat, nats},
+		N:       []int{1_000_000}, For: 15 * time.Second, Repetitions: 1,
 		run: withStore(storeRun.measureLoad),
+	},
+	{
+		Name: "lines",
+		Help: `n real lines fill 1,000 rooms of one node. After a pause of -for, memory
+			and disk are measured. A member of all rooms lists them. After a restart,
+			this member searches twice for a word that no message has.`,
+		Systems: []System{host("chat", "", 1)},
+		N:       []int{1_000_000}, For: 15 * time.Second, Repetitions: 1,
+		NeedsTexts: true, WithBefore: true,
 	},
 	{
 		Name: "connected",
@@ -109,12 +124,7 @@ var Profiles = []Profile{
 			of their room. -warm after the first has connected, they are silent for
 			-for. Then the rooms get 100 signals a second, and then 100 messages a
 			second, each for 0.4 times -for.`,
-		Systems: []System{
-			{"gRPC, 3 nodes", "chat", "grpc", 3},
-			{"HTTP, 3 nodes", "chat", "connect", 3},
-			{"HTTP, 1 node", "chat", "connect", 1},
-			centrifuge,
-		},
+		Systems: []System{host("gRPC, 3 nodes", "grpc", 3), host("HTTP, 1 node", "connect", 1), centrifuge},
 		// 25 s is a multiple of the intervals of chat's heartbeats and of
 		// centrifuge's pings.
 		N: []int{10_000}, Warm: 65 * time.Second, For: 25 * time.Second, Repetitions: 1,
@@ -124,24 +134,22 @@ var Profiles = []Profile{
 		Name: "idle",
 		Help: `n subscribers of one node have a connection each, and are silent for
 			-for. With JSON, they read text/event-stream.`,
-		Systems: []System{chatGRPC, chatConnect, chatJSON, centrifuge},
+		Systems: []System{host("gRPC", "grpc", 1), host("HTTP", "connect", 1), host("JSON", "json", 1), centrifuge},
 		N:       []int{2000}, For: 15 * time.Second, Repetitions: 1,
 		run: withGateway((*gatewayRun).measureIdle),
 	},
 	{
 		Name:    "calls",
 		Help:    `n callers send to one node, with a unary call for each message.`,
-		Systems: []System{chatGRPC, chatConnect, chatJSON},
+		Systems: []System{host("gRPC", "grpc", 1), host("HTTP", "connect", 1), host("JSON", "json", 1)},
 		N:       []int{64}, Warm: time.Second, For: 2 * time.Second, Repetitions: 3,
 		run: withGateway((*gatewayRun).measureCalls),
 	},
 	{
-		Name: "import",
-		Help: `One caller imports n messages of 1,000 senders into one room. Compare the
-			rate with that of send -n 1024.`,
+		Name:    "import",
+		Help:    `One caller imports n messages of 1,000 senders into one room.`,
 		Systems: []System{chat},
-		N:       []int{1_000_000}, Repetitions: 3,
-		run: measureImport,
+		N:       []int{200_000}, Repetitions: 1,
 	},
 	{
 		Name: "long",
@@ -150,7 +158,6 @@ var Profiles = []Profile{
 			after Ctrl-C, a backup is restored and checked.`,
 		Systems: []System{chat},
 		N:       []int{100_000_000}, For: time.Minute, Repetitions: 1,
-		run: func(ctx context.Context, c *Cluster) error { return c.driver.RunLong(ctx, c) },
 	},
 }
 

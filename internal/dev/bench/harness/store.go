@@ -53,10 +53,6 @@ const (
 	// deliverInterval is the pause of a sender in the profile deliver.
 	deliverInterval = 10 * time.Millisecond
 
-	// subscribersPerClient is the number of subscribers that share a client in
-	// the profile fanout.
-	subscribersPerClient = 20
-
 	// sendsBeforeFailover is the number of messages before each failover, so
 	// that the leader does not fail in an idle cluster.
 	sendsBeforeFailover = 50
@@ -111,19 +107,16 @@ func (r storeRun) measureSends(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sends, err := r.runCallers(ctx, r.N, func(sender, i int) error {
+	sends, err := r.RunCallers(ctx, r.N, func(sender, i int) error {
 		// Each sender keeps its client, and uses all rooms of that client.
 		client := sender % sendingClients
 		room := ((sender*31+i)*sendingClients + client) % sendRooms
-		return clients[client].Send(ctx, room, newText())
+		return clients[client].Send(ctx, room, NewText())
 	})
 	if err != nil {
 		return err
 	}
-	r.AddFigure("sends/s", sends.perSecond)
-	r.addPercentiles("send", sends.latencies)
-	r.AddFigure("processor µs of a send, nodes and clients",
-		sends.microsecondsEach(sends.usage.nodes+sends.usage.clients))
+	r.AddCalls("send", sends)
 	return nil
 }
 
@@ -141,9 +134,9 @@ func (r storeRun) measureDelivery(ctx context.Context) error {
 		return err
 	}
 	var sent atomic.Int64
-	_, err = r.runCallers(ctx, r.N, func(int, int) error {
+	_, err = r.RunCallers(ctx, r.N, func(int, int) error {
 		time.Sleep(deliverInterval)
-		err := sender.Send(ctx, 0, newText())
+		err := sender.Send(ctx, 0, NewText())
 		if err == nil {
 			sent.Add(1)
 		}
@@ -156,54 +149,7 @@ func (r storeRun) measureDelivery(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.addPercentiles("send to delivery", delays)
-	return nil
-}
-
-func (r storeRun) measureFanout(ctx context.Context) error {
-	// Only one message is in flight, so each N deliveries complete a message.
-	var deliveries atomic.Int64
-	complete := make(chan struct{}, 1)
-	count := func(string) {
-		if deliveries.Add(1)%int64(r.N) == 0 {
-			complete <- struct{}{}
-		}
-	}
-	var client Client
-	for i := range r.N {
-		if i%subscribersPerClient == 0 {
-			var err error
-			if client, err = r.store.Connect(ctx, r.leader, firstRoom); err != nil {
-				return err
-			}
-		}
-		if err := client.Subscribe(ctx, 0, count); err != nil {
-			return err
-		}
-	}
-	sender, err := r.store.Connect(ctx, r.leader, firstRoom)
-	if err != nil {
-		return err
-	}
-	sends, err := r.runCallers(ctx, 1, func(int, int) error {
-		if err := sender.Send(ctx, 0, newText()); err != nil {
-			return err
-		}
-		select {
-		case <-complete:
-			return nil
-		case <-time.After(time.Minute):
-			return errors.New("a message has not reached all subscribers")
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	})
-	if err != nil {
-		return err
-	}
-	r.AddFigure("deliveries/s", sends.perSecond*float64(r.N))
-	r.AddFigure("processor µs of a delivery, nodes and clients",
-		sends.microsecondsEach(sends.usage.clients)/float64(r.N))
+	r.AddPercentiles("send to delivery", delays)
 	return nil
 }
 
@@ -211,10 +157,10 @@ func (r storeRun) measureFailovers(ctx context.Context) error {
 	var outages []time.Duration
 	for round := range r.N {
 		r.ShowProgress("failover %d of %d", round+1, r.N)
-		if err := r.startMissingNodes(ctx); err != nil {
+		if err := r.StartMissingNodes(ctx); err != nil {
 			return err
 		}
-		if err := sleep(ctx, r.Warm); err != nil { // the former leader catches up
+		if err := Sleep(ctx, r.Warm); err != nil { // the former leader catches up
 			return err
 		}
 		outage, err := r.killLeader(ctx)
@@ -235,7 +181,7 @@ func (r storeRun) killLeader(ctx context.Context) (outage time.Duration, err err
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, client.Close()) }()
-	send := func(int) error { return client.Send(ctx, 0, newText()) }
+	send := func(int) error { return client.Send(ctx, 0, NewText()) }
 	if err := ForEach(ctx, sendsBeforeFailover, 1, send); err != nil {
 		return 0, err
 	}
@@ -244,7 +190,7 @@ func (r storeRun) killLeader(ctx context.Context) (outage time.Duration, err err
 		return 0, err
 	}
 	start := time.Now()
-	r.kill(leader)
+	r.Kill(leader)
 	err = send(0)
 	return time.Since(start), err
 }
@@ -254,15 +200,12 @@ func (r storeRun) measureLoad(ctx context.Context) error {
 		return err
 	}
 	r.ShowProgress("waiting %v for background work, such as compactions", r.For)
-	if err := sleep(ctx, r.For); err != nil {
+	if err := Sleep(ctx, r.For); err != nil {
 		return err
 	}
-	sample, err := r.TakeSample(0)
-	if err != nil {
+	if err := r.AddSizes(); err != nil {
 		return err
 	}
-	r.AddFigure("memory of a node, MiB", sample.NodeMiB())
-	r.AddFigure("disk of a node, MiB", r.NodeDiskMiB())
 
 	r.ShowProgress("restarting all nodes")
 	client, err := r.store.Connect(ctx, AnyNode, firstRoom)
@@ -274,7 +217,7 @@ func (r storeRun) measureLoad(ctx context.Context) error {
 	if err := r.launchMissingNodes(); err != nil {
 		return err
 	}
-	if err := client.Send(ctx, 0, newText()); err != nil {
+	if err := client.Send(ctx, 0, NewText()); err != nil {
 		return err
 	}
 	r.AddFigure("kill -9 of all nodes to the next receipt, ms", Milliseconds(time.Since(start)))
@@ -287,34 +230,23 @@ func (r storeRun) fillRooms(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	start := time.Now()
-	err = ForEach(ctx, r.N, r.driver.FillConcurrency, func(i int) error {
+	sendNumber := func(i int) error {
 		if i%10_000 == 0 {
 			r.ShowProgress("%d of %d messages", i, r.N)
 		}
 		send := func(ctx context.Context) error {
-			return clients[i%sendingClients].Send(ctx, i%loadRooms, newText())
+			return clients[i%sendingClients].Send(ctx, i%loadRooms, RandomText(messageBytes))
 		}
 		if send(ctx) == nil { // the timers of Retry would slow down each send
 			return nil
 		}
 		return Retry(ctx, time.Minute, send)
-	})
+	}
+	g, err := r.MeasureGrowth(0, func() error { return ForEach(ctx, r.N, r.driver.FillConcurrency, sendNumber) })
 	if err != nil {
 		return err
 	}
-	r.AddFigure("sends/s", float64(r.N)/time.Since(start).Seconds())
-	return nil
-}
-
-// measureImport is the profile import.
-func measureImport(ctx context.Context, c *Cluster) error {
-	g, err := c.measureGrowth(0, func() error { return c.driver.RunImport(ctx, c) })
-	if err != nil {
-		return err
-	}
-	c.AddFigure("messages/s", float64(c.N)/g.elapsed.Seconds())
-	c.AddFigure("processor µs of a message, nodes and client", float64((g.nodes+g.clients).Microseconds())/float64(c.N))
-	c.AddFigure("disk MiB of a node", c.NodeDiskMiB())
+	r.AddFigure("send, per second", float64(r.N)/g.Elapsed.Seconds())
+	r.AddCost("send", g, r.N)
 	return nil
 }

@@ -3,11 +3,15 @@
 package harness
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -18,9 +22,20 @@ const mib = 1 << 20
 type Usage struct {
 	ProcessorTime time.Duration
 
+	// Allocations counts the objects that were allocated on the heap of Go.
+	Allocations uint64
+
+	// ReadsAndWrites counts the system calls that read or write a file or a
+	// socket. It is 0 on systems other than Linux.
+	ReadsAndWrites uint64
+
 	// ResidentMiB is the memory that the process has at the moment. It is 0 on
-	// systems other than Linux.
-	ResidentMiB float64
+	// systems other than Linux. GoMiB is what the runtime of Go holds, which
+	// does not include the caches of Pebble in a build with cgo.
+	ResidentMiB, GoMiB float64
+
+	// AuthorizerCalls is 0 if the node has no Authorizer.
+	AuthorizerCalls uint64
 
 	// LogEntries and Term are the commit index and the term of raft. They are 0
 	// if the driver does not report them.
@@ -40,6 +55,16 @@ func readOwnUsage(collections int) (u Usage) {
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) == nil {
 		u.ProcessorTime = time.Duration(r.Utime.Nano() + r.Stime.Nano())
 	}
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	u.Allocations, u.GoMiB = memory.Mallocs, float64(memory.Sys-memory.HeapReleased)/mib
+	if text, err := os.ReadFile("/proc/self/io"); err == nil {
+		const format = "rchar: %d\nwchar: %d\nsyscr: %d\nsyscw: %d"
+		var bytes, reads, writes uint64
+		if _, err := fmt.Sscanf(string(text), format, &bytes, &bytes, &reads, &writes); err == nil {
+			u.ReadsAndWrites = reads + writes
+		}
+	}
 	if statm, err := os.ReadFile("/proc/self/statm"); err == nil {
 		var size, resident float64 // in pages
 		if _, err := fmt.Sscan(string(statm), &size, &resident); err == nil {
@@ -49,54 +74,56 @@ func readOwnUsage(collections int) (u Usage) {
 	return u
 }
 
-// Sample is the usage of all processes at one time.
+// Sample is the usage of all nodes at one time.
 type Sample struct {
 	Time time.Time
 
-	// Clients is the usage of this process. It includes the nodes if they run
-	// here, and Nodes is empty then.
-	Clients Usage
-	Nodes   []Usage
+	// Nodes has an entry for each node. That of a node that is down is zero.
+	Nodes []Usage
 }
 
-// TakeSample reads the usage of all processes. Each node first runs the given
+// TakeSample reads the usage of all nodes. Each node first runs the given
 // number of garbage collections. They make its memory comparable, but count as
 // processor time, so pass 0 unless you measure memory.
 func (c *Cluster) TakeSample(collections int) (Sample, error) {
-	var s Sample
+	s := Sample{Nodes: make([]Usage, len(c.processes))}
 	for i, p := range c.processes {
-		u, err := p.requestUsage(collections)
-		if err != nil {
+		if p == nil {
+			continue
+		}
+		var err error
+		if s.Nodes[i], err = p.requestUsage(collections); err != nil {
 			return s, fmt.Errorf("%s: %w", NodeName(i), err)
 		}
-		s.Nodes = append(s.Nodes, u)
 	}
-	s.Time, s.Clients = time.Now(), readOwnUsage(0)
+	s.Time = time.Now()
 	return s, nil
 }
 
-// NodeMiB returns the resident memory of the largest node.
-func (s Sample) NodeMiB() (largest float64) {
-	for _, u := range s.Nodes {
-		largest = max(largest, u.ResidentMiB)
-	}
-	return largest
+// Largest returns the usage of the node with the most resident memory.
+func (s Sample) Largest() Usage {
+	return slices.MaxFunc(s.Nodes, func(a, b Usage) int { return cmp.Compare(a.ResidentMiB, b.ResidentMiB) })
 }
 
-// growth is the difference between two samples.
-type growth struct {
-	elapsed time.Duration
+// Growth is the difference between two samples.
+type Growth struct {
+	Elapsed time.Duration
 
-	// These are processor times. nodes is the sum for all nodes.
-	clients, nodes, busiestNode time.Duration
+	// These are the largest values of a node.
+	LogEntries, Elections uint64
+	busiestNode           time.Duration // processor time
 
-	nodesMiB              float64 // of all nodes together
-	logEntries, elections uint64
+	// These are sums for all nodes.
+	AuthorizerCalls             uint64
+	nodes                       time.Duration // processor time
+	nodesMiB                    float64
+	allocations, readsAndWrites uint64
 }
 
-// measureGrowth returns by how much the usage grows during work. collections is
-// the argument of [Cluster.TakeSample].
-func (c *Cluster) measureGrowth(collections int, work func() error) (g growth, err error) {
+// MeasureGrowth returns by how much the usage grows during work. collections is
+// the argument of [Cluster.TakeSample]. A node that is killed meanwhile does
+// not count.
+func (c *Cluster) MeasureGrowth(collections int, work func() error) (g Growth, err error) {
 	before, err := c.TakeSample(collections)
 	if err != nil {
 		return g, err
@@ -108,40 +135,93 @@ func (c *Cluster) measureGrowth(collections int, work func() error) (g growth, e
 	if err != nil {
 		return g, err
 	}
-	g.elapsed = after.Time.Sub(before.Time)
-	g.clients = after.Clients.ProcessorTime - before.Clients.ProcessorTime
+	g.Elapsed = after.Time.Sub(before.Time)
 	for i, a := range after.Nodes {
+		if c.processes[i] == nil {
+			continue
+		}
 		b := before.Nodes[i]
+		g.allocations += a.Allocations - b.Allocations
+		g.readsAndWrites += a.ReadsAndWrites - b.ReadsAndWrites
+		g.AuthorizerCalls += a.AuthorizerCalls - b.AuthorizerCalls
 		g.nodes += a.ProcessorTime - b.ProcessorTime
 		g.busiestNode = max(g.busiestNode, a.ProcessorTime-b.ProcessorTime)
 		g.nodesMiB += a.ResidentMiB - b.ResidentMiB
-		g.logEntries = max(g.logEntries, a.LogEntries-b.LogEntries)
-		g.elections = max(g.elections, a.Term-b.Term)
+		g.LogEntries = max(g.LogEntries, a.LogEntries-b.LogEntries)
+		g.Elections = max(g.Elections, a.Term-b.Term)
 	}
 	return g, nil
 }
 
-// NodeDiskMiB returns the disk space of the largest node.
-func (c *Cluster) NodeDiskMiB() (largest float64) {
-	for i := range c.Addrs {
-		largest = max(largest, DiskMiB(c.nodeConfig(i).Dir()))
+// AwaitRest waits until the nodes have used less than a tenth of a core for a
+// moment, because compactions go on after a load. It waits at most for limit.
+func (c *Cluster) AwaitRest(ctx context.Context, limit time.Duration) error {
+	c.ShowProgress("waiting for background work")
+	for end := time.Now().Add(limit); time.Now().Before(end); {
+		g, err := c.MeasureGrowth(0, func() error { return Sleep(ctx, min(limit, 500*time.Millisecond)) })
+		if err != nil || g.nodes < g.Elapsed/10 {
+			return err
+		}
 	}
-	return largest
+	return nil
 }
 
-// DiskMiB returns the disk space that a file or the files below a directory
-// occupy. A file with several hard links counts once.
-func DiskMiB(path string) float64 {
-	blocks := map[uint64]int64{} // by inode
-	// The function skips files that disappear meanwhile, so the walk never
-	// fails.
-	_ = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
-		if err == nil {
-			stat := info.Sys().(*syscall.Stat_t)
-			blocks[stat.Ino] = stat.Blocks
+// AddSizes reports the memory and the disk space of the largest node.
+func (c *Cluster) AddSizes() error {
+	sample, err := c.TakeSample(0)
+	if err != nil {
+		return err
+	}
+	c.AddFigure("memory, MiB", sample.Largest().ResidentMiB)
+	c.AddFigure("memory of Go, MiB", sample.Largest().GoMiB)
+	dir := c.LargestDir()
+	c.AddFigure("disk, MiB", DiskMiB(dir))
+	// A file with hard links in several parts counts for the first part.
+	var paths []string
+	var counted float64
+	for _, part := range c.driver.DiskParts {
+		matches, err := filepath.Glob(filepath.Join(dir, part.Pattern))
+		if err != nil {
+			return err
 		}
-		return nil
-	})
+		paths = append(paths, matches...)
+		sum := DiskMiB(paths...)
+		c.AddFigure("disk "+part.Name+", MiB", sum-counted)
+		counted = sum
+	}
+	return nil
+}
+
+// DiskPart is a part of the data directory of a node.
+type DiskPart struct {
+	Name    string // completes "disk", as in "disk of the log"
+	Pattern string // for [filepath.Glob], relative to the directory
+}
+
+// LargestDir returns the data directory that occupies the most disk space.
+func (c *Cluster) LargestDir() string {
+	var dirs []string
+	for i := range c.Addrs {
+		dirs = append(dirs, c.NodeConfig(i).Dir())
+	}
+	return slices.MaxFunc(dirs, func(a, b string) int { return cmp.Compare(DiskMiB(a), DiskMiB(b)) })
+}
+
+// DiskMiB returns the disk space that files or the files below directories
+// occupy. A file with several hard links counts once.
+func DiskMiB(paths ...string) float64 {
+	blocks := map[uint64]int64{} // by inode
+	for _, path := range paths {
+		// The function skips files that disappear meanwhile, so the walk never
+		// fails.
+		_ = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
+			if err == nil {
+				stat := info.Sys().(*syscall.Stat_t)
+				blocks[stat.Ino] = stat.Blocks
+			}
+			return nil
+		})
+	}
 	var bytes int64
 	for _, n := range blocks {
 		bytes += 512 * n

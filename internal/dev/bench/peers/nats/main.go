@@ -4,8 +4,6 @@
 // One stream with three replicas holds all rooms, and each room is a subject.
 // Like chat, the servers sync each message to disk, and recognize duplicates by
 // a message ID.
-//
-// With the protocol "core", the clients use core NATS, which stores nothing.
 package main
 
 import (
@@ -65,7 +63,7 @@ func startNode(config harness.NodeConfig) (func(*harness.Usage), error) {
 // store is a [harness.Store].
 type store struct {
 	addrs         []string
-	stream        jetstream.Stream // nil with core NATS
+	stream        jetstream.Stream
 	lastMessageID atomic.Int64
 }
 
@@ -73,9 +71,6 @@ func openStore(ctx context.Context, c *harness.Cluster) (harness.Store, error) {
 	s := &store{}
 	for _, addrs := range c.Addrs {
 		s.addrs = append(s.addrs, addrs.Main)
-	}
-	if c.System.Protocol == "core" {
-		return s, nil
 	}
 	client, err := s.connect(harness.AnyNode)
 	if err != nil {
@@ -90,12 +85,8 @@ func openStore(ctx context.Context, c *harness.Cluster) (harness.Store, error) {
 	})
 }
 
-// Leader returns the leader of the stream. Core NATS has no leader, and its
-// clients use the first server.
+// Leader returns the leader of the stream.
 func (s *store) Leader(ctx context.Context) (leader int, err error) {
-	if s.stream == nil {
-		return 0, nil
-	}
 	err = harness.Retry(ctx, 2*time.Second, func(ctx context.Context) error {
 		info, err := s.stream.Info(ctx)
 		if err != nil {
@@ -143,9 +134,6 @@ type client struct {
 func subject(room int) string { return fmt.Sprint("chat.room", room) }
 
 func (c *client) Send(ctx context.Context, room int, text string) error {
-	if c.store.stream == nil {
-		return errors.Join(c.conn.Publish(subject(room), []byte(text)), c.conn.Flush())
-	}
 	id := jetstream.WithMsgID(strconv.FormatInt(c.store.lastMessageID.Add(1), 36))
 	if !c.repeats {
 		_, err := c.js.Publish(ctx, subject(room), []byte(text), id)
@@ -157,13 +145,9 @@ func (c *client) Send(ctx context.Context, room int, text string) error {
 	})
 }
 
-// Subscribe reads the whole stream with JetStream, because the profiles with
-// subscribers have only one room.
-func (c *client) Subscribe(ctx context.Context, room int, onMessage func(text string)) error {
-	if c.store.stream == nil {
-		_, err := c.conn.Subscribe(subject(room), func(m *nats.Msg) { onMessage(string(m.Data)) })
-		return errors.Join(err, c.conn.Flush())
-	}
+// Subscribe reads the whole stream, because the profile with a subscriber
+// has only one room.
+func (c *client) Subscribe(ctx context.Context, _ int, onMessage func(text string)) error {
 	config := jetstream.OrderedConsumerConfig{DeliverPolicy: jetstream.DeliverNewPolicy}
 	consumer, err := c.js.OrderedConsumer(ctx, streamName, config)
 	if err != nil {
