@@ -191,7 +191,7 @@ func (c *comparison) runJob(ctx context.Context, job harness.Job, binary string,
 		return err
 	}
 	if c.cpuProfiles != "" {
-		title := strings.NewReplacer(", ", "-", " ", "-").Replace(job.System.Title)
+		title := strings.NewReplacer(", ", "-", " ", "-", "/", "").Replace(job.System.Title)
 		job.CPUProfiles = filepath.Join(c.cpuProfiles, fmt.Sprintf("%s-%d-%s", job.Profile, job.N, title))
 		if err := os.MkdirAll(job.CPUProfiles, 0o755); err != nil {
 			return err

@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+
+	"example.com/chat/internal/dev/bench/harness"
 )
 
 // target is a bound for a figure, or for its ratio to another figure.
@@ -25,18 +27,38 @@ const million = 1_000_000
 
 // targets are what this library wants to achieve at the default sizes.
 var targets = []target{
+	ratioAtMost("delivery to a browser with TLS, processor time / centrifuge", 1.15,
+		series{"fanout", 2000, harness.WebSocket, "delivery, processor µs"}, "centrifuge"),
+	ratioAtMost("memory of an idle browser with TLS / centrifuge", 0.8,
+		series{"fanout", 2000, harness.WebSocket, "memory of an idle client, KiB"}, "centrifuge"),
+	ratioAtMost("send from a browser, processor time / the same over HTTP/2", 0.45,
+		series{"calls", 64, harness.WebSocket, "send, processor µs"}, harness.HTTP2),
 	ratioAtMost("send with an `Authorizer` that does nothing, processor time / without", 1.3,
 		series{"authorizer", 64, "with Authorizer", "send, processor µs"}, "without"),
+	atMost("10,000 browsers resume, elections", 0, series{"storm", 10_000, harness.WebSocket, "elections"}),
+	atMost("10,000 browsers resume, log entries", 0, series{"storm", 10_000, harness.WebSocket, "log entries"}),
+	atMost("10,000 browsers resume, attempts refused by a live node", 0,
+		series{"storm", 10_000, harness.WebSocket, "attempts refused by a live node"}),
 	ratioAtMost("disk for a million messages of 200 random bytes / NATS", 1.2,
 		series{"load", million, "chat", "disk, MiB"}, "NATS"),
 	atMost("disk for a million real lines, MiB", 130, series{"lines", million, "chat", "disk, MiB"}),
 	ratioAtMost("list of 1,000 rooms, processor time / before", 0.5,
 		series{"lines", million, "chat", "list of rooms, processor µs"}, beforeTitle),
+	atMost("list of 1,000 rooms in two pages, calls of the host program", 4,
+		series{"lines", million, "chat", "list of rooms, calls of the Authorizer"}),
 	atMost("first search through a million messages, calls", 5,
 		series{"lines", million, "chat", "first search, calls"}),
 	ratioAtMost("first search, processor time / before", 0.3,
 		series{"lines", million, "chat", "first search, processor µs"}, beforeTitle),
+	atMost("events for 1,000 joins of others in a large room", 0,
+		series{"joins", 1000, "chat", "events about members, connected and resumed"}),
 	keepsPace(1, 0.81), keepsPace(16, 1.05), keepsPace(64, 1.15), keepsPace(256, 1.11), keepsPace(1024, 1.51),
+	atMostDoubles("send, processor µs"),
+	atMostDoubles("send, p50 ms"),
+	atMostDoubles("page of history, processor µs"),
+	atMostDoubles("send during a replacement, p50 ms"),
+	atMostDoubles("restart after kill -9, s"),
+	atMostDoubles("memory, MiB"),
 }
 
 func atMost(text string, bound float64, s series) target {
@@ -45,6 +67,13 @@ func atMost(text string, bound float64, s series) target {
 
 func ratioAtMost(text string, bound float64, s series, otherSystem string) target {
 	return target{text: text, series: s, per: series{system: otherSystem}, atMost: bound}
+}
+
+func atMostDoubles(figure string) target {
+	return target{
+		text:   figure + ", with 20 million messages / with one million",
+		series: series{"large", 20 * million, "chat", figure}, per: series{n: million}, atMost: 2,
+	}
 }
 
 // keepsPace returns the target that the rate of sends stays at an earlier ratio

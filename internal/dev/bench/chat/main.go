@@ -10,12 +10,15 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
+	"log"
 	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
@@ -35,15 +38,16 @@ func main() {
 		},
 		OpenGateway: openGateway,
 		Profiles: map[string]func(context.Context, *harness.Cluster) error{
-			"lines": runLines, "import": runImport, "long": runLong,
+			"calls": runCalls, "storm": runStorm, "lines": runLines, "joins": runJoins, "import": runImport,
+			"large": runLarge, "long": runLong,
 		},
 	})
 }
 
 var clusterSecret = bytes.Repeat([]byte("s"), 32)
 
-// startNode starts a node that serves gRPC on its main address, and HTTP on its
-// second address.
+// startNode starts a node that serves gRPC on its main address. If the job has
+// a protocol, the node serves that on its second address, with TLS.
 func startNode(config harness.NodeConfig) (describe func(*harness.Usage), err error) {
 	node, err := chat.New(nodeOptions(config))
 	if err != nil {
@@ -53,7 +57,12 @@ func startNode(config harness.NodeConfig) (describe func(*harness.Usage), err er
 	if config.Job.Profile == "long" {
 		applies.observeNode(node)
 	}
-	if err := serve(node, config.Addrs[config.Index]); err != nil {
+	if protocol := config.Job.System.Protocol; protocol != "" {
+		if err := serveUsers(node, config.Addrs[config.Index].Second, protocol); err != nil {
+			return nil, err
+		}
+	}
+	if err := serve(node, config.Addrs[config.Index].Main); err != nil {
 		return nil, err
 	}
 	return func(u *harness.Usage) {
@@ -77,6 +86,10 @@ func nodeOptions(config harness.NodeConfig) chat.Options {
 	}
 	if config.Job.System.Authorizer {
 		o.Authorizer = func(context.Context, chat.Action) error { authorizerCalls.Add(1); return nil }
+		setBatchAuthorizer(&o)
+	}
+	if config.Joins && len(config.Addrs) > 1 {
+		o.BootstrapExpect = 0
 	}
 	return o
 }
@@ -91,23 +104,42 @@ func grpcAddrs(nodes []harness.NodeAddrs) (addrs []string) {
 	return addrs
 }
 
-// serve starts a node with its servers, and waits until the node is ready. The
-// servers run until the process ends.
-func serve(node *chat.Node, addrs harness.NodeAddrs) error {
-	forGRPC, err := net.Listen("tcp", addrs.Main)
+// serveUsers starts a public server as the README shows it. The server runs
+// until the process ends. If it fails, the calls of its clients report that.
+func serveUsers(node *chat.Node, addr, protocol string) error {
+	serverTLS, err := harness.ServerTLS()
 	if err != nil {
 		return err
 	}
-	forHTTP, err := net.Listen("tcp", addrs.Second)
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return err
+	}
+	if protocol == harness.GRPC {
+		server := grpc.NewServer(append(chat.ServerOptions(), grpc.Creds(credentials.NewTLS(serverTLS)))...)
+		node.RegisterClients(server)
+		go func() { _ = server.Serve(chat.LimitListener(l)) }()
+		return nil
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/chat/", http.StripPrefix("/chat", web.NewHandler(node, web.Options{})))
+	server := web.NewServer(mux)
+	server.TLSConfig = serverTLS
+	server.ErrorLog = log.New(io.Discard, "", 0) // each failed handshake would be a line
+	go func() { _ = server.ServeTLS(chat.LimitListener(l), "", "") }()
+	return nil
+}
+
+// serve starts a node with a gRPC server like that of serveUsers, but without
+// TLS, and waits until the node is ready.
+func serve(node *chat.Node, addr string) error {
+	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return err
 	}
 	server := grpc.NewServer(chat.ServerOptions()...)
 	node.Register(server)
-	handler := web.NewHandler(node, web.Options{})
-	// If a server fails, the calls of its clients report that.
-	go func() { _ = server.Serve(chat.LimitListener(forGRPC)) }()
-	go func() { _ = http.Serve(chat.LimitListener(forHTTP), handler) }()
+	go func() { _ = server.Serve(chat.LimitListener(l)) }()
 	if err := node.Start(context.Background()); err != nil {
 		return err
 	}

@@ -49,7 +49,10 @@ func runJob(ctx context.Context, t *testing.T, job harness.Job, onLine func(stri
 // TestProfiles runs each profile with each system of this driver. It does not
 // check the values of the figures, which may be 0 on a slow machine.
 func TestProfiles(t *testing.T) {
-	sizes := map[string]int{"failover": 2, "load": 300, "lines": 300, "connected": 20, "long": 300}
+	sizes := map[string]int{
+		"failover": 2, "load": 300, "lines": 300, "long": 300, "large": 400,
+		"storm": 20, "connected": 20,
+	}
 	for _, p := range harness.Profiles {
 		for _, s := range p.Systems {
 			if s.Driver != "chat" {

@@ -93,7 +93,7 @@ func (l *longRun) restore(backup string) (*chat.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return node, serve(node, l.Addrs[0])
+	return node, serve(node, l.Addrs[0].Main)
 }
 
 // checkRestoredRooms reads all messages in the rooms of a sender, and sends one

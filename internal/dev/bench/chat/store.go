@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -94,7 +93,7 @@ func (s *store) enterRoom(ctx context.Context, u *user, number int) (err error) 
 	s.created[number] = true
 	s.mu.Unlock()
 	var room client.Room
-	if name := fmt.Sprint("room", number); exists {
+	if name := roomName(number); exists {
 		room, err = u.client.JoinRoom(ctx, name)
 	} else {
 		room, err = u.client.CreateRoom(ctx, name)

@@ -29,7 +29,8 @@ type Cluster struct {
 	// Addrs has the addresses of each node.
 	Addrs []NodeAddrs
 
-	driver Driver
+	driver   Driver
+	isFormed bool // whether all nodes have been ready once
 
 	// The process of a node that is down is nil.
 	processes []*process
@@ -50,6 +51,9 @@ type NodeConfig struct {
 	Job   Job
 	Addrs []NodeAddrs // of all nodes
 	Index int         // of this node in Addrs
+
+	// Joins is true if the node must not form a new cluster.
+	Joins bool
 }
 
 // NodeName returns the name of the node with an index: n1, n2 and so on.
@@ -62,7 +66,7 @@ func (n NodeConfig) Name() string { return NodeName(n.Index) }
 func (n NodeConfig) Dir() string { return filepath.Join(n.Job.Dir, n.Name()) }
 
 // NodeConfig returns the configuration of the node with an index.
-func (c *Cluster) NodeConfig(i int) NodeConfig { return NodeConfig{c.Job, c.Addrs, i} }
+func (c *Cluster) NodeConfig(i int) NodeConfig { return NodeConfig{c.Job, c.Addrs, i, c.isFormed} }
 
 // start starts all nodes, and waits until they accept clients.
 func (c *Cluster) start(ctx context.Context) error {
@@ -76,7 +80,9 @@ func (c *Cluster) start(ctx context.Context) error {
 		c.Addrs = append(c.Addrs, NodeAddrs{free[2*i], free[2*i+1]})
 	}
 	c.processes = make([]*process, nodes)
-	return c.StartMissingNodes(ctx)
+	err = c.StartMissingNodes(ctx)
+	c.isFormed = true
+	return err
 }
 
 // findFreeAddrs returns n addresses on loopback with consecutive free ports.

@@ -3,39 +3,35 @@
 package harness
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 )
 
 // Gateway is the client side of a system to which each user has a connection of
-// their own, as browsers have. The profiles in this file measure a Gateway. Its
-// methods are safe for concurrent use.
-//
-// Users are numbers. A user talks to the node that [Cluster.NodeOf] returns.
+// their own, with TLS, as browsers have. The profiles in this file measure a
+// Gateway. Its methods are safe for concurrent use. Users are numbers.
 type Gateway interface {
-	// CreateRoom creates a room for the users that [RoomMembers] returns.
-	CreateRoom(ctx context.Context, firstUser int) (room string, err error)
+	// CreateRoom creates a room for users, of whom the first is its owner.
+	CreateRoom(ctx context.Context, members []int) (room string, err error)
 
 	// Subscribe opens a connection with the protocol of the job, which lasts
-	// until ctx ends. The user receives the messages and signals of the room,
-	// and the presence of its members. If room is empty, the user watches no
-	// presence. Each call of next waits for more data, and returns whole frames
-	// if the user has a room.
+	// until ctx ends. The user receives the messages of the room, and if
+	// [Job.HasPresence], its signals and the presence of its members. Each call
+	// of next waits for a frame.
 	Subscribe(ctx context.Context, user int, room string) (next func() ([]byte, error), err error)
 
-	// Send sends a message or a signal to a room. It uses HTTP whatever the
-	// protocol of the job is, so that the systems differ only in their
-	// subscriptions.
+	// Send sends a message or a signal to a room. It does so in the same way
+	// for each protocol, so that the columns differ only in their subscribers.
 	Send(ctx context.Context, user int, room, text string, isSignal bool) error
-
-	// SendToSelf sends a short message to the user with the protocol of the
-	// job. If the system has accounts, the first call creates the account.
-	SendToSelf(ctx context.Context, user int) error
 }
 
 const (
-	roomSize = 10
+	// RoomSize is the number of members of a room that has presence.
+	RoomSize = 10
 
 	// sendInterval is the time between two signals or messages in the profile
 	// connected.
@@ -49,17 +45,30 @@ const (
 // UserName returns the name of a user of a [Gateway].
 func UserName(user int) string { return fmt.Sprintf("user%05d", user) }
 
-// RoomMembers returns the ten users that share a room with the given user,
-// including that user.
-func RoomMembers(user int) (members []int) {
-	for i := range roomSize {
-		members = append(members, user-user%roomSize+i)
+// Users returns count users with consecutive numbers.
+func Users(first, count int) (users []int) {
+	for i := range count {
+		users = append(users, first+i)
 	}
-	return members
+	return users
 }
 
-// NodeOf returns the addresses of the node to which a user talks.
-func (c *Cluster) NodeOf(user int) NodeAddrs { return c.Addrs[user%len(c.Addrs)] }
+// HasPresence reports whether the users are in rooms of [RoomSize] members, and
+// watch the presence of these members. Otherwise all users share one room.
+func (j Job) HasPresence() bool { return j.Profile != "fanout" }
+
+// CreateRooms puts each [RoomSize] consecutive users of N into a room.
+func (c *Cluster) CreateRooms(ctx context.Context, g Gateway) ([]string, error) {
+	if c.N%RoomSize != 0 {
+		return nil, fmt.Errorf("-n %d: must be a multiple of %d", c.N, RoomSize)
+	}
+	rooms := make([]string, c.N/RoomSize)
+	c.ShowProgress("creating %d rooms", len(rooms))
+	return rooms, ForEach(ctx, len(rooms), SetupConcurrency, func(i int) (err error) {
+		rooms[i], err = g.CreateRoom(ctx, Users(i*RoomSize, RoomSize))
+		return err
+	})
+}
 
 // gatewayRun is the state of a profile that measures a Gateway.
 type gatewayRun struct {
@@ -82,9 +91,9 @@ func withGateway(run func(*gatewayRun, context.Context) error) func(context.Cont
 	}
 }
 
-// subscribe connects a user, and reads the frames in the background. The run
-// fails if the connection ends.
-func (r *gatewayRun) subscribe(ctx context.Context, user int, room string) error {
+// subscribe connects a user, and passes the frames to onFrame in the
+// background. The run fails if the connection ends.
+func (r *gatewayRun) subscribe(ctx context.Context, user int, room string, onFrame func([]byte)) error {
 	next, err := r.gateway.Subscribe(ctx, user, room)
 	if err != nil {
 		return err
@@ -96,86 +105,97 @@ func (r *gatewayRun) subscribe(ctx context.Context, user int, room string) error
 				r.fail(fmt.Errorf("connection of %s: %w", UserName(user), err))
 				return
 			}
-			if user%roomSize != 0 { // the first member of a room is its sender
-				r.recorder.record(string(frame))
-			}
+			onFrame(frame)
 		}
 	}()
 	return nil
 }
 
-// measureMemory calls connect for each user, and reports by how much a user
-// makes the nodes grow.
-func (r *gatewayRun) measureMemory(ctx context.Context, collections int, connect func(user int) error) error {
+// measureMemory calls connect for each user and then settle, and reports by how
+// much a user makes the nodes grow. Each garbage collection halves the stacks
+// that were large for a moment, so the memory is read after three collections.
+func (r *gatewayRun) measureMemory(ctx context.Context, connect func(user int) error, settle func() error) error {
 	r.ShowProgress("connecting %d users", r.N)
-	g, err := r.MeasureGrowth(collections, func() error {
+	g, err := r.MeasureGrowth(3, func() error {
 		if err := ForEach(ctx, r.N, SetupConcurrency, connect); err != nil {
 			return err
 		}
-		return Sleep(ctx, min(settleTime, r.For))
+		return settle()
 	})
 	if err != nil {
 		return err
 	}
-	r.AddFigure("memory of a client, KiB", g.nodesMiB*1024/float64(r.N))
+	r.AddFigure("memory of an idle client, KiB", g.nodesMiB*1024/float64(r.N))
 	return nil
 }
 
-// measureSilence returns what the nodes use while no client does anything.
-func (r *gatewayRun) measureSilence(ctx context.Context) (Growth, error) {
-	r.ShowProgress("measuring silent clients for %v", r.For)
-	return r.MeasureGrowth(0, func() error { return Sleep(ctx, r.For) })
-}
-
-func (r *gatewayRun) measureIdle(ctx context.Context) error {
-	r.ShowProgress("creating %d accounts", r.N)
-	err := ForEach(ctx, r.N, SetupConcurrency, func(user int) error { return r.gateway.SendToSelf(ctx, user) })
+func (r *gatewayRun) measureFanout(ctx context.Context) error {
+	r.ShowProgress("creating a room of %d members", r.N)
+	room, err := r.gateway.CreateRoom(ctx, Users(0, r.N))
 	if err != nil {
 		return err
 	}
-	if err := r.measureMemory(ctx, 1, func(user int) error { return r.subscribe(ctx, user, "") }); err != nil {
+	// Only one message is in flight, so each N deliveries complete a message.
+	var deliveries atomic.Int64
+	complete := make(chan struct{}, 1)
+	count := func(frame []byte) {
+		if bytes.Contains(frame, []byte(timePrefix)) && deliveries.Add(1)%int64(r.N) == 0 {
+			complete <- struct{}{}
+		}
+	}
+	deliver := func() error {
+		if err := r.gateway.Send(ctx, 0, room, NewText(), false); err != nil {
+			return err
+		}
+		select {
+		case <-complete:
+			return nil
+		case <-time.After(time.Minute):
+			return errors.New("a message has not reached all subscribers")
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	connect := func(user int) error { return r.subscribe(ctx, user, room, count) }
+	if err := r.measureMemory(ctx, connect, deliver); err != nil {
 		return err
 	}
-	g, err := r.measureSilence(ctx)
+	// A message takes too long for RunCallers, which would count the work for
+	// the unfinished messages at both ends of its time.
+	r.ShowProgress("measuring for %v", r.For)
+	deliveries.Store(0)
+	g, err := r.MeasureGrowth(0, func() (err error) {
+		for end := time.Now().Add(r.For); err == nil && time.Now().Before(end); {
+			err = deliver()
+		}
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	r.AddFigure("processor µs/s of a client", float64(g.nodes.Microseconds())/g.Elapsed.Seconds()/float64(r.N))
-	return nil
-}
-
-func (r *gatewayRun) measureCalls(ctx context.Context) error {
-	sends, err := r.RunCallers(ctx, r.N, func(int, int) error { return r.gateway.SendToSelf(ctx, 0) })
-	if err != nil {
-		return err
-	}
-	r.AddCalls("send", sends)
+	r.AddFigure("delivery, per second", float64(deliveries.Load())/g.Elapsed.Seconds())
+	r.AddCost("delivery", g, int(deliveries.Load()))
 	return nil
 }
 
 func (r *gatewayRun) measureConnected(ctx context.Context) error {
-	if r.N%roomSize != 0 {
-		return fmt.Errorf("-n %d: must be a multiple of %d", r.N, roomSize)
-	}
-	rooms := make([]string, r.N/roomSize)
-	r.ShowProgress("creating %d rooms", len(rooms))
-	err := ForEach(ctx, len(rooms), SetupConcurrency, func(i int) (err error) {
-		rooms[i], err = r.gateway.CreateRoom(ctx, i*roomSize)
-		return err
-	})
+	rooms, err := r.CreateRooms(ctx, r.gateway)
 	if err != nil {
 		return err
 	}
 
 	// Heartbeats cost less if many are due at once, so the users connect evenly
-	// during For. Each garbage collection halves the stacks that were large for
-	// a moment, so the memory is read after three collections.
+	// during For.
 	start := time.Now()
-	err = r.measureMemory(ctx, 3, func(user int) error {
+	connect := func(user int) error {
 		time.Sleep(time.Until(start.Add(r.For / time.Duration(r.N) * time.Duration(user))))
-		return r.subscribe(ctx, user, rooms[user/roomSize])
-	})
-	if err != nil {
+		return r.subscribe(ctx, user, rooms[user/RoomSize], func(frame []byte) {
+			if user%RoomSize != 0 { // the first member of a room is its sender
+				r.recorder.record(string(frame))
+			}
+		})
+	}
+	if err := r.measureMemory(ctx, connect, func() error { return Sleep(ctx, min(settleTime, r.For)) }); err != nil {
 		return err
 	}
 
@@ -185,7 +205,8 @@ func (r *gatewayRun) measureConnected(ctx context.Context) error {
 	if err := Sleep(ctx, time.Until(start.Add(r.Warm))); err != nil {
 		return err
 	}
-	g, err := r.measureSilence(ctx)
+	r.ShowProgress("measuring silent clients for %v", r.For)
+	g, err := r.MeasureGrowth(0, func() error { return Sleep(ctx, r.For) })
 	if err != nil {
 		return err
 	}
@@ -211,10 +232,10 @@ func (r *gatewayRun) measureDelays(ctx context.Context, rooms []string, name str
 		err := ForEach(ctx, sends, sends, func(i int) error {
 			time.Sleep(time.Until(start.Add(time.Duration(i) * sendInterval)))
 			room := i % len(rooms)
-			return r.gateway.Send(ctx, room*roomSize, rooms[room], NewText(), isSignal)
+			return r.gateway.Send(ctx, room*RoomSize, rooms[room], NewText(), isSignal)
 		})
 		if err == nil {
-			delays, err = r.recorder.take(ctx, sends*(roomSize-1))
+			delays, err = r.recorder.take(ctx, sends*(RoomSize-1))
 		}
 		return err
 	})

@@ -45,8 +45,8 @@ type System struct {
 	// Driver is the name of the driver's directory.
 	Driver string
 
-	// Protocol selects how clients talk to the nodes. The driver defines the
-	// values, and the empty string is its default.
+	// Protocol is the protocol of users who have a connection each. It is empty
+	// if the driver has only one, and for the Go client of chat.
 	Protocol string
 
 	Nodes int
@@ -67,6 +67,17 @@ func host(title, protocol string, nodes int) System {
 	return System{Title: title, Driver: "chat", Protocol: protocol, Nodes: nodes, Authorizer: true}
 }
 
+// These are the protocols of chat. HTTP2 has binary messages, as client.js
+// sends them without a WebSocket.
+const WebSocket, HTTP2, GRPC = "WebSocket", "HTTP/2", "gRPC"
+
+func withEachProtocol(nodes int) (systems []System) {
+	for _, protocol := range []string{WebSocket, HTTP2, GRPC} {
+		systems = append(systems, host(protocol, protocol, nodes))
+	}
+	return systems
+}
+
 // Profiles lists all profiles. Their defaults repeat the published figures.
 var Profiles = []Profile{
 	{
@@ -84,6 +95,29 @@ var Profiles = []Profile{
 		Systems: []System{host("with Authorizer", "", 1), {Title: "without", Driver: "chat", Nodes: 1}},
 		N:       []int{64}, Warm: 500 * time.Millisecond, For: 2 * time.Second, Repetitions: 3,
 		run: withStore(storeRun.measureSends),
+	},
+	{
+		Name: "fanout",
+		Help: `n members of one room have a connection with TLS each, and receive one
+			message at a time. Their memory is measured after the first message.`,
+		Systems: append(withEachProtocol(1), centrifuge),
+		N:       []int{2000}, For: 1500 * time.Millisecond, Repetitions: 3,
+		run: withGateway((*gatewayRun).measureFanout),
+	},
+	{
+		Name: "calls",
+		Help: `n users have a connection with TLS and a room each, and send with a call
+			for each message.`,
+		Systems: withEachProtocol(1),
+		N:       []int{64}, Warm: 500 * time.Millisecond, For: 1500 * time.Millisecond, Repetitions: 3,
+	},
+	{
+		Name: "storm",
+		Help: `n users in rooms of ten have a connection with TLS to one follower, and
+			watch the presence of their room. After -warm, the follower is killed,
+			and they resume at the other nodes with the delays of client.js.`,
+		Systems: withEachProtocol(3),
+		N:       []int{10_000}, Warm: 2 * time.Second, Repetitions: 1,
 	},
 	{
 		Name: "deliver",
@@ -119,37 +153,40 @@ var Profiles = []Profile{
 		NeedsTexts: true, WithBefore: true,
 	},
 	{
-		Name: "connected",
-		Help: `n users in rooms of ten have a connection each, and watch the presence
-			of their room. -warm after the first has connected, they are silent for
-			-for. Then the rooms get 100 signals a second, and then 100 messages a
-			second, each for 0.4 times -for.`,
-		Systems: []System{host("gRPC, 3 nodes", "grpc", 3), host("HTTP, 1 node", "connect", 1), centrifuge},
-		// 25 s is a multiple of the intervals of chat's heartbeats and of
-		// centrifuge's pings.
-		N: []int{10_000}, Warm: 65 * time.Second, For: 25 * time.Second, Repetitions: 1,
-		run: withGateway((*gatewayRun).measureConnected),
-	},
-	{
-		Name: "idle",
-		Help: `n subscribers of one node have a connection each, and are silent for
-			-for. With JSON, they read text/event-stream.`,
-		Systems: []System{host("gRPC", "grpc", 1), host("HTTP", "connect", 1), host("JSON", "json", 1), centrifuge},
-		N:       []int{2000}, For: 15 * time.Second, Repetitions: 1,
-		run: withGateway((*gatewayRun).measureIdle),
-	},
-	{
-		Name:    "calls",
-		Help:    `n callers send to one node, with a unary call for each message.`,
-		Systems: []System{host("gRPC", "grpc", 1), host("HTTP", "connect", 1), host("JSON", "json", 1)},
-		N:       []int{64}, Warm: time.Second, For: 2 * time.Second, Repetitions: 3,
-		run: withGateway((*gatewayRun).measureCalls),
+		Name: "joins",
+		Help: `n users join a room that has more than 1,000 members. A member is
+			connected meanwhile, and afterwards resumes from before the joins.`,
+		Systems: []System{host("chat", GRPC, 1)},
+		N:       []int{1000}, Repetitions: 1,
+		WithBefore: true,
 	},
 	{
 		Name:    "import",
 		Help:    `One caller imports n messages of 1,000 senders into one room.`,
 		Systems: []System{chat},
 		N:       []int{200_000}, Repetitions: 1,
+	},
+	{
+		Name: "large",
+		Help: `Real lines fill 20,000 rooms in stages, up to n. At each stage, a node
+			with an empty disk replaces a lost one while 64 senders send. Then sends
+			and pages of history are measured, each for -for. After a restart, a
+			member of 1,000 rooms searches them.`,
+		Systems: []System{host("chat", "", 3)},
+		N:       []int{20_000_000}, Warm: 500 * time.Millisecond, For: 4 * time.Second, Repetitions: 1,
+		NeedsTexts: true,
+	},
+	{
+		Name: "connected",
+		Help: `n users in rooms of ten have a connection each, and watch the presence
+			of their room. -warm after the first has connected, they are silent for
+			-for. Then the rooms get 100 signals a second, and then 100 messages a
+			second, each for 0.4 times -for.`,
+		Systems: []System{host("WebSocket", WebSocket, 1), centrifuge},
+		// 25 s is a multiple of the intervals of chat's heartbeats and of
+		// centrifuge's pings.
+		N: []int{10_000}, Warm: 65 * time.Second, For: 25 * time.Second, Repetitions: 1,
+		run: withGateway((*gatewayRun).measureConnected),
 	},
 	{
 		Name: "long",

@@ -2,15 +2,14 @@
 
 // Command centrifuge is the driver with which the benchmark measures the
 // library centrifuge. It has one node, because more nodes would need a broker.
-// Each room is a channel with presence, and each subscriber has a WebSocket
-// with JSON. The node keeps messages only in memory, and checks no permissions.
+// Each room is a channel, and each subscriber has a WebSocket with TLS and
+// JSON. The node keeps messages only in memory, and checks no permissions.
 package main
 
 import (
-	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -23,9 +22,6 @@ import (
 
 	"example.com/chat/internal/dev/bench/harness"
 )
-
-// lobby is the channel of the subscribers without a room. It has no presence.
-const lobby = "lobby"
 
 func main() {
 	harness.Main(harness.Driver{StartNode: startNode, OpenGateway: openGateway})
@@ -40,14 +36,15 @@ func startNode(config harness.NodeConfig) (func(*harness.Usage), error) {
 		return centrifuge.ConnectReply{Credentials: &centrifuge.Credentials{UserID: e.Token}}, nil
 	})
 	node.OnConnect(func(c *centrifuge.Client) {
-		c.OnSubscribe(func(e centrifuge.SubscribeEvent, reply centrifuge.SubscribeCallback) {
-			on := e.Channel != lobby
+		c.OnSubscribe(func(_ centrifuge.SubscribeEvent, reply centrifuge.SubscribeCallback) {
+			on := config.Job.HasPresence()
 			options := centrifuge.SubscribeOptions{EmitPresence: on, EmitJoinLeave: on, PushJoinLeave: on}
 			reply(centrifuge.SubscribeReply{Options: options}, nil)
 		})
 	})
 	mux := http.NewServeMux()
-	mux.Handle("/socket", centrifuge.NewWebsocketHandler(node, centrifuge.WebsocketConfig{}))
+	// The pool saves a buffer for each idle connection.
+	mux.Handle("/socket", centrifuge.NewWebsocketHandler(node, centrifuge.WebsocketConfig{UseWriteBufferPool: true}))
 	mux.HandleFunc("/publish", func(w http.ResponseWriter, r *http.Request) {
 		var options []centrifuge.PublishOption
 		if r.FormValue("history") == "true" {
@@ -58,7 +55,11 @@ func startNode(config harness.NodeConfig) (func(*harness.Usage), error) {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
 	})
-	l, err := net.Listen("tcp", config.Addrs[config.Index].Main)
+	serverTLS, err := harness.ServerTLS()
+	if err != nil {
+		return nil, err
+	}
+	l, err := tls.Listen("tcp", config.Addrs[config.Index].Main, serverTLS)
 	if err != nil {
 		return nil, err
 	}
@@ -73,20 +74,20 @@ type gateway struct {
 }
 
 func openGateway(_ context.Context, c *harness.Cluster) (harness.Gateway, error) {
-	transport := &http.Transport{MaxIdleConnsPerHost: harness.SetupConcurrency}
+	transport := &http.Transport{MaxIdleConnsPerHost: harness.SetupConcurrency, TLSClientConfig: harness.ClientTLS()}
 	return &gateway{c.Addrs[0].Main, &http.Client{Transport: transport}}, nil
 }
 
 // CreateRoom only chooses a name, because a channel exists without being
 // created.
-func (g *gateway) CreateRoom(_ context.Context, firstUser int) (string, error) {
-	return fmt.Sprint("room", firstUser), nil
+func (g *gateway) CreateRoom(_ context.Context, members []int) (string, error) {
+	return fmt.Sprint("room", members[0]), nil
 }
 
 // Send adds a message to the history of the channel, but not a signal.
 func (g *gateway) Send(_ context.Context, _ int, room, text string, isSignal bool) error {
 	form := url.Values{"channel": {room}, "text": {text}, "history": {strconv.FormatBool(!isSignal)}}
-	response, err := g.httpClient.PostForm("http://"+g.addr+"/publish", form)
+	response, err := g.httpClient.PostForm("https://"+g.addr+"/publish", form)
 	if err != nil {
 		return err
 	}
@@ -97,18 +98,14 @@ func (g *gateway) Send(_ context.Context, _ int, room, text string, isSignal boo
 	return nil
 }
 
-func (g *gateway) SendToSelf(ctx context.Context, user int) error {
-	return g.Send(ctx, user, harness.UserName(user), "hello", false)
-}
-
 func (g *gateway) Subscribe(ctx context.Context, user int, room string) (func() ([]byte, error), error) {
-	conn, _, err := websocket.Dial(ctx, "ws://"+g.addr+"/socket", nil)
+	conn, _, err := websocket.Dial(ctx, "wss://"+g.addr+"/socket", &websocket.DialOptions{HTTPClient: g.httpClient})
 	if err != nil {
 		return nil, err
 	}
 	for _, command := range []string{
 		fmt.Sprintf(`{"id":1,"connect":{"token":%q}}`, harness.UserName(user)),
-		fmt.Sprintf(`{"id":2,"subscribe":{"channel":%q}}`, cmp.Or(room, lobby)),
+		fmt.Sprintf(`{"id":2,"subscribe":{"channel":%q}}`, room),
 	} {
 		if err := conn.Write(ctx, websocket.MessageText, []byte(command)); err != nil {
 			return nil, err

@@ -1,0 +1,28 @@
+//go:build unix
+
+package harness
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"time"
+)
+
+// ServerTLS returns a configuration with a new certificate for ECDSA P-256, as
+// most public servers have.
+func ServerTLS() (*tls.Config, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	template := &x509.Certificate{NotAfter: time.Now().Add(24 * time.Hour)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}, err
+}
+
+// ClientTLS returns a configuration that accepts any certificate. The servers
+// are on loopback, and the check would only take processor time from them.
+func ClientTLS() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
