@@ -34,18 +34,26 @@ var Connections = sync.OnceValue(func() *limit.Shares[netip.Prefix] {
 	return conns
 })
 
-// NewListener returns a listener whose connections are subject to three limits:
-// conns bounds their number, they take turns to read while the processors are
-// overloaded, and the memory guard may close them. [ExemptConn] lifts these
-// limits for one connection.
+// NewListener returns a listener whose connections are subject to four limits:
+// conns bounds their number, their TLS handshakes take turns, they take turns
+// to read while the processors are overloaded, and the memory guard may close
+// them. [ExemptConn] lifts these limits for one connection.
 func NewListener(l net.Listener, conns *limit.Shares[netip.Prefix]) net.Listener {
-	return listener{l, conns, newReadTurns()}
+	return listener{l, conns, newReadTurns(), newHandshakeTurns(runtime.GOMAXPROCS(0))}
 }
 
 type listener struct {
 	net.Listener
-	conns *limit.Shares[netip.Prefix]
-	turns *readTurns
+	conns      *limit.Shares[netip.Prefix]
+	turns      *readTurns
+	handshakes *handshakeTurns
+}
+
+// Close also ends the handshakes that wait for their turns, because a server
+// that stops would wait for them.
+func (l listener) Close() error {
+	l.handshakes.stop()
+	return l.Listener.Close()
 }
 
 func (l listener) Accept() (net.Conn, error) {
@@ -63,7 +71,9 @@ func (l listener) Accept() (net.Conn, error) {
 		}
 		// gRPC would set this timeout, but only on a plain *net.TCPConn.
 		SetUserTimeout(c, UserTimeout)
-		return newCountedConn(c, limit.NetworkOf(addr), l.turns, remove), nil
+		counted := newCountedConn(c, limit.NetworkOf(addr), l.turns, remove)
+		counted.handshake.Store(l.handshakes.newHandshake(c, counted.network))
+		return counted, nil
 	}
 }
 
@@ -103,6 +113,10 @@ type countedConn struct {
 	received     atomic.Int64 // bytes
 	stopCounting func()
 	uncounted    chan struct{} // closed by stopCounting
+
+	// handshake is nil after the first write, and as soon as the first bytes
+	// show that the connection has no TLS.
+	handshake atomic.Pointer[handshake]
 }
 
 func newCountedConn(conn net.Conn, network netip.Prefix, turns *readTurns, removeShare func()) *countedConn {
@@ -120,13 +134,48 @@ func newCountedConn(conn net.Conn, network netip.Prefix, turns *readTurns, remov
 }
 
 func (c *countedConn) Read(p []byte) (int, error) {
+	h := c.handshake.Load()
+	if h != nil {
+		h.endTurn()
+	}
 	n, err := c.Conn.Read(p)
-	if n > 0 {
-		c.received.Add(int64(n))
+	if n == 0 {
+		return 0, err
+	}
+	c.received.Add(int64(n))
+	c.waitForMemory()
+	if h == nil || !h.record(p[:n]) {
+		c.endHandshake()
 		c.waitTurn()
-		c.waitForMemory()
+	} else if err := h.waitTurn(); err != nil {
+		return 0, err
 	}
 	return n, err
+}
+
+func (c *countedConn) endHandshake() {
+	if h := c.handshake.Load(); h != nil {
+		c.handshake.Store(nil)
+		h.end()
+	}
+}
+
+func (c *countedConn) SetDeadline(t time.Time) error {
+	return cmp.Or(c.SetReadDeadline(t), c.SetWriteDeadline(t))
+}
+
+func (c *countedConn) SetReadDeadline(t time.Time) error {
+	if h := c.handshake.Load(); h != nil {
+		return h.setDeadline(&h.readDeadline, t, c.Conn.SetReadDeadline)
+	}
+	return c.Conn.SetReadDeadline(t)
+}
+
+func (c *countedConn) SetWriteDeadline(t time.Time) error {
+	if h := c.handshake.Load(); h != nil {
+		return h.setDeadline(&h.writeDeadline, t, c.Conn.SetWriteDeadline)
+	}
+	return c.Conn.SetWriteDeadline(t)
 }
 
 // writesPerTurn is the average number of writes after which a connection waits
@@ -135,7 +184,9 @@ func (c *countedConn) Read(p []byte) (int, error) {
 const writesPerTurn = 8
 
 func (c *countedConn) Write(p []byte) (int, error) {
-	if rand.N(writesPerTurn) == 0 {
+	if c.handshake.Load() != nil {
+		c.endHandshake()
+	} else if rand.N(writesPerTurn) == 0 {
 		c.waitTurn()
 	}
 	return c.Conn.Write(p)
@@ -170,5 +221,6 @@ func (c *countedConn) CloseWrite() error {
 
 func (c *countedConn) Close() error {
 	defer c.stopCounting()
+	c.endHandshake()
 	return c.Conn.Close()
 }

@@ -1,8 +1,11 @@
 package guard
 
 import (
+	"errors"
+	"io"
 	"net"
 	"net/netip"
+	"runtime"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -56,5 +59,32 @@ func TestListener(t *testing.T) {
 		if _, ok := conns.Add(netip.Prefix{}, func() { t.Error("a closed connection is counted") }); !ok {
 			t.Error("a closed connection is counted")
 		}
+	}
+}
+
+// TestHandshake_ClientHasLeft: the server never sees the ClientHello of a
+// client that has given up.
+func TestHandshake_ClientHasLeft(t *testing.T) {
+	inner, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := NewListener(inner, limit.NewShares[netip.Prefix](2))
+	defer func() { _ = l.Close() }() // nothing depends on it
+	client, dialErr := net.Dial("tcp", inner.Addr().String())
+	server, acceptErr := l.Accept()
+	if err := errors.Join(dialErr, acceptErr); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = server.Close() }() // as above
+	raw := server.(*countedConn).Conn
+	if _, err := io.WriteString(client, helloRecord); hasEnded(raw) || errors.Join(err, client.Close()) != nil {
+		t.Fatalf("the connection has ended too early: %v", err)
+	}
+	for !hasEnded(raw) {
+		runtime.Gosched()
+	}
+	if n, err := server.Read(make([]byte, 100)); n != 0 || !errors.Is(err, io.EOF) {
+		t.Errorf("got %d bytes, %v", n, err)
 	}
 }

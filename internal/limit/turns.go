@@ -43,12 +43,22 @@ func NewTurns[K comparable](slots, perCaller, maxWaiting int) *Turns[K] {
 // cause of ctx.
 func (t *Turns[K]) Do(ctx context.Context, caller K, run func() error) error {
 	turn := t.enqueue(caller)
+	defer t.leave(caller, turn)
 	if err := t.wait(ctx, caller, turn); err != nil {
-		t.leave(caller, turn)
 		return err
 	}
-	defer t.leave(caller, turn)
 	return run()
+}
+
+// Begin is like [Turns.Do] for work that does not fit into one function. If it
+// returns no error, the caller must call end exactly once.
+func (t *Turns[K]) Begin(ctx context.Context, caller K) (end func(), err error) {
+	turn := t.enqueue(caller)
+	if err := t.wait(ctx, caller, turn); err != nil {
+		t.leave(caller, turn)
+		return nil, err
+	}
+	return func() { t.leave(caller, turn) }, nil
 }
 
 func (t *Turns[K]) enqueue(caller K) (turn chan struct{}) {

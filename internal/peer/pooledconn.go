@@ -11,6 +11,7 @@ import (
 
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcdial"
+	"example.com/chat/internal/guard"
 )
 
 // poolKey identifies a connection. Each purpose has its own HTTP/2 connections,
@@ -65,7 +66,7 @@ func (t *Tunnels) acquireConn(key poolKey) (*pooledConn, error) {
 			t.removeConnLocked(key)
 		}
 	}
-	conn, err := grpcdial.New(key.addr, t.options.TLS, t.options.Dial, idleTimeout)
+	conn, err := grpcdial.New(key.addr, guard.MarkAsNode(t.options.TLS), t.options.Dial, idleTimeout)
 	if err != nil {
 		return nil, err
 	}

@@ -9,3 +9,6 @@ import (
 
 // SetUserTimeout does nothing on this system.
 func SetUserTimeout(net.Conn, time.Duration) {}
+
+// hasEnded cannot tell on this system.
+func hasEnded(net.Conn) bool { return false }

@@ -25,3 +25,17 @@ func SetUserTimeout(conn net.Conn, d time.Duration) {
 		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(d.Milliseconds()))
 	})
 }
+
+// hasEnded reports whether one side has closed a TCP connection, without
+// reading from it. It returns false unless conn is a [net.TCPConn].
+func hasEnded(conn net.Conn) (ended bool) {
+	tcp, ok := conn.(*net.TCPConn)
+	if !ok {
+		return false
+	}
+	raw, err := tcp.SyscallConn()
+	return err != nil || raw.Control(func(fd uintptr) {
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
+		ended = err == nil && n > 0
+	}) != nil || ended
+}
