@@ -78,10 +78,8 @@ func (s *Service) authorizeOperator(ctx context.Context, method string) (context
 		return nil, err
 	}
 	caller := callerFromContext(ctx)
-	if caller.Session != 0 { // the session may have ended in the newer state
-		if err := s.checkSession(ctx, caller); err != nil {
-			return nil, err
-		}
+	if err := s.checkSession(ctx, caller); err != nil { // it may have ended in the newer state
+		return nil, err
 	}
 	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.Account(caller.Account) })
 	if err == nil && !a.Operator {

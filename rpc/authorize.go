@@ -5,12 +5,11 @@ package rpc
 type access uint8
 
 const (
-	// accessSession admits users with a session. A host user without a session
-	// gets one first, which needs a leader.
+	// accessSession admits users with a session.
 	accessSession access = iota //nolint:unused // It is the zero value of methodAccess.
 
-	// accessRead is like accessSession, but a host user who has an account
-	// needs no session. So these methods work without a leader.
+	// accessRead is like accessSession for a method that changes nothing, and
+	// thus works without a leader.
 	accessRead
 
 	// accessRotate is like accessSession for a method that replaces the token.

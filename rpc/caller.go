@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"go.uber.org/zap"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
@@ -131,11 +133,7 @@ func (s *Service) authenticateCaller(ctx context.Context, access access) (state.
 				return state.Actor{}, err
 			}
 		}
-		caller, err := s.ensureHostSession(ctx, user, access)
-		if err != nil {
-			return state.Actor{}, err
-		}
-		return caller, s.storeHostProfile(caller.Account, user)
+		return s.authenticateHostUser(ctx, user, access)
 	}
 	_, hash, err := bearerToken(ctx)
 	if err != nil {
@@ -169,7 +167,7 @@ func (s *Service) findSession(ctx context.Context, tokenHash []byte) (state.Acto
 		s.logSecurity(ctx, unknownToken, "")
 		err = chaterr.ErrUnauthenticated
 	case err == nil && overdue: // the clock of the cluster decides
-		_, err = s.propose(ctx, newRenewal(session))
+		_, err = s.propose(ctx, newOwnCommand(session, &state.RenewSession{}))
 	}
 	return session, err
 }
@@ -196,7 +194,9 @@ func (s *Service) checkSession(ctx context.Context, caller state.Actor) error {
 		return err
 	}
 	return s.withView(func(v *state.View) error {
-		s.renewSession(v, caller)
+		if _, local := localUser(ctx); !local { // the host program is not the user
+			s.renewSession(v, caller)
+		}
 		return requireSession(v, caller)
 	})
 }
@@ -209,7 +209,7 @@ func (s *Service) requireAccess(ctx context.Context, v *state.View) error {
 	if _, local := localUser(ctx); local || caller.Account == 0 {
 		return nil
 	}
-	if s.options.Authenticator != nil { // a host user needs no session to read
+	if s.options.Authenticator != nil { // a logout may concern another client
 		if a, exists, err := v.Account(caller.Account); !exists || a.Disabled {
 			return cmp.Or(err, chaterr.ErrUnauthenticated)
 		}
@@ -239,20 +239,42 @@ func (s *Service) readSession(tokenHash []byte) (session state.Actor, overdue bo
 	return session, overdue, err
 }
 
-// renewSession postpones the expiry of a session that is in use, if a renewal
-// is due. It does not wait for the result, so that reads need no leader. If the
-// renewal fails, a later call tries again. overdue is true if the session has
-// expired by the clock of this node.
+// renewSession records the use of a session, if that is due. If the renewal
+// fails, a later call tries again. overdue is true if the session has expired
+// by the clock of this node.
 func (s *Service) renewSession(v *state.View, caller state.Actor) (overdue bool) {
 	due, overdue := v.NeedsRenewal(caller, time.Now().UnixMilli())
 	if due && s.renewals.Take(caller) == 0 {
-		commands := []*state.Command{newRenewal(caller)}
-		s.options.Replica.Submit(context.Background(), commands, func(int, *state.Result, error) {})
+		s.submitInBackground("use of a session", caller.Account, newOwnCommand(caller, &state.RenewSession{}))
 	}
 	return overdue
 }
 
-func newRenewal(caller state.Actor) *state.Command {
-	c, _ := state.NewCommand(caller, nil, &state.RenewSession{}) // cannot fail for an empty payload
+// newOwnCommand returns a command that no caller has asked for. The strings of
+// its payload must be valid UTF-8.
+func newOwnCommand(actor state.Actor, payload proto.Message) *state.Command {
+	c, _ := state.NewCommand(actor, nil, payload) // fails only for invalid UTF-8
 	return c
+}
+
+// submitInBackground proposes a command that stores something about an account.
+// It does not wait for the result, so that reads need no leader.
+func (s *Service) submitInBackground(what string, account uint64, c *state.Command) {
+	s.options.Replica.Submit(context.Background(), []*state.Command{c}, func(_ int, r *state.Result, err error) {
+		if err == nil {
+			err = state.Err(r)
+		}
+		if err != nil {
+			s.logUnstored(what, account, err)
+		}
+	})
+}
+
+// logUnstored reports a failure of which no caller learns, at most once a
+// minute. The line has the number of the account, and no personal data.
+func (s *Service) logUnstored(what string, account uint64, err error) {
+	s.unstoredLog.Do(func() {
+		s.log.Info("data of a user was not stored", zap.String("data", what), zap.Uint64("account", account),
+			zap.Error(err))
+	})
 }

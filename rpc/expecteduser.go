@@ -25,7 +25,7 @@ func (s *Service) checkExpectedUser(ctx context.Context, user string) error {
 	}
 	expected, _ := url.PathUnescape(values[0]) // empty after an error
 	if expected == user {
-		return nil // ensureHostSession checks the name
+		return nil // authenticateHostUser checks the name
 	}
 	name, err := s.accountName("user", user)
 	if err != nil {

@@ -1,7 +1,7 @@
 package rpc
 
 import (
-	"context"
+	"fmt"
 	"hash/maphash"
 	"strings"
 	"unicode/utf8"
@@ -23,36 +23,45 @@ func (u Identity) profile() (displayName, avatarURI string) {
 	return displayName, u.AvatarURI
 }
 
-// profileSeed is the seed for the keys of Service.profileChanges.
+// profileSeed is the seed for the keys of Service.sameProfiles.
 var profileSeed = maphash.MakeSeed()
 
+// profilesPerHour is how often a node changes the profile of one account.
+const profilesPerHour = 10
+
 // storeHostProfile stores the profile that the Authenticator has returned for
-// an account, if the state has another one. It does not wait for the result, so
-// that reads need no leader. After a failure, a later call tries again.
+// an account, if the account has another one. After a failure, a later call
+// tries again.
 //
-// Two clients of a user can have tokens with different profiles, and each of
-// their calls would change the state. So a node proposes the same profile at
-// most once a minute.
-func (s *Service) storeHostProfile(account uint64, user Identity) error {
+// Two clients of a user can have tokens with different profiles, and the
+// address of an avatar can have a new signature each time. Each call would then
+// change the state. So a node proposes the same profile at most once a minute,
+// and at most profilesPerHour for an account.
+func (s *Service) storeHostProfile(a *state.Account, user Identity) {
 	if user.DisplayName == "" && user.AvatarURI == "" {
-		return nil
+		return
 	}
-	change := &state.SetHostProfile{Account: account}
-	change.DisplayName, change.AvatarUri = user.profile()
-	var isNeeded bool
-	err := s.withView(func(v *state.View) (err error) {
-		isNeeded, err = v.NeedsHostProfile(change)
-		return err
-	})
-	if err != nil || !isNeeded || s.profileChanges.Take(maphash.Comparable(profileSeed, user)) > 0 {
-		return err
+	displayName, avatarURI := user.profile()
+	if avatarURI != user.AvatarURI {
+		s.logUnstored("profile", a.ID, errBadAvatar)
 	}
-	c, err := state.NewCommand(state.Actor{}, nil, change)
-	if err == nil {
-		s.options.Replica.Submit(context.Background(), []*state.Command{c}, func(int, *state.Result, error) {})
+	if !a.NeedsHostProfile(displayName, avatarURI) || s.sameProfiles.Take(maphash.Comparable(profileSeed, user)) > 0 {
+		return
 	}
-	return err
+	if s.profileChanges.Take(a.ID) > 0 {
+		s.logUnstored("profile", a.ID, errUnstableProfile)
+		return
+	}
+	change := &state.SetHostProfile{Account: a.ID, DisplayName: displayName, AvatarUri: avatarURI}
+	s.submitInBackground("profile", a.ID, newOwnCommand(state.Actor{}, change))
 }
+
+var (
+	errBadAvatar = fmt.Errorf("the AvatarURI of the Authenticator must be UTF-8 of at most %d bytes", state.MaxTopic)
+
+	errUnstableProfile = fmt.Errorf("the Authenticator has changed it more than %d times in an hour; "+
+		"return the same profile for all tokens and calls of a user", profilesPerHour)
+)
 
 // isID reports whether the name of an account is an ID that users must not see.
 // The host program has chosen its reserved names for users to read.

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"sync/atomic"
-	"time"
 
 	gstatus "google.golang.org/grpc/status"
 
@@ -21,50 +18,11 @@ import (
 // Identity is a user of the host program. chat.Identity describes the fields.
 type Identity struct{ ID, DisplayName, AvatarURI string }
 
-// maxHostUsers is the number of host users whose sessions a node caches. When
-// the cache is full, a new user evicts an arbitrary other user.
-const maxHostUsers = 100_000
-
-// hostUserCache holds the sessions of host users.
-//
 // A host user is a user whom the host program authenticates, either with
 // [Options.Authenticator] or by creating a client within the process. Such a
-// user has an ordinary account, which the user's first call creates, and one
-// session on each node. Nobody knows the token of that session.
-type hostUserCache struct {
-	mu    sync.Mutex // guards users
-	users map[string]*hostUser
-}
-
-type hostUser struct {
-	createSlot chan struct{}               // one slot; held while a session is created
-	session    atomic.Pointer[hostSession] // nil before the first session
-}
-
-type hostSession struct {
-	caller state.Actor
-
-	// renewTime is when a new session replaces this session, long before this
-	// session expires.
-	renewTime time.Time
-}
-
-func (c *hostUserCache) getOrAdd(name string) *hostUser {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	u := c.users[name]
-	if u == nil {
-		for other := range c.users {
-			if len(c.users) < maxHostUsers {
-				break
-			}
-			delete(c.users, other)
-		}
-		u = &hostUser{createSlot: make(chan struct{}, 1)}
-		c.users[name] = u
-	}
-	return u
-}
+// user has an ordinary account, which the user's first call creates, and acts
+// in the [state.Account.HostSession]. So the user can continue on any node
+// without a command in the log, and read there without a leader.
 
 // identifyByHost returns the host user who makes a call. byHost is false if the
 // host program does not authenticate the call, so that the caller needs a
@@ -92,63 +50,56 @@ func (s *Service) isIdentifiedByHost(ctx context.Context) bool {
 	return local || s.options.Authenticator != nil
 }
 
-// ensureHostSession returns the session of a host user. If necessary, it
-// creates the session and the account.
-//
-// Creating a session needs a leader, and reads must work without a leader. So
-// for a method with accessRead, a user who has an account but no session gets
-// an Actor without a session.
-func (s *Service) ensureHostSession(ctx context.Context, user Identity, access access) (state.Actor, error) {
+// authenticateHostUser returns the account and the session of a host user. If
+// necessary, it creates the account.
+func (s *Service) authenticateHostUser(ctx context.Context, user Identity, access access) (state.Actor, error) {
 	_, local := localUser(ctx)
 	name, err := s.checkHostName(user.ID, local)
 	if err != nil {
 		return state.Actor{}, err
 	}
 	user.ID = name
-	u := s.hostUsers.getOrAdd(name)
-	if caller, err := s.findHostSession(u); err != nil || caller != (state.Actor{}) {
-		return caller, err
+	var a state.Account
+	if err := s.withView(func(v *state.View) (err error) {
+		if a, _, err = v.AccountByName(name); a.ID != 0 && !a.Disabled && !local {
+			s.renewSession(v, hostActor(a))
+		}
+		return err
+	}); err != nil {
+		return state.Actor{}, err
 	}
-	if access == accessRead {
-		if a, err := s.findHostAccount(name); err == nil && a.ID != 0 && (!a.Disabled || local) {
-			return state.Actor{Account: a.ID}, nil
+	// The host program itself can read as a disabled user.
+	if a.ID == 0 || s.isRegistered(a) || a.Disabled && (!local || access != accessRead) {
+		// The first calls of a user take turns, or each would add a command to
+		// the log.
+		if err := s.firstCalls.Do(ctx, name, func() (err error) {
+			a, err = s.ensureEnabledAccount(ctx, user, !local)
+			return err
+		}); err != nil {
+			return state.Actor{}, err
 		}
 	}
-	select {
-	case u.createSlot <- struct{}{}:
-		defer func() { <-u.createSlot }()
-	case <-ctx.Done():
-		return state.Actor{}, context.Cause(ctx)
-	}
-	// Another call may have created the session while this call waited.
-	if caller, err := s.findHostSession(u); err != nil || caller != (state.Actor{}) {
-		return caller, err
-	}
-	account, err := s.ensureHostAccount(ctx, user, !local)
-	// The state would refuse CreateSession for a disabled account, but each
-	// call would still add the command to the log. So refuse here, after a
-	// check of the newest state.
-	if err == nil && account.Disabled {
+	s.storeHostProfile(&a, user)
+	return hostActor(a), nil
+}
+
+func hostActor(a state.Account) state.Actor {
+	return state.Actor{Account: a.ID, Session: a.HostSession}
+}
+
+// ensureEnabledAccount is like ensureHostAccount, but refuses an account that
+// is disabled in the newest state.
+func (s *Service) ensureEnabledAccount(ctx context.Context, user Identity, authenticated bool) (state.Account, error) {
+	a, err := s.ensureHostAccount(ctx, user, authenticated)
+	if err == nil && a.Disabled {
 		if err = s.waitLinearizable(ctx); err == nil {
-			account, err = s.ensureHostAccount(ctx, user, !local)
+			a, err = s.ensureHostAccount(ctx, user, authenticated)
 		}
-		if account.Disabled {
+		if a.Disabled {
 			err = chaterr.ErrAccountDisabled
 		}
 	}
-	if err != nil {
-		return state.Actor{}, err
-	}
-	hash, _ := auth.HashToken(auth.NewToken())
-	result, err := s.proposeCommand(ctx, "", &state.CreateSession{
-		Account: account.ID, TokenHash: hash, PasswordVersion: account.PasswordVersion, ByHost: true,
-	})
-	if err != nil {
-		return state.Actor{}, err
-	}
-	caller := state.Actor{Account: account.ID, Session: result.Session}
-	u.session.Store(&hostSession{caller, time.Now().Add(state.SessionLifetime / 2)})
-	return caller, nil
+	return a, err
 }
 
 // checkHostName returns the name of the account of a host user. The
@@ -164,7 +115,8 @@ func (s *Service) checkHostName(id string, local bool) (string, error) {
 
 // checkHostUser asks the Authenticator again who the caller is. It returns an
 // error if the Authenticator refuses the caller, or if it names a user who does
-// not own this account.
+// not own this account. It does not store the profile: the credentials of a
+// stream are old, and would undo each change once a minute.
 func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 	if _, local := localUser(ctx); local {
 		return nil
@@ -177,37 +129,20 @@ func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 	if err == nil && a.ID != account {
 		err = chaterr.ErrUnauthenticated
 	}
-	if err != nil {
-		return err
-	}
-	return s.storeHostProfile(account, user)
+	return err
 }
 
-// findHostSession returns the cached session of a user. It returns the zero
-// Actor if the user has no session, or if the session has ended or must be
-// renewed.
-func (s *Service) findHostSession(u *hostUser) (caller state.Actor, err error) {
-	session := u.session.Load()
-	if session == nil || time.Now().After(session.renewTime) {
-		return caller, nil
-	}
-	err = s.withView(func(v *state.View) error {
-		ok, err := v.SessionActive(session.caller)
-		if ok {
-			caller = session.caller
-		}
-		return err
-	})
-	return caller, err
+// isRegistered reports whether an account belongs to a user who has registered
+// it with a password. The host program must not act as that user.
+func (s *Service) isRegistered(a state.Account) bool {
+	return a.ID != 0 && s.options.Authenticator == nil && a.PasswordHash != auth.NoPassword
 }
 
 // findHostAccount returns the account of a host user, or the zero Account if
-// there is none. Without an Authenticator, an account with a password belongs
-// to the user who has registered it. The host program must not act as that
-// user, so findHostAccount returns ErrNameTaken for such an account.
+// there is none. It returns ErrNameTaken for an account that isRegistered.
 func (s *Service) findHostAccount(name string) (state.Account, error) {
 	a, err := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.AccountByName(name) })
-	if err == nil && a.ID != 0 && s.options.Authenticator == nil && a.PasswordHash != auth.NoPassword {
+	if err == nil && s.isRegistered(a) {
 		return state.Account{}, fmt.Errorf(
 			"%w: %q was registered with a password, so the host program needs another name", chaterr.ErrNameTaken, name)
 	}
@@ -241,7 +176,9 @@ func (s *Service) ensureHostAccount(ctx context.Context, user Identity, authenti
 			return a, fmt.Errorf("%w: %q", chaterr.ErrNoSuchUser, name)
 		}
 	}
-	change := &state.RegisterAccount{Name: name, Skeleton: text.Skeleton(name), PasswordHash: auth.NoPassword}
+	change := &state.RegisterAccount{
+		Name: name, Skeleton: text.Skeleton(name), PasswordHash: auth.NoPassword, LogsIn: authenticated,
+	}
 	change.DisplayName, change.AvatarUri = user.profile()
 	_, err = s.proposeCommand(ctx, "", change)
 	// Another node or a user may have registered the name in the meantime.

@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,21 +11,6 @@ import (
 
 	"example.com/chat/rpc/adminpb"
 )
-
-// TestHostUserCache_Limit: the cache holds at most maxHostUsers users.
-func TestHostUserCache_Limit(t *testing.T) {
-	v := hostUserCache{users: map[string]*hostUser{}}
-	for i := range maxHostUsers + 100 {
-		v.getOrAdd(fmt.Sprint(i))
-	}
-	if len(v.users) != maxHostUsers {
-		t.Errorf("the cache has %d users, want maxHostUsers", len(v.users))
-	}
-	newest := fmt.Sprint(maxHostUsers + 99)
-	if cached := v.users[newest]; cached == nil || v.getOrAdd(newest) != cached {
-		t.Error("the newest user is not in the cache")
-	}
-}
 
 // TestHostUser_CredentialsEnd: both kinds of streams end after the
 // Authenticator has stopped returning their user.

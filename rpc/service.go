@@ -221,7 +221,6 @@ type Service struct {
 	stalled      atomic.Bool   // see updateStall
 	closes       *rate.Limiter // see closeConnIfStalled
 	eventStreams atomic.Int64  // number of Subscribe streams
-	hostUsers    hostUserCache
 	passwords    *passwords
 	lastLogins   lastLogins
 	securityLog  *securityLog
@@ -242,12 +241,15 @@ type Service struct {
 	anonymousWaits *limit.Shares[netip.Prefix]
 	newGuests      *limit.Rates[netip.Prefix] // by client address
 	renewals       *limit.Rates[state.Actor]  // see renewSession
-	profileChanges *limit.Rates[uint64]       // see storeHostProfile
+	profileChanges *limit.Rates[uint64]       // by account; see storeHostProfile
+	sameProfiles   *limit.Rates[uint64]       // by hash; see storeHostProfile
+	unstoredLog    rate.Sometimes             // see logUnstored
 	signalRates    *limit.PooledRates
 
 	scans       *limit.Turns[uint64] // see withScanView
 	replays     *limit.Turns[uint64] // see withReplayView
 	hostCalls   *limit.Turns[uint64] // see callHost
+	firstCalls  *limit.Turns[string] // see authenticateHostUser
 	searchCache *search.Cache
 
 	mu sync.Mutex // guards the fields below
@@ -294,7 +296,7 @@ func New(o Options) *Service {
 		closes:           rate.NewLimiter(closesPerSecond, closeBurst),
 		subscribeStreams: map[state.Actor]int{},
 		connectStreams:   map[state.Actor]int{},
-		hostUsers:        hostUserCache{users: map[string]*hostUser{}},
+		firstCalls:       limit.NewTurns[string](math.MaxInt, 1, math.MaxInt),
 		passwords:        newPasswords(o),
 		reads:            limit.NewTurns[uint64](2*runtime.GOMAXPROCS(0), maxAccountReads, maxWaitingReads),
 		failedCalls:      ratesPerSecond("failures", failuresPerSecond, failureBurst),
@@ -310,7 +312,9 @@ func New(o Options) *Service {
 		newGuests:        limit.NewRates[netip.Prefix](guestsPerSecond, time.Second, 10*time.Second),
 		securityLog:      &securityLog{log: o.Logger.Named("security")},
 		renewals:         limit.NewRates[state.Actor](1, time.Minute, time.Minute),
-		profileChanges:   limit.NewRates[uint64](1, time.Minute, time.Minute),
+		profileChanges:   limit.NewRates[uint64](profilesPerHour, time.Hour, time.Hour),
+		sameProfiles:     limit.NewRates[uint64](1, time.Minute, time.Minute),
+		unstoredLog:      rate.Sometimes{Interval: time.Minute},
 		scans:            limit.NewTurns[uint64](max(1, runtime.GOMAXPROCS(0)/2), 1, maxWaitingReads),
 		searchCache:      search.NewCache(searchCacheBytes),
 	}
@@ -578,11 +582,22 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 	handle := desc.Handler
 	desc.Handler = func(srv any, stream grpc.ServerStream) error {
 		return s.handleCall(stream.Context(), method, func() error {
-			ctx, err := authorize(stream.Context(), method)
-			if err != nil {
-				return err
+			authorizeStream := func() (grpc.ServerStream, error) {
+				ctx, err := authorize(stream.Context(), method)
+				if err != nil {
+					return nil, err
+				}
+				return s.responses.CountStream(ctx, callerFromContext(ctx).Account, stream), nil
 			}
-			err = handle(srv, requestStream{s.responses.CountStream(ctx, callerFromContext(ctx).Account, stream)})
+			var wrapped grpc.ServerStream = &singleRequestStream{stream, authorizeStream}
+			if desc.ClientStreams {
+				authorized, err := authorizeStream()
+				if err != nil {
+					return err
+				}
+				wrapped = requestStream{authorized}
+			}
+			err := handle(srv, wrapped)
 			if errors.Is(err, chaterr.ErrDraining) || errors.Is(err, chaterr.ErrNodeRemoved) {
 				s.setServersTrailer(stream)
 			}
@@ -610,12 +625,30 @@ func (s *Service) setServersTrailer(stream grpc.ServerStream) {
 type requestStream struct{ grpc.ServerStream }
 
 func (s requestStream) RecvMsg(req any) error {
-	if _, isFrame := req.(*chatpb.ConnectRequest); !isFrame {
-		// Once the request has arrived, the stream does not count as a slow
-		// call. The limits for the streams of an account apply instead.
-		defer guard.UntrackCall(s.Context())
-	}
 	return guard.ReceiveRequest(s.ServerStream.RecvMsg, req)
+}
+
+// singleRequestStream is a stream with one request, which the generated code
+// receives before it calls the handler. The stream authorizes its caller after
+// that, as a unary call does. Otherwise the time of the Authenticator would
+// make it a slow call, and most clients of a failed node would be refused.
+type singleRequestStream struct {
+	grpc.ServerStream
+	authorize func() (grpc.ServerStream, error)
+}
+
+func (s *singleRequestStream) RecvMsg(req any) error {
+	if err := guard.ReceiveRequest(s.ServerStream.RecvMsg, req); err != nil {
+		return err
+	}
+	guard.UntrackSmallRequest(s.Context(), req)
+	authorized, err := s.authorize()
+	if err != nil {
+		return err
+	}
+	s.ServerStream = authorized
+	guard.UntrackCall(s.Context()) // the limits for the streams of an account apply instead
+	return nil
 }
 
 // handleCall runs the handler of a call and converts its error to a gRPC

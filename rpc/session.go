@@ -27,8 +27,7 @@ func (s accountService) Logout(ctx context.Context, r *chatpb.LogoutRequest) (*c
 func (s accountService) ListSessions(
 	ctx context.Context, _ *chatpb.ListSessionsRequest,
 ) (*chatpb.ListSessionsResponse, error) {
-	// The sessions of a host user belong to nodes. They say nothing about the
-	// user's own logins.
+	// Only the host program knows the logins of its users.
 	if s.isIdentifiedByHost(ctx) {
 		return nil, chaterr.ErrHostAccounts
 	}

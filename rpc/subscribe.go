@@ -106,11 +106,11 @@ var errAuthenticateAgain = gstatus.Error(codes.Unavailable,
 // resumeIfHostUser returns the error that the client receives for a stream that
 // has ended with err.
 //
-// All clients of a host user share one session on a node. When that session
-// ends, only the Authenticator knows which client has logged out. So these
-// clients get errAuthenticateAgain, and the Authenticator decides about each
-// new stream. The streams of a disabled or deleted account do not resume,
-// because a new stream would create a deleted account again.
+// All clients of a host user share one session. When that session ends, only
+// the Authenticator knows which client has logged out. So these clients get
+// errAuthenticateAgain, and the Authenticator decides about each new stream.
+// The streams of a disabled or deleted account do not resume, because a new
+// stream would create a deleted account again.
 func (s *eventStream) resumeIfHostUser(ctx context.Context, err error) error {
 	_, local := localUser(ctx)
 	if local || s.options.Authenticator == nil || !errors.Is(err, chaterr.ErrUnauthenticated) {

@@ -1058,8 +1058,11 @@ type RegisterAccount struct {
 	// a pool.
 	Network uint32 `protobuf:"varint,4,opt,name=network,proto3" json:"network,omitempty"`
 	// The profile of a user of the host program, as in SetHostProfile.
-	DisplayName   string `protobuf:"bytes,5,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	AvatarUri     string `protobuf:"bytes,6,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	DisplayName string `protobuf:"bytes,5,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	AvatarUri   string `protobuf:"bytes,6,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	// Whether a user of the host program makes a first call, which counts as a
+	// login.
+	LogsIn        bool `protobuf:"varint,7,opt,name=logs_in,json=logsIn,proto3" json:"logs_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1134,6 +1137,13 @@ func (x *RegisterAccount) GetAvatarUri() string {
 		return x.AvatarUri
 	}
 	return ""
+}
+
+func (x *RegisterAccount) GetLogsIn() bool {
+	if x != nil {
+		return x.LogsIn
+	}
+	return false
 }
 
 // ChangePassword replaces the password hash and ends all sessions of the
@@ -1489,8 +1499,6 @@ type CreateSession struct {
 	PasswordVersion uint64 `protobuf:"varint,3,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"`
 	// A session of the account that the new session replaces, or 0.
 	Replaces uint64 `protobuf:"varint,4,opt,name=replaces,proto3" json:"replaces,omitempty"`
-	// As in Session.
-	ByHost bool `protobuf:"varint,5,opt,name=by_host,json=byHost,proto3" json:"by_host,omitempty"`
 	// Tag of the caller's network for Profile.login_networks, or 0.
 	Network       uint32 `protobuf:"varint,6,opt,name=network,proto3" json:"network,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1553,13 +1561,6 @@ func (x *CreateSession) GetReplaces() uint64 {
 		return x.Replaces
 	}
 	return 0
-}
-
-func (x *CreateSession) GetByHost() bool {
-	if x != nil {
-		return x.ByHost
-	}
-	return false
 }
 
 func (x *CreateSession) GetNetwork() uint32 {
@@ -4330,7 +4331,8 @@ func (x *CreateGuest) GetNetwork() uint32 {
 }
 
 // RenewSession stores that the caller still uses its session. For a guest, it
-// postpones the expiry of the account.
+// postpones the expiry of the account. For a user of the host program, it sets
+// the time of the last login.
 type RenewSession struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -5792,7 +5794,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05users\x18\x02 \x03(\rR\x05users\",\n" +
 	"\vFormCluster\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xc2\x01\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xdb\x01\n" +
 	"\x0fRegisterAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x1a\n" +
@@ -5800,7 +5802,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\anetwork\x18\x04 \x01(\rR\anetwork\x12!\n" +
 	"\fdisplay_name\x18\x05 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
-	"avatar_uri\x18\x06 \x01(\tR\tavatarUri\"\x99\x01\n" +
+	"avatar_uri\x18\x06 \x01(\tR\tavatarUri\x12\x17\n" +
+	"\alogs_in\x18\a \x01(\bR\x06logsIn\"\x99\x01\n" +
 	"\x0eChangePassword\x12#\n" +
 	"\rpassword_hash\x18\x01 \x01(\tR\fpasswordHash\x12)\n" +
 	"\x10password_version\x18\x02 \x01(\x04R\x0fpasswordVersion\x12\x1d\n" +
@@ -5832,14 +5835,13 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"avatar_uri\x18\x03 \x01(\tR\tavatarUri\":\n" +
 	"\fBlockAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06remove\x18\x02 \x01(\bR\x06remove\"\xc2\x01\n" +
+	"\x06remove\x18\x02 \x01(\bR\x06remove\"\xa9\x01\n" +
 	"\rCreateSession\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1d\n" +
 	"\n" +
 	"token_hash\x18\x02 \x01(\fR\ttokenHash\x12)\n" +
 	"\x10password_version\x18\x03 \x01(\x04R\x0fpasswordVersion\x12\x1a\n" +
-	"\breplaces\x18\x04 \x01(\x04R\breplaces\x12\x17\n" +
-	"\aby_host\x18\x05 \x01(\bR\x06byHost\x12\x18\n" +
+	"\breplaces\x18\x04 \x01(\x04R\breplaces\x12\x18\n" +
 	"\anetwork\x18\x06 \x01(\rR\anetwork\";\n" +
 	"\rRevokeSession\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x18\n" +

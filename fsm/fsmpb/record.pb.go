@@ -404,7 +404,7 @@ type Account struct {
 	// Incremented by each change of the password.
 	PasswordVersion uint64 `protobuf:"varint,3,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"`
 	CreateTimeMs    int64  `protobuf:"varint,4,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
-	// For a guest, RenewSession sets it, too.
+	// For a guest or a user of the host program, RenewSession sets it, too.
 	LoginTimeMs int64 `protobuf:"varint,5,opt,name=login_time_ms,json=loginTimeMs,proto3" json:"login_time_ms,omitempty"`
 	// Whether the account is deleted. The messages that it sent refer to its
 	// record, which remains without name and password hash.
@@ -424,7 +424,10 @@ type Account struct {
 	// How often another account has made this account follow a thread.
 	FollowsByOthers uint64 `protobuf:"varint,16,opt,name=follows_by_others,json=followsByOthers,proto3" json:"follows_by_others,omitempty"`
 	// Key of the Skeleton record of the name.
-	SkeletonHash  uint64 `protobuf:"fixed64,17,opt,name=skeleton_hash,json=skeletonHash,proto3" json:"skeleton_hash,omitempty"`
+	SkeletonHash uint64 `protobuf:"fixed64,17,opt,name=skeleton_hash,json=skeletonHash,proto3" json:"skeleton_hash,omitempty"`
+	// ID of the session in which the host program lets the account act. That
+	// session has no token and no record. 0 means the ID of the account.
+	HostSession   uint64 `protobuf:"varint,18,opt,name=host_session,json=hostSession,proto3" json:"host_session,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -574,6 +577,13 @@ func (x *Account) GetFollowsByOthers() uint64 {
 func (x *Account) GetSkeletonHash() uint64 {
 	if x != nil {
 		return x.SkeletonHash
+	}
+	return 0
+}
+
+func (x *Account) GetHostSession() uint64 {
+	if x != nil {
+		return x.HostSession
 	}
 	return 0
 }
@@ -896,15 +906,12 @@ func (x *Usage) GetPoolEndMs() int64 {
 
 // Session is the session of an account. Its key is the hash of its token.
 type Session struct {
-	state        protoimpl.MessageState `protogen:"open.v1"`
-	Account      uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
-	Session      uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
-	CreateTimeMs int64                  `protobuf:"varint,3,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
-	Label        string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
-	PushToken    string                 `protobuf:"bytes,5,opt,name=push_token,json=pushToken,proto3" json:"push_token,omitempty"`
-	// Whether the session belongs to a node, which uses it for a user of the host
-	// program. Nobody knows its token, so it has no idle timeout.
-	ByHost        bool `protobuf:"varint,6,opt,name=by_host,json=byHost,proto3" json:"by_host,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	Session       uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
+	CreateTimeMs  int64                  `protobuf:"varint,3,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
+	Label         string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
+	PushToken     string                 `protobuf:"bytes,5,opt,name=push_token,json=pushToken,proto3" json:"push_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -972,13 +979,6 @@ func (x *Session) GetPushToken() string {
 		return x.PushToken
 	}
 	return ""
-}
-
-func (x *Session) GetByHost() bool {
-	if x != nil {
-		return x.ByHost
-	}
-	return false
 }
 
 // Room is a conversation.
@@ -3530,7 +3530,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"Quarantine\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\rR\acommand\x12%\n" +
-	"\x04kind\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\"\xe7\x04\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\"\x8a\x05\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12)\n" +
@@ -3549,7 +3549,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\boperator\x18\x0e \x01(\bR\boperator\x12\x1a\n" +
 	"\bdisabled\x18\x0f \x01(\bR\bdisabled\x12*\n" +
 	"\x11follows_by_others\x18\x10 \x01(\x04R\x0ffollowsByOthers\x12#\n" +
-	"\rskeleton_hash\x18\x11 \x01(\x06R\fskeletonHash\"\x8a\x01\n" +
+	"\rskeleton_hash\x18\x11 \x01(\x06R\fskeletonHash\x12!\n" +
+	"\fhost_session\x18\x12 \x01(\x04R\vhostSession\"\x8a\x01\n" +
 	"\bSkeleton\x12\x14\n" +
 	"\x05names\x18\x01 \x01(\x04R\x05names\x12)\n" +
 	"\x0edelete_time_ms\x18\x02 \x01(\x03H\x00R\fdeleteTimeMs\x88\x01\x01\x12\x14\n" +
@@ -3580,15 +3581,14 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"quotaBytes\x88\x01\x01\x12\x12\n" +
 	"\x04pool\x18\x06 \x01(\x04R\x04pool\x12\x1e\n" +
 	"\vpool_end_ms\x18\a \x01(\x03R\tpoolEndMsB\x0e\n" +
-	"\f_quota_bytes\"\xb1\x01\n" +
+	"\f_quota_bytes\"\x98\x01\n" +
 	"\aSession\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12$\n" +
 	"\x0ecreate_time_ms\x18\x03 \x01(\x03R\fcreateTimeMs\x12\x14\n" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
-	"push_token\x18\x05 \x01(\tR\tpushToken\x12\x17\n" +
-	"\aby_host\x18\x06 \x01(\bR\x06byHost\"\x88\x05\n" +
+	"push_token\x18\x05 \x01(\tR\tpushToken\"\x88\x05\n" +
 	"\x04Room\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.chat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +

@@ -49,6 +49,13 @@ func (m *Account) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.HostSession != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.HostSession))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x90
+	}
 	if m.SkeletonHash != 0 {
 		i -= 8
 		binary.LittleEndian.PutUint64(dAtA[i:], uint64(m.SkeletonHash))
@@ -1473,6 +1480,9 @@ func (m *Account) SizeVT() (n int) {
 	if m.SkeletonHash != 0 {
 		n += 10
 	}
+	if m.HostSession != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.HostSession))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -2357,6 +2367,25 @@ func (m *Account) UnmarshalVT(dAtA []byte) error {
 			}
 			m.SkeletonHash = uint64(binary.LittleEndian.Uint64(dAtA[iNdEx:]))
 			iNdEx += 8
+		case 18:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field HostSession", wireType)
+			}
+			m.HostSession = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.HostSession |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

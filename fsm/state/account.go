@@ -32,12 +32,15 @@ func (t *tx) registerAccount(c *RegisterAccount) *Result {
 	if !validProfile(c.DisplayName, c.AvatarUri) {
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
 	}
-	id, _, r := t.addAccount(newName{c.Name, c.Skeleton, c.PasswordHash == noPassword}, c.PasswordHash)
+	id, a, r := t.addAccount(newName{c.Name, c.Skeleton, c.PasswordHash == noPassword}, c.PasswordHash)
 	if r != nil {
 		return r
 	}
 	if profile := new(fsmpb.Profile); applyHostProfile(profile, c.DisplayName, c.AvatarUri) {
 		t.put(key(keyProfile, id), profile)
+	}
+	if c.LogsIn {
+		t.putLoginTime(id, a)
 	}
 	t.joinPool(id, Person, c.Network)
 	return &Result{Account: id}
@@ -75,7 +78,7 @@ func (t *tx) changePassword(c *ChangePassword) *Result {
 	a.PasswordVersion++
 	t.resetLoginNetworks(t.account, c.Network)
 	successor := t.successorOf(t.account, t.session)
-	t.endSessions(t.account)
+	t.endSessions(t.account, a)
 	return t.addSession(t.account, a, c.TokenHash, successor)
 }
 
@@ -128,7 +131,7 @@ func (t *tx) deleteAccount(c *DeleteAccount) *Result {
 // to its record, which remains without personal data.
 func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result {
 	t.unlistGuest(account, a)
-	t.endSessions(account)
+	t.endSessions(account, a)
 	t.remove(key(keyActive, account))
 	nextRoom := t.revokeInRooms(account, 0, true)
 	for _, room := range t.invitations(account) {
@@ -201,6 +204,12 @@ type Account struct {
 
 	// These fields are true if the field belongs to the host program.
 	DisplayNameFromHost, AvatarFromHost bool
+
+	// HostSession is the session in which the account acts if the host program
+	// has authenticated the user. It is the same on all nodes, has no token,
+	// and does not expire. No command creates it: when it ends, another one
+	// takes its place. It is not active while the account is disabled.
+	HostSession uint64
 }
 
 // Privacy contains the privacy settings of an account.
@@ -211,7 +220,7 @@ func newAccount(id uint64, a *fsmpb.Account, p *fsmpb.Profile) Account {
 		id, a.Name, a.PasswordHash, a.PasswordVersion, a.CreateTimeMs, a.LoginTimeMs,
 		p.DisplayName, p.AvatarUri, p.Data,
 		Privacy{a.HidePresence, a.HideReadMarkers, a.RefuseNewContacts}, kindOf(a), a.Operator, a.Disabled,
-		p.DisplayNameFromHost, p.AvatarFromHost,
+		p.DisplayNameFromHost, p.AvatarFromHost, hostSessionOf(id, a),
 	}
 }
 

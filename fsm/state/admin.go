@@ -30,7 +30,7 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	}
 	// The kind determines whether sessions expire.
 	if c.EndSessions || c.GetDisabled() || c.PasswordHash != "" || kind != kindOf(a) {
-		t.endSessions(account)
+		t.endSessions(account, a)
 	}
 	if kind != kindOf(a) {
 		t.unlistGuest(account, a)

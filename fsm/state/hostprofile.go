@@ -38,8 +38,11 @@ func changesHostField(c *UpdateAccount, p *fsmpb.Profile) bool {
 		p.AvatarFromHost && c.AvatarUri != nil && *c.AvatarUri != p.AvatarUri
 }
 
-// NeedsHostProfile reports whether a [SetHostProfile] would change the profile
-// of its account.
-func (v *View) NeedsHostProfile(c *SetHostProfile) (bool, error) {
-	return applyHostProfile(v.profile(c.Account), c.DisplayName, c.AvatarUri), v.err
+// NeedsHostProfile reports whether a [SetHostProfile] with these fields would
+// change the account.
+func (a *Account) NeedsHostProfile(displayName, avatarURI string) bool {
+	return applyHostProfile(&fsmpb.Profile{
+		DisplayName: a.DisplayName, DisplayNameFromHost: a.DisplayNameFromHost,
+		AvatarUri: a.AvatarURI, AvatarFromHost: a.AvatarFromHost,
+	}, displayName, avatarURI)
 }

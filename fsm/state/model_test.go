@@ -41,6 +41,7 @@ type modelAccount struct {
 	name            string
 	passwordVersion uint64
 	sessions        []uint64
+	hostSession     uint64 // 0 for the ID of the account
 	deleted         bool
 	displayName     string
 	nameFromHost    bool
@@ -242,7 +243,7 @@ func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *R
 	if isHostPayload(payload) && actor != (Actor{}) {
 		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
-	if actor != (Actor{}) && !slices.Contains(m.accounts[actor.Account].sessions, actor.Session) {
+	if actor != (Actor{}) && !slices.Contains(m.accounts[actor.Account].sessions, actor.Session) && !m.isHostSession(actor) {
 		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
 	}
 	if isAdminPayload(payload) && actor != (Actor{}) && !m.accounts[actor.Account].operator {
@@ -479,11 +480,23 @@ func (m *model) createSession(p *CreateSession, r *Result) fsmpb.Reason {
 	return 0
 }
 
+func (m *model) isHostSession(actor Actor) bool {
+	a := m.accounts[actor.Account]
+	return !a.deleted && !a.disabled && actor.Session == cmp.Or(a.hostSession, actor.Account)
+}
+
 func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsmpb.Reason {
 	a := m.accounts[actor.Account]
 	switch p := payload.(type) {
 	case *RevokeSession:
 		a.sessions = slices.DeleteFunc(a.sessions, func(s uint64) bool { return p.All || s == cmp.Or(p.Session, actor.Session) })
+		if p.All || m.isHostSession(Actor{actor.Account, cmp.Or(p.Session, actor.Session)}) {
+			a.hostSession = m.newID()
+		}
+	case *UpdateSession:
+		if m.isHostSession(actor) {
+			return fsmpb.Reason_REASON_INVALID
+		}
 	case *UpdateAccount:
 		if a.nameFromHost && *p.DisplayName != a.displayName {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
@@ -506,7 +519,7 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 			return fsmpb.Reason_REASON_PASSWORD_CHANGED
 		}
 		a.passwordVersion++
-		a.hasPassword = true
+		a.hasPassword, a.hostSession = true, m.newID()
 		r.Session = m.newID()
 		a.sessions = []uint64{r.Session}
 	case *DeleteAccount:
@@ -516,7 +529,7 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		if delete(m.accountIDs, a.name); a.kind != Guest {
 			m.heldNames[a.name] = m.nowMS
 		}
-		*a = modelAccount{deleted: true}
+		*a = modelAccount{deleted: true, hostSession: m.newID()}
 		for _, room := range m.rooms {
 			if role := room.role(actor.Account); role >= RoleInvited && !room.isDirect() && room.parent == nil {
 				room.setRole(actor.Account, RoleNone)

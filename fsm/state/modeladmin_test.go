@@ -81,7 +81,7 @@ func (m *model) manageAccount(name string, payload proto.Message, r *Result) fsm
 			return fsmpb.Reason_REASON_INVALID
 		}
 		if a.kind, a.disabled = cmp.Or(p.Kind, a.kind), *p.Disabled; p.EndSessions {
-			a.sessions = nil
+			a.sessions, a.hostSession = nil, m.newID()
 		}
 		if a.kind == Bot && a.hasPassword {
 			a.hasPassword = false

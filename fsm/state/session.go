@@ -27,7 +27,7 @@ func (t *tx) createSession(c *CreateSession) *Result {
 	case a.PasswordVersion != c.PasswordVersion:
 		return newRefusal(fsmpb.Reason_REASON_PASSWORD_CHANGED)
 	}
-	s := &fsmpb.Session{ByHost: c.ByHost}
+	s := &fsmpb.Session{}
 	if t.has(key(keySession, c.Account, c.Replaces)) {
 		s = t.successorOf(c.Account, c.Replaces)
 		t.endSession(c.Account, c.Replaces)
@@ -98,17 +98,14 @@ func (t *tx) putExpiry(s *fsmpb.Session, tokenHash []byte) {
 
 func expiryAfterUse(s *fsmpb.Session, useMS int64) int64 {
 	latest := s.CreateTimeMs + SessionLifetime.Milliseconds()
-	if s.ByHost {
-		return latest
-	}
 	return min(latest, useMS+(SessionIdleTimeout+renewalInterval).Milliseconds())
 }
 
 // renewSession postpones the expiry of the actor's session, or that of the
-// account of a guest.
+// account of a guest. For a host session, it stores the time of the last use.
 func (t *tx) renewSession(*RenewSession) *Result {
 	k, s := t.tokenKey(t.account, t.session), &fsmpb.Session{}
-	if a := t.activeAccount(t.account); kindOf(a) == Guest {
+	if a := t.activeAccount(t.account); kindOf(a) == Guest || t.session == hostSessionOf(t.account, a) {
 		t.putLoginTime(t.account, a)
 	} else if t.get(k, s) {
 		t.putExpiry(s, k[1:])
@@ -154,9 +151,15 @@ func (t *tx) removePushToken(c *RemovePushToken) *Result {
 
 // revokeSession ends one session of the actor, or all sessions of the account.
 func (t *tx) revokeSession(c *RevokeSession) *Result {
-	if c.All {
-		t.endSessions(t.account)
-	} else if session := cmp.Or(c.Session, t.session); t.has(key(keySession, t.account, session)) {
+	a := t.activeAccount(t.account)
+	switch session := cmp.Or(c.Session, t.session); {
+	case c.All:
+		t.endSessions(t.account, a)
+		t.put(key(keyAccount, t.account), a)
+	case session == hostSessionOf(t.account, a):
+		t.replaceHostSession(t.account, a)
+		t.put(key(keyAccount, t.account), a)
+	case t.has(key(keySession, t.account, session)):
 		t.endSession(t.account, session)
 	}
 	return &Result{Account: t.account}
@@ -171,11 +174,26 @@ func (r *reader) sessionIDs(account uint64) (sessions []uint64) {
 	return sessions
 }
 
-// endSessions ends all sessions of an account.
-func (t *tx) endSessions(account uint64) {
+// endSessions ends all sessions of an account. The caller must write a.
+func (t *tx) endSessions(account uint64, a *fsmpb.Account) {
 	for _, s := range t.sessionIDs(account) {
 		t.endSession(account, s)
 	}
+	t.replaceHostSession(account, a)
+}
+
+// hostSessionOf returns the ID of the host session of an account; see
+// [Account.HostSession]. Accounts and sessions take their IDs from one counter,
+// so no other session has the ID of the account.
+func hostSessionOf(account uint64, a *fsmpb.Account) uint64 {
+	return cmp.Or(a.GetHostSession(), account)
+}
+
+// replaceHostSession ends the host session of an account, and begins the next
+// one. The caller must write a.
+func (t *tx) replaceHostSession(account uint64, a *fsmpb.Account) {
+	t.emit(Event{Kind: SessionEnded, Account: account, Session: hostSessionOf(account, a)})
+	a.HostSession = t.newID()
 }
 
 func (t *tx) endSession(account, session uint64) {
@@ -197,8 +215,13 @@ func (r *reader) tokenKey(account, session uint64) []byte {
 // sessionActive reports whether a session exists and is not expired. The
 // sessions of guests and bots do not expire, because they cannot log in again.
 func (r *reader) sessionActive(a Actor, nowMS int64) bool {
-	expiryMS, found := r.sessionExpiry(a)
-	return found && (nowMS <= expiryMS || kindOf(r.account(a.Account)) != Person)
+	if a.Session != a.Account { // saves the search for most host sessions
+		if expiryMS, found := r.sessionExpiry(a); found {
+			return nowMS <= expiryMS || kindOf(r.account(a.Account)) != Person
+		}
+	}
+	account := r.activeAccount(a.Account)
+	return account != nil && !account.Disabled && a.Session == hostSessionOf(a.Account, account)
 }
 
 func (r *reader) sessionExpiry(a Actor) (expiryMS int64, found bool) {
@@ -222,13 +245,17 @@ func (v *View) Session(tokenHash []byte) (a Actor, ok bool, err error) {
 
 // NeedsRenewal reports whether a node should propose [RenewSession] for an
 // actor that makes a call, so that its session or its guest account does not
-// expire while it is in use. nowMS may be later than log time, which stands
-// still in an idle cluster. overdue is true if the session is expired at nowMS.
-// Only the result of the command then tells whether the session is still valid.
+// expire while it is in use, or so that a user of the host program has a recent
+// login time. nowMS may be later than log time, which stands still in an idle
+// cluster. overdue is true if the session is expired at nowMS. Only the result
+// of the command then tells whether the session is still valid.
 func (v *View) NeedsRenewal(actor Actor, nowMS int64) (due, overdue bool) {
 	nowMS = max(nowMS, v.meta.TimeMs)
-	if a := v.account(actor.Account); kindOf(a) != Person {
-		return a.Kind == Guest && nowMS-a.LoginTimeMs > renewalInterval.Milliseconds(), false
+	switch a := v.account(actor.Account); {
+	case kindOf(a) == Guest, actor.Session == hostSessionOf(actor.Account, a):
+		return nowMS-a.GetLoginTimeMs() > renewalInterval.Milliseconds(), false
+	case kindOf(a) != Person:
+		return false, false
 	}
 	expiryMS, found := v.sessionExpiry(actor)
 	if !found || expiryMS-nowMS >= SessionIdleTimeout.Milliseconds() {
@@ -246,7 +273,7 @@ func (v *View) NeedsRenewal(actor Actor, nowMS int64) (due, overdue bool) {
 // and users of the host program, because they cannot log in again.
 func (v *View) LoginAge(a Actor, nowMS int64) (time.Duration, error) {
 	var s fsmpb.Session
-	if !v.get(v.tokenKey(a.Account, a.Session), &s) || s.ByHost || kindOf(v.account(a.Account)) != Person {
+	if !v.get(v.tokenKey(a.Account, a.Session), &s) || kindOf(v.account(a.Account)) != Person {
 		return 0, v.err
 	}
 	return time.Duration(max(nowMS, v.meta.TimeMs)-s.CreateTimeMs) * time.Millisecond, v.err

@@ -60,8 +60,8 @@ func TestRevokeSession(t *testing.T) {
 			ended++
 		}
 	}
-	if ended != 3 {
-		t.Errorf("%d sessions ended, want 3", ended)
+	if ended != 4 {
+		t.Errorf("%d sessions ended, want 3 and the host session", ended)
 	}
 }
 
@@ -90,8 +90,7 @@ func TestSession_Expires(t *testing.T) {
 func TestSession_IdleTimeout(t *testing.T) {
 	h := newHarness(t)
 	idle, busy := h.addUser("alice"), h.addUser("bob")
-	r := h.mustApply(Actor{}, &CreateSession{Account: idle.Account, TokenHash: tokenHash("host"), PasswordVersion: 1, ByHost: true})
-	host, renewals := Actor{r.Account, r.Session}, 0
+	host, renewals := Actor{idle.Account, idle.Account}, 0
 	for range 4 * 80 {
 		h.nowMS += renewalInterval.Milliseconds() / 4
 		if due, _ := h.newView().NeedsRenewal(busy, h.nowMS); due {
@@ -102,12 +101,43 @@ func TestSession_IdleTimeout(t *testing.T) {
 	if renewals > 60 {
 		t.Errorf("%d renewals, want at most one a day, and none in the last 30 days", renewals)
 	}
-	if due, _ := h.newView().NeedsRenewal(host, h.nowMS); due {
-		t.Error("the session of the host program needs a renewal")
-	}
 	h.checkRefused(idle, nil, &RenewSession{}, chaterr.ErrUnauthenticated)
 	h.mustApply(busy, &CreateRoom{Name: "busy"})
 	h.mustApply(host, &CreateRoom{Name: "host"})
+}
+
+// TestSession_Host: the host session needs no command, ends with each logout,
+// and never becomes valid again.
+func TestSession_Host(t *testing.T) {
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	current := func() Actor {
+		a, _, _ := h.newView().Account(alice.Account)
+		return Actor{a.ID, a.HostSession}
+	}
+	for _, end := range []func(){
+		func() { h.mustApply(current(), &RevokeSession{}) },
+		func() { h.mustApply(alice, &RevokeSession{All: true}) },
+		func() { h.mustApply(Actor{}, &AdminUpdateAccount{Name: "alice", EndSessions: true}) },
+		func() {
+			h.mustApply(Actor{}, &AdminUpdateAccount{Name: "alice", Disabled: new(true)})
+			h.checkRefused(current(), nil, &RenewSession{}, chaterr.ErrUnauthenticated)
+			h.mustApply(Actor{}, &AdminUpdateAccount{Name: "alice", Disabled: new(false)})
+		},
+		func() { h.mustApply(Actor{}, &AdminDeleteAccount{Name: "alice"}) },
+	} {
+		host := current()
+		h.nowMS += 2 * renewalInterval.Milliseconds()
+		for _, want := range []bool{true, false} {
+			if due, overdue := h.newView().NeedsRenewal(host, h.nowMS); due != want || overdue {
+				t.Errorf("due is %t and overdue %t, want %t and false", due, overdue, want)
+			}
+			h.mustApply(host, &RenewSession{})
+		}
+		end()
+		h.checkRefused(host, nil, &RenewSession{}, chaterr.ErrUnauthenticated)
+	}
+	h.checkRefused(Actor{alice.Account, alice.Account}, nil, &RenewSession{}, chaterr.ErrUnauthenticated)
 }
 
 // TestSession_LoginNetworks: an account remembers the networks of its last

@@ -205,6 +205,26 @@ func TestIdentity_Profile(t *testing.T) {
 		time.Sleep(time.Minute)
 		wantProfile("aB", "Old|")
 
+		// A subscription must not bring back the profile of its old token.
+		events := mustGet(ann.Subscribe(ctx, client.SubscribeOptions{}))
+		supply("aB", "Stream", "")
+		time.Sleep(70 * time.Second)
+		must(events.Close())
+		if got := mustGet(host.OwnAccount(ctx)).DisplayName; got != "Old" {
+			t.Errorf("a stream has changed the name to %q", got)
+		}
+
+		// Neither may an address with a new signature cause a change each time.
+		before := c.Nodes[0].Status().Applied
+		for i := range 30 {
+			supply("aB", "Old", fmt.Sprint("a.png?signature=", i))
+			mustGet(ann.OwnAccount(ctx))
+			time.Sleep(10 * time.Millisecond)
+		}
+		if n := c.Nodes[0].Status().Applied - before; n > 10 {
+			t.Errorf("30 calls have added %d entries", n)
+		}
+
 		supply("Ab", "Ben", "")
 		supply("everyone", "Sam", "")
 		supply("ben", "Kim", "")

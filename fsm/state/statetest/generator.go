@@ -114,6 +114,8 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	s := pick(g, g.sessions)
 	if g.endedSession.id != 0 && g.IntN(20) == 0 {
 		s = g.endedSession
+	} else if g.IntN(20) == 0 {
+		s.id = s.account // the first host session, which may have ended
 	}
 	return s.account, s.id, g.payload(s.account)
 }

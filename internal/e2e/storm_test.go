@@ -1,0 +1,75 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/guard"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// TestStorm kills a follower with more subscribers than a server allows slow
+// calls, all from one address, while the Authenticator is slow. It expects that
+// they subscribe and read on another node without a log entry, an election or a
+// second attempt, and that they do not all arrive at the same moment.
+func TestStorm(t *testing.T) {
+	heavy.Only(t)
+	const clients = guard.MaxSlowCalls + 16
+	synctest.Test(t, func(t *testing.T) {
+		var isKilled atomic.Bool
+		var attempts atomic.Int64
+		var arrivals sync.Map
+		limits := chattest.WithServer(func(*chat.Node) *grpc.Server { return grpc.NewServer(chat.ServerOptions()...) })
+		c := chattest.New(t, 3, limits, chattest.WithLogin(withHostToken), chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
+				if method, _ := grpc.Method(ctx); isKilled.Load() && method == "/chat.v1.EventService/Subscribe" {
+					attempts.Add(1)
+					arrivals.Store(time.Now().UnixMilli(), true)
+					time.Sleep(time.Second)
+				}
+				user, err := authenticateHostUser(ctx)
+				user.DisplayName = "User " + user.ID
+				return user, err
+			}
+		}))
+		leader := c.Leader()
+		follower := c.Others(leader)[0]
+		var live atomic.Int64
+		var users []*client.Client
+		for i := range clients {
+			user := c.Client(fmt.Sprint(i), follower)
+			mustGet(user.Subscribe(t.Context(), client.SubscribeOptions{OnLive: func(isLive bool) {
+				if isLive && isKilled.Load() {
+					live.Add(1)
+				}
+			}}))
+			users = append(users, user)
+		}
+		time.Sleep(time.Second)
+		before := leader.Status()
+		isKilled.Store(true)
+		follower.Kill()
+		c.Until("all clients have resumed", func() bool { return live.Load() == clients })
+		for _, user := range users {
+			mustGet(user.OwnAccount(client.WithConsistency(t.Context(), client.Linearizable)))
+		}
+		after, moments := leader.Status(), 0
+		for range arrivals.Range {
+			moments++
+		}
+		if after.Applied != before.Applied || after.Term != before.Term || attempts.Load() != clients || moments < 20 {
+			t.Errorf("%d entries, %d elections, and %d attempts of %d clients at %d moments",
+				after.Applied-before.Applied, after.Term-before.Term, attempts.Load(), clients, moments)
+		}
+	})
+}
