@@ -22,6 +22,10 @@ const (
 	// searchCacheBytes is the size of the cache for search filters. It holds
 	// the filters of about six million messages.
 	searchCacheBytes = 64 << 20
+
+	// maxSearchTime is the time after which a page of a search gets no further
+	// work. Clients try another node if they have no answer after 2 seconds.
+	maxSearchTime = time.Second
 )
 
 func (s messageService) SearchMessages(
@@ -55,7 +59,9 @@ func (s messageService) SearchMessages(
 			// search anyway, for an account that never is a sender.
 			q.Sender = cmp.Or(q.Sender, state.Host)
 		}
-		pageBytes := 0
+		// A long page saves work, but must not delay any other search.
+		start, pageBytes := time.Now(), 0
+		q.MayContinue = func() bool { return time.Since(start) < maxSearchTime && !s.scans.IsWanted(turnKey(ctx)) }
 		next, err := search.ReadPage(v, s.searchCache, q, from, func(m state.Message) bool {
 			pageBytes += m.Bytes()
 			resp.Messages = append(resp.Messages, toMessage(m))

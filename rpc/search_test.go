@@ -75,3 +75,69 @@ func TestSearchMessages_Turns(t *testing.T) {
 		time.Sleep(time.Minute)
 	})
 }
+
+// TestSearchMessages_LongPage: a search through much text needs one call, and
+// asks the Authorizer once about a room. Its page ends early while another
+// search waits. The token of that page shows nothing that its user may no
+// longer read, and nothing to a thief.
+func TestSearchMessages_LongPage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		h.scans = limit.NewTurns[uint64](1, 1, maxWaitingReads)
+		alice, thief := h.newUser("alice"), h.newUser("thief")
+		room := h.mustPropose(alice.Actor, &state.CreateRoom{Name: "room"}).Room
+		h.sendMessage(alice, room, "oldest")
+		for range 40 {
+			h.sendMessage(alice, room, strings.Repeat("ä ", 5000))
+		}
+		var refusal error
+		questions := 0
+		h.options.Authorizer = func(_ context.Context, a Action) error {
+			if a.RoomID == "" {
+				return nil
+			}
+			questions++
+			return refusal
+		}
+		search := func(u testUser, token string) (found int, next string) {
+			resp, err := chatpb.NewMessageServiceClient(h.conn).SearchMessages(u.withToken(t.Context()),
+				&chatpb.SearchMessagesRequest{Words: "oldest", PageToken: token})
+			if err != nil {
+				t.Error(err)
+			}
+			return len(resp.GetMessages()), resp.GetNextPageToken()
+		}
+		if found, next := search(alice, ""); found != 1 || next != "" || questions != 1 {
+			t.Errorf("got %d results, the token %q and %d questions, want one complete page", found, next, questions)
+		}
+
+		// Two other accounts keep the turn busy.
+		busy, stop := context.WithCancel(t.Context())
+		for account := range uint64(2) {
+			go func() {
+				for busy.Err() == nil {
+					_ = h.scans.Do(busy, 1000+account, func() error { time.Sleep(time.Second); return nil })
+				}
+			}()
+		}
+		synctest.Wait()
+		found, token := search(alice, "")
+		if stop(); found != 0 || token == "" {
+			t.Fatalf("on a busy node: got %d results and the token %q, want a short page", found, token)
+		}
+		time.Sleep(time.Minute)
+
+		expect := func(what string, u testUser, want int) {
+			if found, _ := search(u, token); found != want {
+				t.Errorf("%s: got %d results, want %d", what, found, want)
+			}
+		}
+		expect("the owner of the token", alice, 1)
+		expect("a thief", thief, 0)
+		refusal = errors.New("not paid")
+		expect("after a refusal", alice, 0)
+		refusal = nil
+		h.mustPropose(alice.Actor, &state.LeaveRoom{Room: room})
+		expect("after leaving", alice, 0)
+	})
+}

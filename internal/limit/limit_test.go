@@ -227,3 +227,21 @@ func TestBackoff(t *testing.T) {
 		}
 	})
 }
+
+// TestTurns_IsWanted: only a request that could take over a slot wants it.
+func TestTurns_IsWanted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		turns, end := NewTurns[string](2, 1, 8), make(chan struct{})
+		defer close(end)
+		for _, step := range []struct {
+			caller string
+			a, b   bool
+		}{{"a", false, false}, {"b", false, false}, {"b", false, true}, {"c", true, true}} {
+			go func() { _ = turns.Do(t.Context(), step.caller, func() error { <-end; return nil }) }()
+			synctest.Wait()
+			if a, b := turns.IsWanted("a"), turns.IsWanted("b"); a != step.a || b != step.b {
+				t.Errorf("after a request of %s: got %v and %v, want %v and %v", step.caller, a, b, step.a, step.b)
+			}
+		}
+	})
+}

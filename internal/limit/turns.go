@@ -61,6 +61,15 @@ func (t *Turns[K]) Begin(ctx context.Context, caller K) (end func(), err error) 
 	return func() { t.leave(caller, turn) }, nil
 }
 
+// IsWanted reports whether a waiting request could start if the running request
+// of a caller ended. A long request can then end early.
+func (t *Turns[K]) IsWanted(caller K) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	own := t.queues[caller]
+	return slices.ContainsFunc(t.order, func(q *turnQueue) bool { return q == own || q.running < t.perCaller })
+}
+
 func (t *Turns[K]) enqueue(caller K) (turn chan struct{}) {
 	turn = make(chan struct{})
 	t.mu.Lock()

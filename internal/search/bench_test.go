@@ -10,10 +10,15 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/fsm/state"
 	"example.com/chat/internal/text"
 )
 
 var textFile = flag.String("texts", "", "file with one message on each line, instead of random words")
+
+var messageCount = flag.Int("messages", 50_000, "number of messages in BenchmarkFirstSearch")
 
 // readTexts returns the texts of the flag, or n texts whose words have Zipf's
 // distribution.
@@ -35,8 +40,13 @@ func readTexts(n int) (texts []string) {
 func TestFilter_FalsePositives(t *testing.T) {
 	texts, seed := readTexts(8*blockSize), maphash.MakeSeed()
 	var bytes, tries, positives float64
+	var keys hashSet
 	for block := range slices.Chunk(texts, blockSize) {
-		f := newFilter(0, appendHashes(nil, seed, text.AppendWords(nil, strings.Join(block, " "), false)))
+		keys.reset()
+		for _, hash := range appendHashes(nil, seed, text.AppendWords(nil, strings.Join(block, " "), false)) {
+			keys.add(hash)
+		}
+		f := newFilter(0, keys.hashes)
 		bytes += float64(len(f.bits) + filterOverhead)
 		for range 5000 {
 			if tries++; f.mayContain([]uint64{rand.Uint64()}) {
@@ -74,5 +84,35 @@ func BenchmarkSearch(b *testing.B) {
 		run("none", func() *Cache { return NewCache(0) })
 		run("new", func() *Cache { return NewCache(32 << 20) })
 		run("complete", func() *Cache { return complete })
+	}
+}
+
+// BenchmarkFirstSearch searches 1,000 rooms without any filters, as after the
+// start of a node. The flag -messages sets the size of the state.
+func BenchmarkFirstSearch(b *testing.B) {
+	const rooms = 1000
+	s, texts := newTestState(b), readTexts(20_000)
+	for i := range rooms - 1 {
+		s.createRoom(fmt.Sprint("room", i))
+	}
+	s.apply(state.Actor{}, &state.AdminUpdateSettings{Settings: &state.Settings{QuotaBytes: new(int64(0))}})
+	for turn := range *messageCount / rooms {
+		sends := make([]proto.Message, rooms)
+		for i := range sends {
+			text := texts[(i*7919+turn)%len(texts)]
+			sends[i] = &state.SendMessage{Target: state.ToRoom(s.lobby + uint64(i)), Text: text}
+		}
+		must(0, state.Err(s.apply(s.users[0], sends...)))
+	}
+	must(0, s.db.Compact(b.Context(), nil, []byte{0xff}, false))
+	v, q := s.openView(), s.newQuery("absentword")
+	for _, isIdle := range []bool{false, true} {
+		b.Run(fmt.Sprint("idle=", isIdle), func(b *testing.B) {
+			q.MayContinue = func() bool { return isIdle }
+			b.ReportAllocs()
+			for b.Loop() {
+				b.ReportMetric(float64(readAllPages(v, NewCache(64<<20), q, 0).pages), "pages")
+			}
+		})
 	}
 }

@@ -2,7 +2,6 @@ package search
 
 import (
 	"hash/maphash"
-	"slices"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/text"
@@ -59,18 +58,44 @@ func (s *pageSearch) canSkipBlock(room state.SearchRoom, seq uint64) bool {
 }
 
 func (s *pageSearch) readFilter(room, first, last uint64) filter {
-	var hashes []uint64
+	s.keys.reset()
 	minBudget := s.budget - maxFilterCost
 	s.view.MessageRecords(room, first, last, func(_ uint64, m *state.MessageRecord, bytes int) bool {
 		s.budget -= filterCostFactor * messageCost(bytes)
-		hashes = appendHashes(hashes, s.cache.seed, s.foldMessage(m, false))
-		hashes = append(hashes, maphash.Comparable(s.cache.seed, m.Sender))
+		for key := range text.Keys(s.foldMessage(m, false)) {
+			s.keys.add(maphash.Bytes(s.cache.seed, key))
+		}
+		s.keys.add(maphash.Comparable(s.cache.seed, m.Sender))
 		return s.budget > minBudget
 	})
 	if s.budget <= minBudget {
 		return filter{last: last}
 	}
-	return newFilter(last, hashes)
+	return newFilter(last, s.keys.hashes)
+}
+
+// hashSet collects the different hashes of a block, from whose number the size
+// of its filter follows. Sorting them took a third of the time of a filter. The
+// set does not resolve collisions, so it keeps a few hashes twice, which only
+// makes the filter a little larger. Call reset before the first use.
+type hashSet struct {
+	hashes []uint64
+	// slots has the index in hashes of the last hash with the same low bits. An
+	// old index does no harm, because add compares the hash.
+	slots *[1 << 15]uint32
+}
+
+func (s *hashSet) reset() {
+	if s.hashes = s.hashes[:0]; s.slots == nil {
+		s.slots = new([1 << 15]uint32)
+	}
+}
+
+func (s *hashSet) add(hash uint64) {
+	slot := &s.slots[hash%uint64(len(s.slots))]
+	if i := int(*slot); i >= len(s.hashes) || s.hashes[i] != hash {
+		*slot, s.hashes = uint32(len(s.hashes)), append(s.hashes, hash)
+	}
 }
 
 func appendHashes(hashes []uint64, seed maphash.Seed, words []byte) []uint64 {
@@ -81,10 +106,8 @@ func appendHashes(hashes []uint64, seed maphash.Seed, words []byte) []uint64 {
 }
 
 // newFilter returns a filter that contains these hashes. Its size depends on
-// the number of different hashes. newFilter overwrites the slice.
+// their number.
 func newFilter(last uint64, hashes []uint64) filter {
-	slices.Sort(hashes)
-	hashes = slices.Compact(hashes)
 	f := filter{last, make([]byte, 8+len(hashes)*bitsPerKey/8)}
 	for _, hash := range hashes {
 		for probe := range uint32(probes) {

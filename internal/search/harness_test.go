@@ -51,10 +51,15 @@ func newTestState(t testing.TB) *testState {
 	return s
 }
 
-// apply applies a command, which may be refused.
-func (s *testState) apply(a state.Actor, payload proto.Message) *state.Result {
+// apply applies commands in one entry, and returns the first result. They may
+// be refused.
+func (s *testState) apply(a state.Actor, payloads ...proto.Message) *state.Result {
+	var commands []*state.Command
+	for _, payload := range payloads {
+		commands = append(commands, must(state.NewCommand(a, nil, payload)))
+	}
 	index, b := s.state.Applied()+1, s.state.NewBatch()
-	results := must(b.Apply(index, 1, must(state.EncodeEntry(int64(index), []*state.Command{must(state.NewCommand(a, nil, payload))}))))
+	results := must(b.Apply(index, 1, must(state.EncodeEntry(int64(index), commands))))
 	must(b.Commit())
 	return results[0]
 }

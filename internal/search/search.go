@@ -24,6 +24,10 @@ const (
 	// each page has to repeat the first step in each room.
 	pageBudget, roomBudget = 20_000, 32
 
+	// maxExtensions is the number of times that a page may get pageBudget
+	// again; see [Query.MayContinue].
+	maxExtensions = 50
+
 	// lookupCost is the work to find a record by its key.
 	lookupCost = 8
 
@@ -77,6 +81,12 @@ type Query struct {
 	// StartMS is inclusive, and EndMS is exclusive. For no upper limit, set
 	// EndMS to [math.MaxInt64].
 	StartMS, EndMS int64
+
+	// MayContinue is called when a page has used up its work without being
+	// full. If it returns true, the page gets some milliseconds of further
+	// work, at most 50 times. That is cheaper than a new page, which has to
+	// find its position in each room. nil means false.
+	MayContinue func() bool
 }
 
 // Cursor is the start of a page. The zero Cursor starts a search. Callers can
@@ -100,9 +110,11 @@ type pageSearch struct {
 	hashes []uint64 // of the words and the sender
 	yield  func(state.Message) bool
 
-	steps  stepHeap
-	budget int    // remaining work
-	words  []byte // memory for foldMessage
+	steps      stepHeap
+	budget     int     // remaining work
+	extensions int     // remaining; see maxExtensions
+	words      []byte  // memory for foldMessage
+	keys       hashSet // memory for readFilter
 }
 
 // ReadPage calls yield for each result, from the cursor from on, until yield
@@ -130,10 +142,10 @@ func ReadPage(
 			s.addRoom(room)
 		}
 	}
-	s.budget = pageBudget + roomBudget*len(rooms)
+	s.budget, s.extensions = pageBudget+roomBudget*len(rooms), maxExtensions
 	// All steps with the first key run regardless of the budget, so that each
 	// page makes progress.
-	for len(s.steps) > 0 && v.Err() == nil && (s.budget > 0 || s.steps[0].key.compare(s.from) >= 0) {
+	for len(s.steps) > 0 && v.Err() == nil && (s.hasBudget() || s.steps[0].key.compare(s.from) >= 0) {
 		heap.Pop(&s.steps).(step).run()
 	}
 	if len(s.steps) > 0 {
@@ -142,6 +154,16 @@ func ReadPage(
 		next = Cursor{FirstRoom: from.LastRoom + 1}
 	}
 	return next, v.Err()
+}
+
+// hasBudget reports whether the page may do more work. It extends a budget that
+// is used up, if it can.
+func (s *pageSearch) hasBudget() bool {
+	for s.budget <= 0 && s.extensions > 0 && s.MayContinue != nil && s.MayContinue() {
+		s.budget += pageBudget
+		s.extensions--
+	}
+	return s.budget > 0
 }
 
 // ReadRooms returns the rooms that [ReadPage] would search from the cursor c
@@ -254,7 +276,7 @@ func (s *pageSearch) yieldMessage(room, seq uint64) {
 	// A refusal only omits the message, and the view keeps all other errors.
 	_, _ = s.view.Messages(s.Account, room, seq, seq, state.AllMessages, false, 1, func(m state.Message) bool {
 		if !s.yield(m) {
-			s.budget = 0
+			s.budget, s.extensions = 0, 0
 		}
 		return true
 	})

@@ -140,7 +140,7 @@ func TestSearch(t *testing.T) {
 }
 
 // TestSearch_WorkLimit: a search through much data of any kind needs several
-// pages, and finds the oldest message once.
+// pages unless they may continue, and finds the oldest message once.
 func TestSearch_WorkLimit(t *testing.T) {
 	for name, fill := range map[string]func(s *testState){
 		"long messages": func(s *testState) { s.send(s.lobby, 40, strings.Repeat("ä ", 5000)) },
@@ -163,6 +163,30 @@ func TestSearch_WorkLimit(t *testing.T) {
 		if got := readAllPages(s.openView(), NewCache(1<<20), s.newQuery("oldest"), 0); len(got.found) != 1 || got.pages < 2 {
 			t.Errorf("%s: got %+v, want one result and several pages", name, got)
 		}
+		q := s.newQuery("oldest")
+		q.MayContinue = func() bool { return true }
+		if got := readAllPages(s.openView(), NewCache(1<<20), q, 0); len(got.found) != 1 || got.pages != 1 {
+			t.Errorf("%s, on an idle node: got %+v, want one result in one page", name, got)
+		}
+	}
+}
+
+// TestSearch_ExtensionLimit: a page ends even if it may always continue, and it
+// never has more results than the caller wants.
+func TestSearch_ExtensionLimit(t *testing.T) {
+	s := newTestState(t)
+	s.send(s.lobby, 3, "word")
+	q, extensions := s.newQuery("word"), 0
+	q.MayContinue = func() bool { extensions++; return true }
+	if got := readAllPages(s.openView(), NewCache(0), q, 1); got.pages != 3 || extensions > 0 {
+		t.Errorf("got %+v and %d extensions, want three pages without any", got, extensions)
+	}
+	page := &pageSearch{Query: q, extensions: maxExtensions}
+	for page.hasBudget() {
+		page.budget = 0
+	}
+	if extensions != maxExtensions {
+		t.Errorf("got %d extensions, want %d", extensions, maxExtensions)
 	}
 }
 

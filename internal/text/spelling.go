@@ -23,6 +23,9 @@ func otherSpelling(s string) string {
 		copied = i + utf8.RuneLen(r)
 	}
 	for i, r := range s {
+		if r < utf8.RuneSelf && r != '\'' && r != '-' { // faster than the switch
+			continue
+		}
 		switch r {
 		// The last three are the dot of the Catalan l·l, and the geresh and the
 		// gershayim of Hebrew.

@@ -1,7 +1,6 @@
 package text
 
 import (
-	"bytes"
 	"iter"
 	"strings"
 	"unicode"
@@ -160,18 +159,28 @@ func isKeycap(s string) bool {
 
 // appendASCIIWords is the fast path for the most frequent texts.
 func appendASCIIWords(b []byte, s string) []byte {
-	for _, c := range []byte(s) {
-		switch {
-		case isSmallOrDigit(c):
-			b = append(b, c)
-		case 'A' <= c && c <= 'Z':
-			b = append(b, c-'A'+'a')
-		default:
-			b = endWord(b)
+	n, previous := len(b), byte(' ')
+	b = append(b, s...)
+	for _, c := range b[n:] {
+		c = foldedASCII[c]
+		if b[n] = c; c|previous != ' ' { // not a second space
+			n++
+		}
+		previous = c
+	}
+	return endWord(b[:n])
+}
+
+// foldedASCII has the small letter or the digit for each ASCII character, and a
+// space for all other characters.
+var foldedASCII = func() (table [256]byte) {
+	for c := range table {
+		if table[c] = byte(unicode.ToLower(rune(c))); !isSmallOrDigit(table[c]) {
+			table[c] = ' '
 		}
 	}
-	return endWord(b)
-}
+	return table
+}()
 
 func isSmallOrDigit(c byte) bool { return 'a' <= c && c <= 'z' || '0' <= c && c <= '9' }
 
@@ -191,8 +200,16 @@ func endWord(b []byte) []byte {
 // sequences of a few letters. An emoji is its own key.
 func Keys(words []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		for word := range bytes.FieldsSeq(words) {
-			more := true
+		for start, end := 0, 0; start < len(words); start = end + 1 {
+			// Only spaces and line feeds separate the words, so this loop
+			// can be much faster than bytes.FieldsSeq.
+			for end = start; end < len(words) && words[end] > ' '; {
+				end++
+			}
+			word, more := words[start:end], true
+			if len(word) == 0 {
+				continue
+			}
 			switch r, _ := utf8.DecodeRune(word); lookupChar(r).class {
 			case classEmoji:
 				more = yield(word)

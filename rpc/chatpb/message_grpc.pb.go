@@ -96,8 +96,10 @@ type MessageServiceClient interface {
 	// groups of 2,000, and sorts the results of each group separately.
 	//
 	// A call does a limited amount of work, so many pages in a row can be empty.
+	// It works for up to a second, and much shorter while other searches wait.
 	// For each account, a node runs only one search or export at a time, and
-	// further calls wait.
+	// further calls wait. A page token gives no rights: each page has only what
+	// its caller may read at that time.
 	//
 	// Callers: users; with a target, members of the room.
 	//
@@ -449,8 +451,10 @@ type MessageServiceServer interface {
 	// groups of 2,000, and sorts the results of each group separately.
 	//
 	// A call does a limited amount of work, so many pages in a row can be empty.
+	// It works for up to a second, and much shorter while other searches wait.
 	// For each account, a node runs only one search or export at a time, and
-	// further calls wait.
+	// further calls wait. A page token gives no rights: each page has only what
+	// its caller may read at that time.
 	//
 	// Callers: users; with a target, members of the room.
 	//
