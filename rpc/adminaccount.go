@@ -216,7 +216,7 @@ func (s adminService) DeleteAccount(
 func (s adminService) ReleaseName(
 	ctx context.Context, r *adminpb.ReleaseNameRequest,
 ) (*adminpb.ReleaseNameResponse, error) {
-	name, err := canonicalName("name", r.Name)
+	name, err := s.accountName("name", r.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -47,13 +47,14 @@ var outcomeNotes = map[state.ImportOutcome]struct {
 		"so the message quotes nothing; import both into a new room to keep the quote"},
 	state.ImportWithoutThread: {noteCleaned, "the root of the thread is no earlier message of the room, " +
 		"so the reply is in the room itself; import both into a new room to keep the thread"},
+	state.ImportWithoutPin: {noteCleaned, "the room or thread has too many pins, so the message is not pinned"},
 	state.ImportOutOfOrder: {noteRefused, "the time is before that of the last message in the room or thread; " +
 		"sort the messages by time, and import them into a new room"},
 	state.ImportFromFuture: {noteRefused, "the time or that of the edit is in the future; correct it or its zone"},
 	state.ImportLive: {noteRefused, "the room or thread has a message that was not imported; " +
 		"import into a new room"},
 	state.ImportRoomDeleted: {noteRefused, "the room, or a user of the direct room, was deleted after an earlier import; " +
-		"to bring the messages back, import them under another room name or key, or with the ID of a new room"},
+		"to bring the messages back, choose another room name or key, or release the name of the user"},
 }
 
 // importCall is the state of one call of ImportMessages. A request can need
@@ -199,7 +200,7 @@ func (c *importCall) convertMessage(m *adminpb.ImportedMessage) (out *state.Impo
 	out = &state.ImportedMessage{
 		Key: importKey(m.Id), ReplyTo: importKey(m.ReplyTo), ThreadRoot: importKey(m.ThreadRoot),
 		TimeMs: m.CreateTime.AsTime().UnixMilli(), UpdateTimeMs: m.UpdateTime.AsTime().UnixMilli(),
-		Text: m.Text, Type: m.Type, Data: m.Data,
+		Text: m.Text, Type: m.Type, Data: m.Data, Pinned: m.Pinned,
 	}
 	switch {
 	case m.Id == "":
@@ -258,22 +259,12 @@ func (c *importCall) addReactions(m *state.ImportedMessage, reactions []*adminpb
 
 // proposeImport proposes the command, and adds its outcomes to the response.
 func (c *importCall) proposeImport(ctx context.Context) error {
-	outcomes := make([]state.ImportOutcome, len(c.sources))
-	if !c.request.ValidateOnly {
-		result, err := c.proposeCommand(ctx, "", c.command)
-		if errors.Is(err, chaterr.ErrNameTaken) {
-			return fmt.Errorf("%w: room_name looks like that of a public room, "+
-				"or a room has had it in the last 30 days; choose another name, or release the name", err)
-		} else if err != nil {
-			return err
-		}
-		if outcomes = result.ImportOutcomes; result.Room != 0 {
-			c.response.RoomId = formatRoomID(result.Room)
-		}
-		caller := adminCallerFromContext(ctx)
-		c.options.Logger.Named("audit").Info("an operator has called ImportMessages",
-			zap.String("operator", caller.name), zap.String("address", caller.address),
-			zap.String("room", c.response.RoomId), zap.Int("messages", len(outcomes)))
+	outcomes, err := c.runCommand(ctx)
+	if errors.Is(err, chaterr.ErrNameTaken) {
+		return fmt.Errorf("%w: room_name looks like that of a public room, "+
+			"or a room has had it in the last 30 days; choose another name, or release the name", err)
+	} else if err != nil {
+		return err
 	}
 	for i, outcome := range outcomes {
 		note, hasNote := outcomeNotes[outcome]
@@ -291,6 +282,30 @@ func (c *importCall) proposeImport(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// runCommand returns the outcomes of the command. With validate_only, it only
+// reads the state.
+func (c *importCall) runCommand(ctx context.Context) (outcomes []state.ImportOutcome, err error) {
+	if c.request.ValidateOnly {
+		err = c.withView(func(v *state.View) (err error) {
+			outcomes, err = v.CheckImport(c.command)
+			return err
+		})
+		return outcomes, err
+	}
+	result, err := c.proposeCommand(ctx, "", c.command)
+	if err != nil {
+		return nil, err
+	}
+	if result.Room != 0 {
+		c.response.RoomId = formatRoomID(result.Room)
+	}
+	caller := adminCallerFromContext(ctx)
+	c.options.Logger.Named("audit").Info("an operator has called ImportMessages",
+		zap.String("operator", caller.name), zap.String("address", caller.address),
+		zap.String("room", c.response.RoomId), zap.Int("messages", len(result.ImportOutcomes)))
+	return result.ImportOutcomes, nil
 }
 
 func (c *importCall) addNote(index int, kind adminpb.ImportNoteKind, text string) {

@@ -201,7 +201,7 @@ func (t *adminTest) checkImport() {
 	file := filepath.Join(t.dir, "old.jsonl")
 	t.must(nil, os.WriteFile(file, []byte(`{"room_key":"old","sender":"ada","time":"2016-03-01T10:00:00Z","text":"first"}
 {"room_key":"old","sender":"ada","time":"2016-03-01T09:00:00Z","text":"too early"}`), 0o600))
-	t.want("import "+file, "error: time is before .*\n  line 2\ndry run: 1 valid.*\nerror: nothing was imported.*--skip-errors")
+	t.want("import "+file, "error: time is before .*\n  line 2\ndry run: 1 to import.*\nerror: nothing was imported.*--skip-errors")
 	t.want("import "+file+" --skip-errors --dry-run --json", `"lines":\["line 2"\].*"dry_run":true`)
 	t.want("read-messages key=old", "error: .*no such room")
 	t.want("import "+file+" --skip-errors", "1 imported, 0 already there.* 1 with errors; .*\n$")

@@ -281,6 +281,8 @@ const (
 	ImportOutcome_IMPORT_OUTCOME_LIVE ImportOutcome = 6
 	// The room of an earlier import was deleted, or a user of this direct room.
 	ImportOutcome_IMPORT_OUTCOME_ROOM_DELETED ImportOutcome = 7
+	// It was added without its pin, because its conversation has too many.
+	ImportOutcome_IMPORT_OUTCOME_WITHOUT_PIN ImportOutcome = 8
 )
 
 // Enum value maps for ImportOutcome.
@@ -294,6 +296,7 @@ var (
 		5: "IMPORT_OUTCOME_FROM_FUTURE",
 		6: "IMPORT_OUTCOME_LIVE",
 		7: "IMPORT_OUTCOME_ROOM_DELETED",
+		8: "IMPORT_OUTCOME_WITHOUT_PIN",
 	}
 	ImportOutcome_value = map[string]int32{
 		"IMPORT_OUTCOME_UNSPECIFIED":    0,
@@ -304,6 +307,7 @@ var (
 		"IMPORT_OUTCOME_FROM_FUTURE":    5,
 		"IMPORT_OUTCOME_LIVE":           6,
 		"IMPORT_OUTCOME_ROOM_DELETED":   7,
+		"IMPORT_OUTCOME_WITHOUT_PIN":    8,
 	}
 )
 
@@ -5561,6 +5565,7 @@ type ImportMessages_Message struct {
 	Attachments      []*Attachment `protobuf:"bytes,11,rep,name=attachments,proto3" json:"attachments,omitempty"`
 	Data             string        `protobuf:"bytes,12,opt,name=data,proto3" json:"data,omitempty"`
 	Type             string        `protobuf:"bytes,13,opt,name=type,proto3" json:"type,omitempty"`
+	Pinned           bool          `protobuf:"varint,14,opt,name=pinned,proto3" json:"pinned,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -5686,6 +5691,13 @@ func (x *ImportMessages_Message) GetType() string {
 	return ""
 }
 
+func (x *ImportMessages_Message) GetPinned() bool {
+	if x != nil {
+		return x.Pinned
+	}
+	return false
+}
+
 // Reaction lists the users who have the same reaction to a message.
 type ImportMessages_Reaction struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5756,7 +5768,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\apayload\x18\x05 \x01(\fR\apayload\x12\x16\n" +
 	"\x06intent\x18\x06 \x01(\fR\x06intent\x12\x16\n" +
 	"\x06exempt\x18\a \x01(\bR\x06exempt\x12\x12\n" +
-	"\x04pool\x18\b \x01(\x04R\x04pool\"\x97\a\n" +
+	"\x04pool\x18\b \x01(\x04R\x04pool\"\xaf\a\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\n" +
@@ -5772,7 +5784,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04User\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bskeleton\x18\x02 \x01(\tR\bskeleton\x12!\n" +
-	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x1a\xb2\x03\n" +
+	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x1a\xca\x03\n" +
 	"\aMessage\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x06R\x03key\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\rR\x06sender\x12\x17\n" +
@@ -5788,7 +5800,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	" \x01(\bR\x10mentionsEveryone\x129\n" +
 	"\vattachments\x18\v \x03(\v2\x17.chat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\f \x01(\tR\x04data\x12\x12\n" +
-	"\x04type\x18\r \x01(\tR\x04type\x1a2\n" +
+	"\x04type\x18\r \x01(\tR\x04type\x12\x16\n" +
+	"\x06pinned\x18\x0e \x01(\bR\x06pinned\x1a2\n" +
 	"\bReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05users\x18\x02 \x03(\rR\x05users\",\n" +
@@ -6214,7 +6227,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x13KIND_REMOVE_MEMBERS\x10L\x12\x15\n" +
 	"\x11KIND_POST_MESSAGE\x10M\x12\x15\n" +
 	"\x11KIND_ARCHIVE_ROOM\x10P\x12\x18\n" +
-	"\x14KIND_IMPORT_MESSAGES\x10U*\x8a\x02\n" +
+	"\x14KIND_IMPORT_MESSAGES\x10U*\xaa\x02\n" +
 	"\rImportOutcome\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
@@ -6223,7 +6236,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x1bIMPORT_OUTCOME_OUT_OF_ORDER\x10\x04\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_FROM_FUTURE\x10\x05\x12\x17\n" +
 	"\x13IMPORT_OUTCOME_LIVE\x10\x06\x12\x1f\n" +
-	"\x1bIMPORT_OUTCOME_ROOM_DELETED\x10\a*\x91\x01\n" +
+	"\x1bIMPORT_OUTCOME_ROOM_DELETED\x10\a\x12\x1e\n" +
+	"\x1aIMPORT_OUTCOME_WITHOUT_PIN\x10\b*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +

@@ -109,6 +109,9 @@ type Meta struct {
 	// Feature level of the cluster.
 	Level     uint32 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`
 	ClusterId string `protobuf:"bytes,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The ID with which the state was formed, which a restore does not change. It
+	// is the salt of the keys of ImportSource records.
+	FirstClusterId string `protobuf:"bytes,55,opt,name=first_cluster_id,json=firstClusterId,proto3" json:"first_cluster_id,omitempty"`
 	// Index and term of the last entry that the state contains.
 	Index uint64 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`
 	Term  uint64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
@@ -185,6 +188,13 @@ func (x *Meta) GetLevel() uint32 {
 func (x *Meta) GetClusterId() string {
 	if x != nil {
 		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *Meta) GetFirstClusterId() string {
+	if x != nil {
+		return x.FirstClusterId
 	}
 	return ""
 }
@@ -3503,12 +3513,13 @@ var File_chat_fsm_v1_record_proto protoreflect.FileDescriptor
 
 const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\n" +
-	"\x18chat/fsm/v1/record.proto\x12\vchat.fsm.v1\x1a\x17chat/fsm/v1/entry.proto\"\xb8\x03\n" +
+	"\x18chat/fsm/v1/record.proto\x12\vchat.fsm.v1\x1a\x17chat/fsm/v1/entry.proto\"\xe2\x03\n" +
 	"\x04Meta\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x03 \x01(\tR\tclusterId\x12\x14\n" +
+	"cluster_id\x18\x03 \x01(\tR\tclusterId\x12(\n" +
+	"\x10first_cluster_id\x187 \x01(\tR\x0efirstClusterId\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x05 \x01(\x04R\x04term\x12\x17\n" +
 	"\atime_ms\x18\x06 \x01(\x03R\x06timeMs\x12\x17\n" +

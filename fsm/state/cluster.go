@@ -1,6 +1,10 @@
 package state
 
-import "example.com/chat/fsm/fsmpb"
+import (
+	"cmp"
+
+	"example.com/chat/fsm/fsmpb"
+)
 
 // formCluster sets the cluster ID. It is refused if the cluster already has
 // another ID.
@@ -12,5 +16,6 @@ func (t *tx) formCluster(c *FormCluster) *Result {
 		return newRefusal(fsmpb.Reason_REASON_CLUSTER_FORMED)
 	}
 	t.batch.meta.ClusterId = c.ClusterId
+	t.batch.meta.FirstClusterId = cmp.Or(t.batch.meta.FirstClusterId, c.ClusterId)
 	return &Result{}
 }

@@ -65,6 +65,7 @@ func TestDeterminism(t *testing.T) {
 						t.Fatal(err)
 					}
 					got.state.cache.limit, got.state.recentOperations.limit = 100<<g.IntN(12), 10<<g.IntN(6)
+					got.state.importFilter.size = 1 << g.IntN(4)
 				}
 				got.applyBatch(entries)
 			}

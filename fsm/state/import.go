@@ -2,9 +2,7 @@ package state
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"slices"
-	"strings"
 
 	"example.com/chat/fsm/fsmpb"
 	"example.com/chat/internal/cursor"
@@ -18,11 +16,12 @@ type (
 	ImportOutcome    = fsmpb.ImportOutcome
 )
 
-// The outcomes of an imported message. The first three mean that it was added.
+// The outcomes of an imported message. The first four mean that it was added.
 const (
 	ImportAdded         = fsmpb.ImportOutcome_IMPORT_OUTCOME_UNSPECIFIED
 	ImportWithoutReply  = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_REPLY
 	ImportWithoutThread = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_THREAD
+	ImportWithoutPin    = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_PIN
 	ImportExists        = fsmpb.ImportOutcome_IMPORT_OUTCOME_EXISTS
 	ImportOutOfOrder    = fsmpb.ImportOutcome_IMPORT_OUTCOME_OUT_OF_ORDER
 	ImportFromFuture    = fsmpb.ImportOutcome_IMPORT_OUTCOME_FROM_FUTURE
@@ -42,28 +41,11 @@ func ImportCost(m *ImportedMessage) int {
 // importer carries out one ImportMessages.
 type importer struct {
 	*tx
+	importTarget
 	command  *ImportMessages
 	accounts []uint64 // of command.Users; 0 until an account is needed
 	position Position // of all new messages
-
-	// Import keys are random. The store is faster if they are read and written
-	// in order, so places has them all during the command.
-	places  map[uint64]*fsmpb.Imported
-	newKeys []uint64
-
-	room *conversation
-	// The records of threads and their roots are written once, at the end.
-	threads      []*conversation
-	threadByRoot map[uint64]*conversation
-}
-
-// conversation is a room or a thread that receives imported messages.
-type conversation struct {
-	id      uint64 // 0 for a new thread without a reply
-	rec     *fsmpb.Room
-	root    *fsmpb.Message  // of a thread; nil if it has expired
-	authors map[uint64]bool // accounts that have a record in the conversation
-	changed bool
+	newKeys  []uint64
 }
 
 // importMessages adds old messages to a room. Subscribers receive one
@@ -72,19 +54,26 @@ func (t *tx) importMessages(c *ImportMessages) *Result {
 	if !validImport(c) {
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
 	}
-	im := importer{tx: t, command: c, accounts: make([]uint64, len(c.Users)), threadByRoot: map[uint64]*conversation{}}
+	im := importer{tx: t, command: c, accounts: make([]uint64, len(c.Users))}
 	if r := im.openRoom(); r != nil {
 		return r
 	}
 	// This is the position of the next event, which is the RoomChanged.
 	im.position = cursor.At(t.batch.meta.Index, t.batch.nextEventNumber+uint32(len(t.batch.events)-t.eventsBefore))
-	im.loadPlaces()
+	filter := &t.batch.state.importFilter
+	filter.begin(im.room.id, im.room.rec.ImportedSeq == 0, im.nowMS)
+	im.loadPlaces(c.Messages, filter)
 	r := &Result{Room: im.room.id}
 	for _, m := range c.Messages {
 		r.ImportOutcomes = append(r.ImportOutcomes, im.addMessage(m))
 	}
 	im.finish()
 	return r
+}
+
+// refuseImport returns the result for a room that was deleted.
+func refuseImport(c *ImportMessages) *Result {
+	return &Result{ImportOutcomes: slices.Repeat([]ImportOutcome{ImportRoomDeleted}, len(c.Messages))}
 }
 
 func validImport(c *ImportMessages) bool {
@@ -107,120 +96,84 @@ func validImport(c *ImportMessages) bool {
 			return false
 		}
 	}
-	return cost <= MaxImportCost && len(c.Members) <= MaxNamedMembers &&
+	return cost <= MaxImportCost && (len(c.Direct) == 0 || len(c.Direct) == 2 && c.Room == 0) &&
+		len(c.Members) <= MaxNamedMembers &&
 		!slices.ContainsFunc(c.Members, isUnknown) && !slices.ContainsFunc(c.Direct, isUnknown)
 }
 
 // openRoom finds or creates the room, and adds its members. It returns a result
 // if the command ends here.
-func (im *importer) openRoom() *Result {
-	c, members := im.command, im.command.Members
-	id, r, source := c.Room, (*Result)(nil), roomSourceKey(c)
-	if id == 0 {
-		if id = im.readID(source); id != 0 && im.isDeleted(id) {
-			return &Result{ImportOutcomes: slices.Repeat([]ImportOutcome{ImportRoomDeleted}, len(c.Messages))}
-		}
-	}
-	isKnown := id != 0
+func (im *importer) openRoom() (r *Result) {
+	c, members, meta := im.command, im.command.Members, im.batch.meta
+	id, isDeleted := im.findImportRoom(meta, c)
+	isNew := id == 0
 	switch {
-	case isKnown:
-	case c.RoomKey != "":
-		id, r = im.openKeyedRoom()
+	case isDeleted:
+		return refuseImport(c)
 	case len(c.Direct) == 2:
-		id, r = im.openDirectRoom(c.Direct[0], c.Direct[1])
-	default:
-		if id = im.readID(nameKey(keyPublic, c.Name)); id != 0 {
-			break
+		id = im.openDirectRoom(id, c.Direct[0], c.Direct[1])
+	case !isNew:
+	case c.RoomKey != "":
+		if r := im.ensureRoom(&EnsureRoom{Key: c.RoomKey, DisplayName: c.DisplayName}); r.Room == 0 {
+			return r
 		}
+		id = im.roomByKey(Host, c.RoomKey)
+	case len(members) == 0 && len(c.Messages) == 0:
+		return &Result{}
+	default:
 		// Without an owner, the room would belong to the first user who joins.
-		if len(members) == 0 && len(c.Messages) == 0 {
-			return &Result{}
-		} else if len(members) == 0 {
+		if len(members) == 0 {
 			members = []uint32{c.Messages[0].Sender}
 		}
-		id, r = im.createPublicRoom()
-	}
-	if r != nil {
-		return r
+		if id, r = im.createPublicRoom(); r != nil {
+			return r
+		}
 	}
 	rec := im.tx.room(id)
 	if !isManaged(rec) {
 		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
 	}
-	if !isKnown {
-		im.setID(source, id)
-	}
-	im.room = &conversation{id: id, rec: rec, authors: map[uint64]bool{}}
-	if rec.LastSeq > 0 || rec.Kind == DirectRoom {
+	im.importTarget = newImportTarget(&im.reader, meta.TimeMs, id, rec)
+	if rec.Kind == DirectRoom {
 		return nil
+	}
+	if c.Room == 0 {
+		im.rememberSource(roomSourceKey(meta, c), id)
 	}
 	for _, user := range members {
 		// A room without messages takes its members in each run, which must
-		// not create the account of a deleted member again.
-		name := c.Users[user].Name
-		if k := sourceKey("member", name); !im.has(k) {
-			im.setID(k, im.ensureAccount(user))
-		} else if isKnown && im.accountID(name) == 0 {
+		// not bring a deleted member back.
+		if rec.LastSeq > 0 || !isNew && im.isDeletedUser(meta, c.Users[user]) {
 			continue
 		}
-		if account := im.ensureAccount(user); r == nil && im.member(account, id) == nil {
+		if account := im.rememberUser(user); r == nil && im.member(account, id) == nil {
 			r = im.ensureMember(id, rec, account, 0)
 		}
 	}
 	return r
 }
 
-// sourceKey returns the key of an ImportSource record. The record outlasts an
-// erasure, so it has only a hash of the names.
-func sourceKey(parts ...string) []byte {
-	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
-	return append([]byte{keyImportSource}, sum[:]...)
-}
-
-// roomSourceKey returns the sourceKey of a room that is not given by its ID.
-func roomSourceKey(c *ImportMessages) []byte {
-	switch {
-	case c.RoomKey != "":
-		return sourceKey("key", c.RoomKey)
-	case len(c.Direct) == 2:
-		a, b := c.Users[c.Direct[0]].Name, c.Users[c.Direct[1]].Name
-		return sourceKey("direct", min(a, b), max(a, b))
-	default:
-		return sourceKey("name", c.Name)
+// openDirectRoom creates a direct room if room is 0. Its users have talked
+// before, so neither is a stranger, and their privacy settings do not apply.
+func (im *importer) openDirectRoom(room uint64, first, second uint32) uint64 {
+	opener := im.rememberUser(first)
+	peer := im.rememberUser(second)
+	if room == 0 {
+		im.account = opener
+		room = im.createDirectRoom(peer)
+		im.account = 0
 	}
-}
-
-// isDeleted reports whether a room was deleted, or a user of a direct room.
-func (im *importer) isDeleted(room uint64) bool {
-	rec := im.tx.room(room)
-	return rec == nil || rec.DeleteTimeMs != 0 ||
-		slices.ContainsFunc(rec.Pair, func(account uint64) bool { return im.activeAccount(account) == nil })
-}
-
-// openKeyedRoom creates a missing room, and leaves an existing one as it is.
-func (im *importer) openKeyedRoom() (room uint64, refusal *Result) {
-	if room = im.roomByKey(Host, im.command.RoomKey); room != 0 {
-		return room, nil
-	}
-	r := im.ensureRoom(&EnsureRoom{Key: im.command.RoomKey, DisplayName: im.command.DisplayName})
-	if r.Room == 0 {
-		return 0, r
-	}
-	return r.Room, nil
-}
-
-// openDirectRoom opens a direct room as the first of its users would. The two
-// have talked before, so neither is a stranger to the other.
-func (im *importer) openDirectRoom(first, second uint32) (room uint64, refusal *Result) {
-	opener := im.ensureAccount(first)
-	peer := im.ensureAccount(second)
-	im.account = opener
-	room, refusal = im.findOrCreateDirectRoom(im.command.Users[second].Name)
-	im.account = 0
 	for _, account := range []uint64{opener, peer} {
 		im.acceptDirectRoom(room, im.tx.room(room), account, im.member(account, room))
 	}
-	return room, refusal
+	return room
+}
+
+// rememberUser is ensureAccount for a member. See isDeletedUser.
+func (im *importer) rememberUser(user uint32) uint64 {
+	account := im.ensureAccount(user)
+	im.rememberSource(userSourceKey(im.batch.meta, im.command.Users[user]), account)
+	return account
 }
 
 func (im *importer) createPublicRoom() (room uint64, refusal *Result) {
@@ -258,24 +211,14 @@ func (im *importer) ensureAccount(user uint32) uint64 {
 // addMessage adds a message to the room or to a thread, if its time fits. A
 // message that is not added changes nothing, and creates no account.
 func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
-	if im.places[m.Key] != nil {
-		return ImportExists
-	}
-	to, outcome := im.room, ImportAdded
-	if root := im.places[m.ThreadRoot]; root != nil {
-		to = im.openThread(root)
-	} else if m.ThreadRoot != 0 {
-		outcome = ImportWithoutThread
-	}
+	to, outcome := im.checkMessage(m)
 	switch {
-	case im.mayHaveExpired(m):
-		return ImportExists
-	case im.room.rec.LastSeq > im.room.rec.ImportedSeq || to.rec.LastSeq > to.rec.ImportedSeq:
-		return ImportLive
-	case max(m.TimeMs, m.UpdateTimeMs) > im.batch.meta.TimeMs:
+	case outcome != ImportAdded:
+		return outcome
+	case max(m.TimeMs, m.UpdateTimeMs) > im.nowMS:
 		return ImportFromFuture
-	case m.TimeMs < to.rec.ImportedTimeMs:
-		return ImportOutOfOrder
+	case m.ThreadRoot != 0 && to == im.room:
+		outcome = ImportWithoutThread
 	}
 	msg := &fsmpb.Message{
 		Index: im.position.Index, Number: im.position.Number, ImportKey: m.Key,
@@ -293,6 +236,11 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 	} else if m.ReplyTo != 0 && (thread == 0 || m.ReplyTo != m.ThreadRoot) { // a thread shows its root anyway
 		outcome = cmp.Or(outcome, ImportWithoutReply)
 	}
+	if m.Pinned && im.countPin(to) {
+		msg.PinTimeMs = m.TimeMs
+	} else if m.Pinned {
+		outcome = cmp.Or(outcome, ImportWithoutPin)
+	}
 	seq := to.rec.LastSeq + 1
 	to.rec.LastSeq, to.rec.ImportedSeq, to.rec.ImportedTimeMs, to.changed = seq, seq, m.TimeMs, true
 	msg.Sender = im.ensureAccount(m.Sender)
@@ -308,59 +256,6 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 	return outcome
 }
 
-// loadPlaces finds the imported messages whose keys occur in the command.
-func (im *importer) loadPlaces() {
-	var keys []uint64
-	for _, m := range im.command.Messages {
-		keys = append(keys, m.Key, m.ReplyTo, m.ThreadRoot)
-	}
-	slices.Sort(keys)
-	im.places = make(map[uint64]*fsmpb.Imported, len(im.command.Messages))
-	place := &fsmpb.Imported{}
-	for _, k := range slices.Compact(keys) {
-		if k != 0 && im.get(im.lookupKey(keyImported, im.room.id, k), place) {
-			im.places[k], place = place, &fsmpb.Imported{}
-		}
-	}
-}
-
-// openThread returns the thread of a message, which may be new. For a reply, it
-// returns the thread that contains the reply.
-func (im *importer) openThread(of *fsmpb.Imported) *conversation {
-	rootSeq := of.Seq
-	if of.Thread != 0 {
-		if i := slices.IndexFunc(im.threads, func(c *conversation) bool { return c.id == of.Thread }); i >= 0 {
-			return im.threads[i]
-		}
-		rootSeq = im.tx.room(of.Thread).GetRootSeq()
-	}
-	if c := im.threadByRoot[rootSeq]; c != nil {
-		return c
-	}
-	c := &conversation{authors: map[uint64]bool{}}
-	if rootSeq >= firstSeq(im.room.rec) { // a removed message may still be in the store
-		c.root = im.message(im.room.id, rootSeq)
-	}
-	c.id = cmp.Or(of.Thread, c.root.GetThread())
-	if c.rec = im.tx.room(c.id); c.rec == nil {
-		c.rec = &fsmpb.Room{Kind: Thread, Parent: im.room.id, RootSeq: rootSeq, ImportedTimeMs: c.root.GetTimeMs()}
-	}
-	im.threads, im.threadByRoot[rootSeq] = append(im.threads, c), c
-	return c
-}
-
-// mayHaveExpired reports whether the retention may have removed a message of an
-// earlier import. Its key is gone then, so a second import would bring it back,
-// even if it was deleted or erased.
-func (im *importer) mayHaveExpired(m *ImportedMessage) bool {
-	rec := im.room.rec
-	if rec.ImportedSeq == 0 || firstSeq(rec) == 1 {
-		return false
-	}
-	retention := retentionMS(rec.Rules, im.settings())
-	return retention != 0 && im.batch.meta.TimeMs-m.TimeMs > retention
-}
-
 // countReply counts a further reply in the root of a thread. It returns the ID
 // of the thread, which it assigns for the first reply.
 func (im *importer) countReply(c *conversation, timeMS int64) (thread uint64) {
@@ -373,6 +268,15 @@ func (im *importer) countReply(c *conversation, timeMS int64) (thread uint64) {
 		c.root.ThreadReplies++
 	}
 	return c.id
+}
+
+// countPin counts a further pin. It returns false if there are too many.
+func (im *importer) countPin(c *conversation) bool {
+	if c.pins == 0 {
+		c.pins = im.countEntries(key(keyList, c.id, listPinned), MaxPins)
+	}
+	c.pins++
+	return c.pins <= MaxPins
 }
 
 // addAuthor gives the account an ended membership if it has no record in a
@@ -427,6 +331,7 @@ func (im *importer) finish() {
 	slices.Sort(im.newKeys)
 	for _, k := range im.newKeys {
 		im.put(im.newKey(keyImported, im.room.id, k), im.places[k])
+		im.batch.state.importFilter.add(im.room.id, k)
 	}
 	for _, c := range im.threads {
 		if !c.changed {

@@ -1,9 +1,11 @@
 package state
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
+	"example.com/chat/fsm/fsmpb"
 	"example.com/chat/internal/chaterr"
 )
 
@@ -171,5 +173,87 @@ func TestImportMessages_Export(t *testing.T) {
 		if err != nil || !slices.Equal(got, []string{want}) {
 			t.Errorf("%s: got %q, %v, want %q", name, got, err, want)
 		}
+	}
+}
+
+// TestImportMessages_ReleasedUser checks that nothing confirms the name of an
+// erased user after an operator has released it.
+func TestImportMessages_ReleasedUser(t *testing.T) {
+	h, c := newHarness(t), oldMessages()
+	c.Name, c.Members, c.Direct = "", nil, []uint32{0, 1}
+	h.mustApply(Actor{}, c)
+	k := userSourceKey(h.state.meta, c.Users[0])
+	if slices.Equal(k, userSourceKey(&fsmpb.Meta{FirstClusterId: "other"}, c.Users[0])) {
+		t.Error("the key has no salt")
+	}
+	h.mustApply(Actor{}, &AdminDeleteAccount{Name: "ada", Erase: true})
+	h.mustApply(Actor{}, &ExpireNames{BeforeMs: h.nowMS + 1})
+	h.addUser("ada")
+	if err := h.state.ResetForNewCluster(NewCluster{ID: "restored", NowMS: h.nowMS}); err != nil {
+		t.Fatal(err)
+	}
+	if r := h.mustApply(Actor{}, c); r.ImportOutcomes[0] != ImportRoomDeleted {
+		t.Errorf("got %v, want no messages for the new account with the name", r)
+	}
+	h.mustApply(Actor{}, &AdminReleaseName{Skeleton: "ada"})
+	if h.newView().has(k) {
+		t.Error("the record of the user remains")
+	}
+}
+
+// TestImportMessages_Filter checks that the filter finds no key new that was
+// added before the filter existed.
+func TestImportMessages_Filter(t *testing.T) {
+	h, c, other := newHarness(t), oldMessages(), oldMessages()
+	room, filter := h.mustApply(Actor{}, c).Room, &h.state.importFilter
+	if filter.isNew(room, 1) || !filter.isNew(room, 3) {
+		t.Error("the filter does not tell a new key from an old one")
+	}
+	h.nowMS += importFilterTime.Milliseconds() + 1
+	if h.addUser("dora"); filter.words != nil {
+		t.Error("the filter keeps its memory")
+	}
+	other.Name = "other"
+	h.mustApply(Actor{}, other)
+	if r := h.mustApply(Actor{}, c); slices.Contains(r.ImportOutcomes, ImportAdded) {
+		t.Errorf("got %v, want no new messages", r)
+	}
+}
+
+func TestImportMessages_Pins(t *testing.T) {
+	h, c := newHarness(t), oldMessages()
+	var got []ImportOutcome
+	for first := range uint64(2) {
+		c.Messages = nil
+		for i := range uint64(MaxPins/2 + 1) {
+			c.Messages = append(c.Messages, &ImportedMessage{Key: 1 + first + 2*i, TimeMs: 1, Text: "x", Pinned: true})
+		}
+		got = append(got, h.mustApply(Actor{}, c).ImportOutcomes...)
+	}
+	if i := slices.Index(got, ImportWithoutPin); i != MaxPins {
+		t.Errorf("got %d pins, want %d", i, MaxPins)
+	}
+}
+
+func TestView_CheckImport(t *testing.T) {
+	h := newHarness(t)
+	alice, c := h.addUser("alice"), oldMessages()
+	expect := func(want ...ImportOutcome) {
+		t.Helper()
+		if got, err := h.newView().CheckImport(c); err != nil || !slices.Equal(got, want) {
+			t.Errorf("got %v, %v, want %v", got, err, want)
+		}
+	}
+	expect(ImportAdded, ImportAdded)
+	room := h.mustApply(Actor{}, c).Room
+	c.Messages[1].Key, c.Messages[1].TimeMs = 3, 2000
+	expect(ImportExists, ImportOutOfOrder)
+	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "live"})
+	expect(ImportExists, ImportLive)
+	h.mustApply(alice, &DeleteRoom{Room: room})
+	expect(ImportRoomDeleted, ImportRoomDeleted)
+	c.Name, c.Skeleton = "0ld", "old"
+	if _, err := h.newView().CheckImport(c); !errors.Is(err, chaterr.ErrNameTaken) {
+		t.Errorf("got %v, want ErrNameTaken", err)
 	}
 }

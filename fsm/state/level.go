@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protopath"
 	"google.golang.org/protobuf/reflect/protorange"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"example.com/chat/fsm/fsmpb"
@@ -94,7 +95,24 @@ func (k *commandKind) hasUnknownFields(p proto.Message) bool {
 	if !slices.ContainsFunc(k.messages, p.ProtoReflect().Has) {
 		return hasUnknownFields(p)
 	}
-	_, found := k.inspectFields(p)
+	return containsUnknownFields(p.ProtoReflect())
+}
+
+// containsUnknownFields visits only the fields with messages. It is several
+// times as fast as inspectFields, which matters for an import.
+func containsUnknownFields(m protoreflect.Message) bool {
+	found := len(m.GetUnknown()) > 0
+	for i, fields := 0, m.Descriptor().Fields(); i < fields.Len() && !found; i++ {
+		switch f := fields.Get(i); {
+		case f.Kind() != protoreflect.MessageKind || !m.Has(f):
+		case f.IsList():
+			for j, list := 0, m.Get(f).List(); j < list.Len() && !found; j++ {
+				found = containsUnknownFields(list.Get(j).Message())
+			}
+		default: // payloads have no maps, whose order is random
+			found = containsUnknownFields(m.Get(f).Message())
+		}
+	}
 	return found
 }
 

@@ -35,6 +35,8 @@ type model struct {
 	sinks       map[string]*modelSink
 	reports     []uint64
 	settings    *Settings // nil for the defaults, whose edit window is longer than the test
+
+	importedRooms, importedUsers map[string]uint64 // of the first import, by key and by name
 }
 
 type modelAccount struct {
@@ -230,6 +232,7 @@ func newModel() *model {
 		accounts: map[uint64]*modelAccount{}, accountIDs: map[string]uint64{}, rooms: map[uint64]*modelRoom{},
 		publicRooms: map[string]uint64{}, directRooms: map[[2]uint64]uint64{}, done: map[string]*Result{}, saved: map[string]bool{},
 		sinks: map[string]*modelSink{}, heldNames: map[string]int64{}, heldRooms: map[string]modelHold{},
+		importedRooms: map[string]uint64{}, importedUsers: map[string]uint64{},
 	}
 }
 

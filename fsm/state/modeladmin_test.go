@@ -35,7 +35,9 @@ func (m *model) applyAdmin(payload proto.Message, r *Result) fsmpb.Reason {
 	case *AdminUpdateSettings:
 		m.settings = p.Settings // the generator always sets the same fields
 	case *AdminReleaseName:
-		if m.heldNames[p.Skeleton] == 0 {
+		if m.isDeletedUser(p.Skeleton) {
+			delete(m.importedUsers, p.Skeleton)
+		} else if m.heldNames[p.Skeleton] == 0 {
 			return fsmpb.Reason_REASON_NO_SUCH_USER
 		}
 		delete(m.heldNames, p.Skeleton)

@@ -32,18 +32,64 @@ func (m *model) importedAccount(u *ImportedUser) uint64 {
 	return m.accountIDs[u.Name]
 }
 
+// importedMember is importedAccount for a member, whom later imports remember.
+func (m *model) importedMember(u *ImportedUser) uint64 {
+	account := m.importedAccount(u)
+	m.importedUsers[u.Name] = cmp.Or(m.importedUsers[u.Name], account)
+	return account
+}
+
+func (m *model) isDeletedUser(name string) bool {
+	return m.importedUsers[name] != 0 && m.accounts[m.importedUsers[name]].deleted
+}
+
+// openImportRoom returns 0 if the room or one of its direct users was deleted.
+func (m *model) openImportRoom(p *ImportMessages) (room uint64, isNew bool) {
+	if len(p.Direct) == 2 {
+		first, second := p.Users[p.Direct[0]], p.Users[p.Direct[1]]
+		if m.isDeletedUser(first.Name) || m.isDeletedUser(second.Name) {
+			return 0, false
+		}
+		a, b := m.importedMember(first), m.importedMember(second)
+		pair := [2]uint64{min(a, b), max(a, b)}
+		if m.directRooms[pair] == 0 {
+			m.directRooms[pair] = m.newRoom(DirectRoom, a, b)
+		}
+		return m.directRooms[pair], false
+	}
+	if room = cmp.Or(m.importedRooms[p.RoomKey], m.roomByKey(p.RoomKey)); room == 0 {
+		var r Result
+		m.ensureRoom(&EnsureRoom{Key: p.RoomKey}, &r)
+		room, isNew = r.Room, true
+	}
+	if m.importedRooms[p.RoomKey] = room; m.rooms[room].deleted {
+		return 0, false
+	}
+	return room, isNew
+}
+
 func (m *model) importMessages(p *ImportMessages, r *Result) fsmpb.Reason {
-	room := m.rooms[p.Room]
-	switch r.Room = p.Room; {
-	case p.Room == 0 && len(p.Members)+len(p.Messages) == 0:
+	var isNew bool
+	if r.Room = p.Room; p.RoomKey != "" || len(p.Direct) == 2 {
+		if r.Room, isNew = m.openImportRoom(p); r.Room == 0 {
+			r.ImportOutcomes = slices.Repeat([]ImportOutcome{ImportRoomDeleted}, len(p.Messages))
+			return 0
+		}
+	}
+	room := m.rooms[r.Room]
+	switch {
+	case r.Room == 0 && len(p.Members)+len(p.Messages) == 0:
 		return 0
-	case p.Room == 0:
+	case r.Room == 0:
 		return fsmpb.Reason_REASON_INVALID
 	case room == nil || room.deleted:
 		return fsmpb.Reason_REASON_NO_SUCH_ROOM
 	}
 	for _, user := range p.Members {
-		if account := m.accountIDs[p.Users[user].Name]; len(room.messages) == 0 && room.members[account] == nil {
+		if len(room.messages) > 0 || room.isDirect() || !isNew && m.isDeletedUser(p.Users[user].Name) {
+			continue
+		}
+		if account := m.importedMember(p.Users[user]); room.members[account] == nil {
 			role := RoleMember
 			if room.becomesOwner(account) {
 				role = RoleOwner
@@ -78,10 +124,10 @@ func (m *model) importMessage(room *modelRoom, p *ImportMessages, in *ImportedMe
 	switch {
 	case room.isLive() || to.isLive():
 		return ImportLive
-	case max(in.TimeMs, in.UpdateTimeMs) > m.nowMS:
-		return ImportFromFuture
 	case in.TimeMs < lastMS:
 		return ImportOutOfOrder
+	case max(in.TimeMs, in.UpdateTimeMs) > m.nowMS:
+		return ImportFromFuture
 	}
 	if to.kind == 0 {
 		thread := m.newRoom(Thread)
@@ -95,7 +141,7 @@ func (m *model) importMessage(room *modelRoom, p *ImportMessages, in *ImportedMe
 		}
 		return account
 	}
-	msg := modelMessage{sentMS: in.TimeMs, importKey: in.Key, reactions: map[string][]uint64{}}
+	msg := modelMessage{sentMS: in.TimeMs, importKey: in.Key, pinned: in.Pinned, reactions: map[string][]uint64{}}
 	if r, seq := m.findImported(room, in.ReplyTo); r == to {
 		msg.replyTo = seq
 	} else if in.ReplyTo != 0 && (to == room || in.ReplyTo != in.ThreadRoot) {

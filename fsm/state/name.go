@@ -68,7 +68,7 @@ func (t *tx) holdAccountName(a *fsmpb.Account) {
 // adminReleaseName releases a name that an account or a public room has had.
 func (t *tx) adminReleaseName(c *AdminReleaseName) *Result {
 	ofAccount, ofRoom := t.releaseName(skeletonHash("", c.Skeleton)), t.releaseName(roomSkeletonHash("", c.Skeleton))
-	if !ofAccount && !ofRoom {
+	if ofImport := t.forgetImportedUsers(c.Skeleton); !ofAccount && !ofRoom && !ofImport {
 		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
 	}
 	return &Result{}

@@ -628,8 +628,9 @@ type ImportMessagesRequest struct {
 	// Display names, by the user names in this request, for the accounts that the
 	// call creates.
 	DisplayNames map[string]string `protobuf:"bytes,8,rep,name=display_names,json=displayNames,proto3" json:"display_names,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Only checks each message on its own, and changes nothing. It does not
-	// compare the messages with each other, or with those of the room.
+	// Changes nothing. It checks each message, and compares it with the room and
+	// the messages that the room has, but not with the others in the request. It
+	// does not check that reply_to and thread_root exist, or count pins.
 	ValidateOnly  bool `protobuf:"varint,9,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -758,11 +759,13 @@ type ImportedMessage struct {
 	Reactions []*ImportedReaction `protobuf:"bytes,7,rep,name=reactions,proto3" json:"reactions,omitempty"`
 	// The fields below have the limits of chat.v1.SendRequest. Mentions of users
 	// who are not members are omitted.
-	Text          string               `protobuf:"bytes,8,opt,name=text,proto3" json:"text,omitempty"`
-	Mentions      []string             `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`
-	Attachments   []*chatpb.Attachment `protobuf:"bytes,10,rep,name=attachments,proto3" json:"attachments,omitempty"`
-	Data          string               `protobuf:"bytes,11,opt,name=data,proto3" json:"data,omitempty"`
-	Type          string               `protobuf:"bytes,12,opt,name=type,proto3" json:"type,omitempty"`
+	Text        string               `protobuf:"bytes,8,opt,name=text,proto3" json:"text,omitempty"`
+	Mentions    []string             `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	Attachments []*chatpb.Attachment `protobuf:"bytes,10,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	Data        string               `protobuf:"bytes,11,opt,name=data,proto3" json:"data,omitempty"`
+	Type        string               `protobuf:"bytes,12,opt,name=type,proto3" json:"type,omitempty"`
+	// Pins the message, unless its room or thread has 100 pins.
+	Pinned        bool `protobuf:"varint,13,opt,name=pinned,proto3" json:"pinned,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -881,6 +884,13 @@ func (x *ImportedMessage) GetType() string {
 	return ""
 }
 
+func (x *ImportedMessage) GetPinned() bool {
+	if x != nil {
+		return x.Pinned
+	}
+	return false
+}
+
 // ImportedReaction lists the users who have the same reaction to a message.
 type ImportedReaction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -939,7 +949,7 @@ type ImportMessagesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty with validate_only, and if the room was deleted.
 	RoomId string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
-	// Number of messages that the call has added, or that are valid.
+	// Number of messages that the call has added, or would add.
 	Added int32 `protobuf:"varint,2,opt,name=added,proto3" json:"added,omitempty"`
 	// Number of messages whose IDs the room had already. After a repeated call,
 	// they include those that the first attempt has added.
@@ -1118,7 +1128,7 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\rvalidate_only\x18\t \x01(\bR\fvalidateOnly\x1a?\n" +
 	"\x11DisplayNamesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbd\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd5\x03\n" +
 	"\x0fImportedMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\x12;\n" +
@@ -1135,7 +1145,8 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\vattachments\x18\n" +
 	" \x03(\v2\x13.chat.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\v \x01(\tR\x04data\x12\x12\n" +
-	"\x04type\x18\f \x01(\tR\x04type\":\n" +
+	"\x04type\x18\f \x01(\tR\x04type\x12\x16\n" +
+	"\x06pinned\x18\r \x01(\bR\x06pinned\":\n" +
 	"\x10ImportedReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05users\x18\x02 \x03(\tR\x05users\"\x94\x01\n" +

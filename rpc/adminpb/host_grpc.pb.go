@@ -100,11 +100,12 @@ type HostServiceClient interface {
 	// cannot be inserted before a newer one.
 	//
 	// The cluster remembers for good which room the first call has found or
-	// created for a room_key, a room_name or direct_users. Later calls use that
-	// room, even if it has another name by then. If the room or one of its direct
-	// users was deleted, they create nothing, and refuse each message with a
-	// note. To import such messages again, choose another key or name, or create
-	// a room and use its room_id.
+	// created for a room_key or a room_name, and which accounts for members and
+	// direct_users. Later calls use that room, even if it has another name by
+	// then. If the room or one of the direct users was deleted, they create
+	// nothing, and refuse each message with a note. To import such messages
+	// again, choose another key or name, or create a room and use its room_id.
+	// AdminService.ReleaseName makes the cluster forget a deleted user.
 	//
 	// A bad message does not fail the call. It is skipped, and has a note in the
 	// response. Use validate_only first to find most of these messages.
@@ -260,11 +261,12 @@ type HostServiceServer interface {
 	// cannot be inserted before a newer one.
 	//
 	// The cluster remembers for good which room the first call has found or
-	// created for a room_key, a room_name or direct_users. Later calls use that
-	// room, even if it has another name by then. If the room or one of its direct
-	// users was deleted, they create nothing, and refuse each message with a
-	// note. To import such messages again, choose another key or name, or create
-	// a room and use its room_id.
+	// created for a room_key or a room_name, and which accounts for members and
+	// direct_users. Later calls use that room, even if it has another name by
+	// then. If the room or one of the direct users was deleted, they create
+	// nothing, and refuse each message with a note. To import such messages
+	// again, choose another key or name, or create a room and use its room_id.
+	// AdminService.ReleaseName makes the cluster forget a deleted user.
 	//
 	// A bad message does not fail the call. It is skipped, and has a note in the
 	// response. Use validate_only first to find most of these messages.

@@ -91,7 +91,7 @@ func (c *call) printSummary(s history.Summary, dryRun bool, start time.Time) err
 		text.WriteByte('\n')
 	}
 	if dryRun {
-		fmt.Fprintf(&text, "dry run: %d valid", s.Added)
+		fmt.Fprintf(&text, "dry run: %d to import, %d already there", s.Added, s.Existing)
 	} else {
 		fmt.Fprintf(&text, "%d imported, %d already there", s.Added, s.Existing)
 	}

@@ -11,7 +11,7 @@ import (
 // Summary is the result of an import or of a dry run.
 type Summary struct {
 	Rooms int `json:"rooms"`
-	// Added counts the new messages or, in a dry run, the valid ones.
+	// Added counts the new messages, which a dry run would add.
 	Added int `json:"added"`
 	// Existing counts the messages that the cluster had already.
 	Existing int `json:"existing"`

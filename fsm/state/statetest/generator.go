@@ -200,13 +200,18 @@ func (g *Generator) importPayload() proto.Message {
 	if len(g.Accounts) == userCount { // otherwise the import could take the name
 		c.Users[1].Name, c.Members = g.userName(), []uint32{1}
 	}
-	if g.IntN(3) == 0 {
+	switch g.IntN(8) {
+	case 0, 1:
 		c.Room = pick(g, g.publicRooms)
+	case 2:
+		c.Room, c.RoomKey = 0, g.roomKey()
+	case 3:
+		c.Room, c.Direct = 0, []uint32{1, g.Uint32N(2)}
 	}
 	for range g.IntN(6) {
 		m := &fsmpb.ImportMessages_Message{
 			Key: 1 + g.Uint64N(20), Sender: g.Uint32N(2), TimeMs: max(1, g.timeMS-g.Int64N(3)),
-			Text:    fmt.Sprint(g.Uint32()),
+			Text: fmt.Sprint(g.Uint32()), Pinned: g.IntN(10) == 0,
 			ReplyTo: g.Uint64N(20), ThreadRoot: g.Uint64N(20) * g.Uint64N(2), Mentions: []string{g.userName()},
 		}
 		if g.IntN(3) == 0 {
@@ -338,7 +343,7 @@ func (g *Generator) payload(account uint64) proto.Message {
 			Send: fsmpb.Role(4 + g.IntN(4)), Invite: fsmpb.Role(g.IntN(8)),
 		}}
 	case 53:
-		if g.IntN(2) == 0 {
+		if g.IntN(4) > 0 {
 			return &fsmpb.DeleteRoom{Room: room}
 		}
 		retention := int64(60_000 * g.IntN(2))
@@ -447,7 +452,7 @@ func (g *Generator) learn(c *fsmpb.Command, r *fsmpb.Result) {
 		account := pick(g, g.Accounts) // which may be a member
 		g.rooms[account] = append(g.rooms[account], r.Room)
 	case fsmpb.Kind_KIND_IMPORT_MESSAGES:
-		g.importRoom = r.Room
+		g.importRoom = cmp.Or(r.Room, g.importRoom)
 		g.messages[r.Room] = max(g.messages[r.Room], uint64(len(r.ImportOutcomes)))
 	case fsmpb.Kind_KIND_POST_MESSAGE:
 		g.messages[r.Room] = r.Seq

@@ -1198,7 +1198,8 @@ export const AdminService: GenService<{
    * ReleaseName lets anybody take the name of a deleted account, which would
    * otherwise stay taken for 30 days. The new account receives what users send
    * to that name, so create it at once if the name is for a certain user.
-   * ReleaseName also frees the name of a deleted or renamed public room.
+   * ReleaseName also frees the name of a deleted or renamed public room, and
+   * removes the hash by which imports recognize a deleted user.
    *
    * Reasons: NO_SUCH_USER (NOT_FOUND) if neither the name nor one that looks
    * like it is held.
