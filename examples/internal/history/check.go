@@ -1,7 +1,7 @@
 package history
 
 import (
-	"crypto/sha256"
+	"cmp"
 	"fmt"
 	"hash/maphash"
 	"time"
@@ -23,11 +23,15 @@ type checker struct {
 	// lastMS has a time for each message: that of the last reply in its thread,
 	// or else its own. The ID "" stands for the room.
 	lastMS  map[uint64]int64
-	repeats map[uint64]int // of messages without an ID that are equal
+	roots   map[uint64]uint64 // of the replies in threads
+	repeats map[uint64]int    // of messages with the same derived ID
 }
 
 func newChecker() *checker {
-	return &checker{seed: maphash.MakeSeed(), now: time.Now(), lastMS: map[uint64]int64{}, repeats: map[uint64]int{}}
+	return &checker{
+		seed: maphash.MakeSeed(), now: time.Now(),
+		lastMS: map[uint64]int64{}, roots: map[uint64]uint64{}, repeats: map[uint64]int{},
+	}
 }
 
 func (c *checker) key(in room, id string) uint64 {
@@ -50,8 +54,9 @@ func (c *checker) check(in room, m *adminpb.ImportedMessage) (kind adminpb.Impor
 		m.Id = c.deriveID(in, m)
 	}
 	conversation, timeMS := c.key(in, ""), m.CreateTime.AsTime().UnixMilli()
-	if c.has(in, m.ThreadRoot) {
-		conversation = c.key(in, m.ThreadRoot)
+	isReply := m.ThreadRoot != "" && c.has(in, m.ThreadRoot)
+	if isReply { // the root may be a reply itself
+		conversation = cmp.Or(c.roots[c.key(in, m.ThreadRoot)], c.key(in, m.ThreadRoot))
 	}
 	switch {
 	case m.Text == "" && m.Data == "" && len(m.Attachments) == 0:
@@ -64,14 +69,18 @@ func (c *checker) check(in room, m *adminpb.ImportedMessage) (kind adminpb.Impor
 		return refused, "time is before that of an earlier message in the room or thread; sort the lines by time"
 	}
 	c.lastMS[conversation], c.lastMS[c.key(in, m.Id)] = max(timeMS, c.lastMS[conversation]), timeMS
+	if isReply {
+		c.roots[c.key(in, m.Id)] = conversation
+	}
 	return 0, ""
 }
 
 // deriveID returns an ID that stays the same if lines are added to the file or
-// removed from it, which the number of the line would not.
+// removed from it, which the number of the line would not. The hash of an ID
+// outlasts its message, and must not confirm a guess of a deleted text. So the
+// ID has only the length of the text.
 func (c *checker) deriveID(in room, m *adminpb.ImportedMessage) string {
-	sum := sha256.Sum256(fmt.Append(nil, m.CreateTime.AsTime().UnixMilli(), "\n", m.Sender, "\n", m.Text))
-	id := fmt.Sprintf("%x", sum[:12])
+	id := fmt.Sprintf("%d\n%s\n%d", m.CreateTime.AsTime().UnixMilli(), m.Sender, len(m.Text))
 	if !c.has(in, id) {
 		return id
 	}

@@ -36,8 +36,8 @@ const (
 
 // Options configure [Import].
 type Options struct {
-	// DryRun checks the file and changes nothing. It does not compare the file
-	// with the messages in the cluster.
+	// DryRun checks the file and changes nothing. It also compares the file
+	// with the rooms and messages in the cluster.
 	DryRun bool
 	// Users replaces the names of users in the file. Other names stay.
 	Users map[string]string
@@ -55,7 +55,7 @@ type importer struct {
 
 	displayNames map[string]string // of users
 	rooms        map[uint64]bool   // by checker.key
-	pending      map[room]*batch
+	pending      map[room]*batch   // by room.folded
 	pendingBytes int
 	// queues has a queue for each worker. A room always has the same worker, so
 	// that its batches stay in order.
@@ -67,6 +67,7 @@ type importer struct {
 
 // batch is a request with the places of its messages in the file.
 type batch struct {
+	room    room
 	request *adminpb.ImportMessagesRequest
 	first   place
 	places  []place
@@ -125,6 +126,7 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 // add adds a record to the batch of its room.
 func (im *importer) add(r record) {
 	im.renameUsers(&r)
+	r.room = r.room.canonical()
 	if r.note != "" {
 		im.addNote(r.place, r.kind, r.note)
 	}
@@ -166,11 +168,12 @@ func (im *importer) describeRoom(r record) {
 	b := im.batchOf(r)
 	b.request.DisplayName, b.request.Topic = r.displayName, r.topic
 	for _, member := range r.members {
-		if len(b.request.Members) == maxBatchMembers {
+		if len(b.request.Members) == maxBatchMembers || b.bytes > maxBatchBytes {
 			im.flush(r.room)
 			b = im.batchOf(r)
 		}
 		b.request.Members = append(b.request.Members, member)
+		im.grow(b, len(member))
 	}
 	im.grow(b, len(r.displayName)+len(r.topic))
 }
@@ -181,9 +184,9 @@ func (im *importer) addMessage(r record) {
 		return
 	}
 	// In a real run, the cluster decides, because it also has earlier files.
-	for field, id := range map[string]string{"reply_to": r.message.ReplyTo, "thread": r.message.ThreadRoot} {
-		if im.DryRun && id != "" && !im.checker.has(r.room, id) {
-			im.addNote(r.place, cleaned, field+" names no earlier message in this file, "+
+	for _, f := range []struct{ name, id string }{{"reply_to", r.message.ReplyTo}, {"thread", r.message.ThreadRoot}} {
+		if im.DryRun && f.id != "" && (f.id == r.message.Id || !im.checker.has(r.room, f.id)) {
+			im.addNote(r.place, cleaned, f.name+" names no earlier message in this file, "+
 				"and is omitted unless the room has that message; add it to the file, or correct the ID")
 		}
 	}
@@ -202,15 +205,20 @@ func (im *importer) addMessage(r record) {
 
 // batchOf returns the pending batch for the room of a record.
 func (im *importer) batchOf(r record) *batch {
-	b := im.pending[r.room]
+	folded := r.room.folded()
+	b := im.pending[folded]
+	if b != nil && b.room != r.room { // if both are one room, the order must stay
+		im.flush(b.room)
+		b = nil
+	}
 	if b == nil {
-		b = &batch{first: r.place, request: &adminpb.ImportMessagesRequest{
+		b = &batch{room: r.room, first: r.place, request: &adminpb.ImportMessagesRequest{
 			RoomId: r.room.id, RoomName: r.room.name, RoomKey: r.room.key, ValidateOnly: im.DryRun,
 		}}
 		if r.room.direct != [2]string{} {
 			b.request.DirectUsers = slices.Clone(r.room.direct[:])
 		}
-		im.pending[r.room], im.rooms[im.checker.key(r.room, "")] = b, true
+		im.pending[folded], im.rooms[im.checker.key(r.room, "")] = b, true
 	}
 	return b
 }
@@ -230,6 +238,7 @@ func (im *importer) flushAll() {
 // flush passes the batch of a room to its worker, together with the display
 // names of its users.
 func (im *importer) flush(r room) {
+	r = r.folded()
 	b := im.pending[r]
 	delete(im.pending, r)
 	im.pendingBytes -= b.bytes

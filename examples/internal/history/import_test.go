@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,6 +52,9 @@ func expectHistory(t *testing.T, cluster *admin.Client, target client.Target, wa
 			t.Fatal(err)
 		}
 		line := fmt.Sprintf("%s: %.60s", m.Sender, m.Text)
+		if !m.PinTime.IsZero() {
+			line += " (pinned)"
+		}
 		for _, r := range m.Reactions {
 			line += fmt.Sprint(" ", r.Key, r.Count)
 		}
@@ -79,6 +84,7 @@ func TestImport_Lines(t *testing.T) {
 		expectImport(t, cluster, file, Options{DryRun: true},
 			"7 0; cleaned a line 11; cleaned control line 1; cleaned reactions line 1; cleaned reply_to line 9"+problems)
 		expectImport(t, cluster, start, Options{}, "2 0; cleaned control line 1; cleaned reactions line 1")
+		expectImport(t, cluster, start, Options{DryRun: true}, "0 2")
 		expectImport(t, cluster, file, Options{}, "5 2; cleaned a line 11; cleaned reply_to line 9"+problems)
 		expectImport(t, cluster, file, Options{}, "0 7; cleaned a line 11"+problems)
 		room := expectHistory(t, cluster, client.ToKey("k"),
@@ -87,20 +93,58 @@ func TestImport_Lines(t *testing.T) {
 		if _, err := cluster.DeleteRoom(t.Context(), &adminpb.DeleteRoomRequest{RoomId: room}); err != nil {
 			t.Fatal(err)
 		}
+		expectImport(t, cluster, start, Options{DryRun: true}, "0 0; error the line 1,line 2")
 		expectImport(t, cluster, start, Options{}, "0 0; error the line 1,line 2")
+
+		// One room has several spellings, and a thread is named by a reply.
+		file = ""
+		for i, room := range slices.Repeat([]string{`"direct":["a","b"]`, `"room":"x"`, `"direct":["B","a"]`, `"room":"X"`}, 2) {
+			file += strings.Replace(message(i, `"text":"a"`), `"room_key":"k"`, room, 1)
+		}
+		expectImport(t, cluster, file, Options{}, "8 0")
+		file = message(1, `"id":"1","text":"a"`) + message(2, `"id":"2","text":"b","thread":"1"`) +
+			message(4, `"text":"c","thread":"1"`) + message(3, `"text":"d","thread":"2"`)
+		expectImport(t, cluster, strings.ReplaceAll(file, `"k"`, `"l"`), Options{DryRun: true}, "3 0; error time line 4")
 	})
 }
 
-// TestImport_Outage checks that an import outlasts half a minute without a
-// leader.
+// TestImport_Outage loses all nodes but one in the middle of an import, for
+// longer than the client repeats a call. The import must wait and continue.
 func TestImport_Outage(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
+		const count = 6 * maxBatchMessages
 		c := chattest.Start(t, 3)
 		n := c.Others(c.Leader())[0]
-		c.Isolate(n)
-		time.AfterFunc(30*time.Second, c.Heal)
-		expectImport(t, n.Admin(), `{"room":"a","sender":"b","time":"1996-03-01T10:00:00Z","text":"c"}`, Options{}, "1 0")
+		var file strings.Builder
+		for i := range count {
+			fmt.Fprintf(&file, `{"room_key":"k","sender":"b","time":"1996-03-01T10:00:00Z","id":"%d","text":"%[1]d"}`+"\n", i)
+		}
+		start, half := time.Now(), make(chan struct{})
+		signalHalf := sync.OnceFunc(func() { close(half) })
+		var outage sync.WaitGroup
+		outage.Go(func() {
+			<-half
+			for _, other := range c.Others(n) {
+				other.Kill()
+				defer other.Restart()
+			}
+			time.Sleep(30 * time.Second)
+		})
+		s, err := importText(t, n.Admin(), file.String(), Options{Progress: func(part float64) {
+			if part > 0.55 { // the first batch is stored, and the next ones wait
+				signalHalf()
+			}
+		}})
+		signalHalf()
+		took := time.Since(start)
+		outage.Wait()
+		if err != nil || s.Added+s.Existing != count || took < 30*time.Second {
+			t.Fatalf("got %+v, %v after %v, want all messages after the outage", s, err, took)
+		}
+		if room, err := n.Admin().RoomByKey(t.Context(), "k"); err != nil || room.LastSeq != count {
+			t.Errorf("got %+v, %v, want %d messages", room, err, count)
+		}
 	})
 }
 
@@ -129,22 +173,28 @@ const slackDay = `[
 {"ts":"825674400.000100","user":"U1","text":"<@U2> &lt;3 <https://a.example|this> :tada:","thread_ts":"825674400.000100",
  "edited":{"ts":"825674400.000000"},"reactions":[{"name":"+1::skin-tone-2","users":["U1"]},{"name":"+1","users":["U2"]}]},
 {"ts":"825674401.0","subtype":"channel_join","user":"U2","text":"has joined"},
-{"ts":"825674402.0","bot_id":"B1","username":"CI","attachments":[{"fallback":"passed"}]}]`
+{"ts":"825674402.0","bot_id":"B1","pinned_to":["G1"],"username":"CI","attachments":[{"fallback":"passed"}]}]`
 
 func TestImport_Slack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := chattest.Start(t, 1).Leader().Admin()
 		export := pack(t,
 			"x/users.json", `[{"id":"U1","name":"ada"},{"id":"U2","name":"ben"}]`,
-			"x/channels.json", `[{"id":"C1","name":"all","members":["U1"]}]`,
+			"x/channels.json", `[{"id":"C1","name":"all","members":["U1"]},
+				{"id":"C2","name":"old","is_archived":true,"is_private":true},
+				{"id":"C3","name":"void"}]`,
+			"x/old/1996-03-01.json", `[{"ts":"825674400.1","user":"U1","text":"secret"},{"ts":"825674401","blocks":[{},{}]}]`,
 			"x/groups.json", `[{"id":"G1","name":"team","members":["U1","U2"]}]`,
 			"x/dms.json", `[{"id":"D1","members":["U1","U2"]}]`,
 			"x/team/1996-03-01.json", slackDay,
 			"x/D1/1996-03-01.json", `[{"ts":"825674400.1","user":"U1","text":"hi"}]`,
 			"x/lost/1996-03-01.json", "[]")
 		expectImport(t, cluster, export, Options{Users: map[string]string{"ben": "benjamin"}},
-			`4 0; cleaned a "x/team/1996-03-01.json" line 6; empty a "x/team/1996-03-01.json" line 5; error no "lost" line 1`)
-		room := expectHistory(t, cluster, client.ToKey("slack:G1"), "ada: @ben <3 this (https://a.example) 🎉 👍2|b1: passed")
+			`5 0; cleaned a "x/team/1996-03-01.json" line 6; cleaned the "x/channels.json" line 2; `+
+				`empty a "x/team/1996-03-01.json" line 5; empty the "x/channels.json" line 3; `+
+				`error no "lost" line 1; error the "x/old/1996-03-01.json" line 1`)
+		expectHistory(t, cluster, client.ToKey("slack:C2"), "ada: secret")
+		room := expectHistory(t, cluster, client.ToKey("slack:G1"), "ada: @ben <3 this (https://a.example) 🎉 👍2|b1: passed (pinned)")
 		expectHistory(t, cluster, client.ToThread(room, 1), "benjamin: in the thread")
 	})
 }
@@ -174,6 +224,7 @@ func TestImport_BadFile(t *testing.T) {
 	for _, tt := range []struct{ content, want string }{
 		{"\n" + long, "line 2 has more than 1 MiB"},
 		{pack(t, "channels.json", "[]")[:100], "cut short"},
+		{pack(t, "a/channels.json", "[]", "b/channels.json", "[]"), "several"},
 		{pack(t, "other.json", "[]"), "no channels.json"},
 		{pack(t, "channels.json", "[{},\n{"), `"channels.json" line 2 is damaged`},
 		{pack(t, "channels.json", "[]", "users.json", `["`+long+`"]`), "too large"},

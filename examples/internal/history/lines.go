@@ -39,6 +39,7 @@ type line struct {
 	ReplyTo     string              `json:"reply_to"`
 	Thread      string              `json:"thread"`
 	Reactions   map[string][]string `json:"reactions"`
+	Pinned      bool                `json:"pinned"`
 	Mentions    []string            `json:"mentions"`
 	Type        string              `json:"type"`
 	Data        string              `json:"data"`
@@ -114,7 +115,9 @@ func parseLine(text []byte) (rec record, err error) {
 
 // jsonKind returns the kind of JSON value that a field needs.
 func jsonKind(err *json.UnmarshalTypeError) string {
-	kinds := map[string]string{"slice": "list", "map": "JSON object", "struct": "JSON object", "string": "string"}
+	kinds := map[string]string{
+		"slice": "list", "map": "JSON object", "struct": "JSON object", "string": "string", "bool": "boolean",
+	}
 	if kind, ok := kinds[err.Type.Kind().String()]; ok {
 		return kind
 	}
@@ -124,7 +127,7 @@ func jsonKind(err *json.UnmarshalTypeError) string {
 func (l *line) parseRoom() (room, error) {
 	r := room{id: l.RoomID, name: l.Room, key: l.RoomKey}
 	if len(l.Direct) == 2 {
-		r.direct = [2]string{min(l.Direct[0], l.Direct[1]), max(l.Direct[0], l.Direct[1])}
+		r.direct = [2]string(l.Direct)
 	}
 	only := []room{{id: r.id}, {name: r.name}, {key: r.key}, {direct: r.direct}}
 	if r == (room{}) || !slices.Contains(only, r) {
@@ -136,7 +139,7 @@ func (l *line) parseRoom() (room, error) {
 func (l *line) parseMessage() (m *adminpb.ImportedMessage, err error) {
 	m = &adminpb.ImportedMessage{
 		Id: l.ID, Sender: l.Sender, Text: l.Text, ReplyTo: l.ReplyTo, ThreadRoot: l.Thread,
-		Mentions: l.Mentions, Type: l.Type, Data: l.Data,
+		Mentions: l.Mentions, Type: l.Type, Data: l.Data, Pinned: l.Pinned,
 	}
 	if m.CreateTime, err = parseTime("time", l.Time); err == nil && l.EditTime != "" {
 		m.UpdateTime, err = parseTime("edit_time", l.EditTime)

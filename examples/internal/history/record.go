@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"example.com/chat/rpc/adminpb"
 )
@@ -33,6 +34,21 @@ func (p place) String() string {
 type room struct {
 	id, name, key string
 	direct        [2]string
+}
+
+// canonical returns the same value for all spellings of a room. It keeps the
+// case of users, because only the cluster knows whether that counts.
+func (r room) canonical() room {
+	if r.name = strings.ToLower(r.name); strings.ToLower(r.direct[0]) > strings.ToLower(r.direct[1]) {
+		r.direct = [2]string{r.direct[1], r.direct[0]}
+	}
+	return r
+}
+
+// folded returns the same value for all rooms that may be the same one.
+func (r room) folded() room {
+	r.direct = [2]string{strings.ToLower(r.direct[0]), strings.ToLower(r.direct[1])}
+	return r
 }
 
 // record is a message, the description of a room, or the display name of a

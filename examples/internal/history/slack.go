@@ -25,6 +25,8 @@ const (
 	maxListLength = 200_000
 	// maxChannelBytes is enough for a channel with all these users.
 	maxChannelBytes = 8 << 20
+	// maxMemberships limits the members of all channels together.
+	maxMemberships = 5_000_000
 )
 
 // slackExport is the ZIP export of a Slack workspace. It has lists of users and
@@ -41,7 +43,10 @@ type slackExport struct {
 type slackChannel struct {
 	ID, Name, Creator string
 	Members           []string
-	Topic, Purpose    struct{ Value string }
+	IsArchived        bool `json:"is_archived"`
+	// Other programs than Slack list private channels in channels.json.
+	IsPrivate      bool `json:"is_private"`
+	Topic, Purpose struct{ Value string }
 }
 
 // channelLists are the lists of public channels, of private channels, of
@@ -54,9 +59,13 @@ func openSlack(r io.ReaderAt, size int64) (*slackExport, error) {
 		return nil, fmt.Errorf("the ZIP archive is damaged or cut short (%w); download it again", err)
 	}
 	// An export that was packed again often has a directory around it.
-	i := slices.IndexFunc(archive.File, func(f *zip.File) bool { return path.Base(f.Name) == "channels.json" })
+	isChannelList := func(f *zip.File) bool { return path.Base(f.Name) == "channels.json" }
+	i := slices.IndexFunc(archive.File, isChannelList)
 	if i < 0 {
 		return nil, errors.New("the ZIP archive has no channels.json; use an export of Slack, or unpack lines of JSON")
+	}
+	if slices.ContainsFunc(archive.File[i+1:], isChannelList) {
+		return nil, errors.New("the ZIP archive has several channels.json; pack and import each export on its own")
 	}
 	root, _ := path.Split(archive.File[i].Name)
 	e := &slackExport{lists: map[string]*zip.File{}, days: map[string][]*zip.File{}, names: map[string]string{}}
@@ -89,8 +98,12 @@ func (e *slackExport) read(yield func(record) error) error {
 	}
 	var rooms []record
 	var dirs []string
+	memberships := 0
 	for _, list := range channelLists {
 		err := decodeList(e, e.lists[list], maxChannelBytes, func(c *slackChannel, at place, _ []byte) error {
+			if memberships += len(c.Members); memberships > maxMemberships {
+				return fmt.Errorf("%v: the channels have more than %d members; split the export", at, maxMemberships)
+			}
 			e.names[c.ID] = c.Name
 			rooms, dirs = append(rooms, e.describeRoom(list, c, at)), append(dirs, cmp.Or(c.Name, c.ID))
 			return nil
@@ -104,7 +117,7 @@ func (e *slackExport) read(yield func(record) error) error {
 		delete(e.days, dirs[i])
 		slices.SortFunc(days, func(a, b *zip.File) int { return strings.Compare(a.Name, b.Name) })
 		if len(days) == 0 && len(r.members) == 0 {
-			continue
+			r = record{place: r.place, note: "the conversation has no messages, and nobody would join it", kind: empty}
 		}
 		err := yield(r)
 		for i := 0; i < len(days) && err == nil; i++ {
@@ -152,15 +165,25 @@ func (e *slackExport) describeRoom(list string, c *slackChannel, at place) recor
 			r.members[0], r.members[len(r.members)-1] = e.name(id), r.members[0]
 		}
 	}
+	isPublic := list == "channels.json" && !c.IsPrivate
 	switch {
-	case list == "channels.json" && len(c.Name) <= maxNameBytes:
+	case isPublic && len(c.Name) <= maxNameBytes:
 		r.room.name = c.Name
-	case list == "channels.json":
+	case isPublic:
 		r.room.name, r.displayName = c.ID, c.Name
 	case list == "dms.json" && len(r.members) > 0:
 		r.room.direct, r.members = [2]string{r.members[0], r.members[len(r.members)-1]}, nil
 	default:
 		r.room.key, r.displayName = "slack:"+c.ID, c.Name
+	}
+	switch r.kind = cleaned; {
+	case len(c.Members) == 0 && isPublic:
+		r.note = "the channel is archived or has no members, so its first sender owns the room; others can join it"
+	case len(c.Members) == 0:
+		r.note = "the private channel is archived or has no members, so no user can read it; " +
+			"add members to the room with the key slack: and its ID"
+	case c.IsArchived:
+		r.note = "the channel is archived, but its room takes new messages; change its rules to prevent that"
 	}
 	return r
 }

@@ -22,11 +22,13 @@ type slackMessage struct {
 	TS, Subtype, Text string
 	ThreadTS          string `json:"thread_ts"`
 	User, Username    string
-	BotID             string `json:"bot_id"`
+	BotID             string   `json:"bot_id"`
+	PinnedTo          []string `json:"pinned_to"`
 	Edited            struct{ TS string }
 	Comment           struct{ User string }
 	Files             []slackFile
 	File              slackFile // before 2018
+	Blocks            json.RawMessage
 	Attachments       []struct{ Fallback, Title, Text string }
 	Reactions         []struct {
 		Name  string
@@ -59,7 +61,7 @@ func (e *slackExport) convertMessage(text []byte) (rec record) {
 		return record{note: "a notice of Slack, such as that a user has joined", kind: empty}
 	}
 	m := &adminpb.ImportedMessage{
-		Id: s.TS, CreateTime: timestamppb.New(parseSlackTime(s.TS)),
+		Id: s.TS, CreateTime: timestamppb.New(parseSlackTime(s.TS)), Pinned: len(s.PinnedTo) > 0,
 		Sender: e.name(cmp.Or(s.User, s.Comment.User, s.BotID, "USLACKBOT")),
 	}
 	if s.User == "" && s.BotID != "" {
@@ -97,6 +99,9 @@ func (e *slackExport) convertMessage(text []byte) (rec record) {
 			r.Users[i] = e.name(id)
 		}
 		m.Reactions = append(m.Reactions, &adminpb.ImportedReaction{Key: emoji(":" + name + ":"), Users: r.Users})
+	}
+	if m.Text == "" && len(m.Attachments) == 0 && len(s.Blocks) > len("null") {
+		return record{note: "the message has only blocks, which are not imported; add a text to it", kind: refused}
 	}
 	rec.message = m
 	return rec
