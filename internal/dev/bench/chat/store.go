@@ -15,7 +15,8 @@ import (
 
 // store is a [harness.Store] that uses the Go client.
 type store struct {
-	addrs []string
+	cluster *harness.Cluster
+	addrs   []string
 
 	// statusClients has a client for each node, which asks only that node.
 	statusClients []*client.Client
@@ -30,7 +31,7 @@ func openStore(ctx context.Context, c *harness.Cluster) (harness.Store, error) {
 }
 
 func newStore(ctx context.Context, c *harness.Cluster) (*store, error) {
-	s := &store{addrs: grpcAddrs(c.Addrs), created: map[int]bool{}}
+	s := &store{cluster: c, addrs: grpcAddrs(c.Addrs), created: map[int]bool{}}
 	for _, addr := range s.addrs {
 		statusClient, err := client.Dial(ctx, []string{addr}, client.WithoutDiscovery())
 		if err != nil {
@@ -46,6 +47,9 @@ func (s *store) Leader(ctx context.Context) (leader int, err error) {
 	err = harness.Retry(ctx, 5*time.Second, func(ctx context.Context) error {
 		var term uint64
 		for i, c := range s.statusClients {
+			if s.cluster.IsDown(i) { // its client would use up the time
+				continue
+			}
 			if status, err := c.Status(ctx); err == nil && status.Role == "leader" && status.Term > term {
 				leader, term = i, status.Term
 			}

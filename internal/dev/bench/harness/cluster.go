@@ -168,6 +168,9 @@ func (c *Cluster) Kill(i int) {
 	}
 }
 
+// IsDown reports whether a node was killed, and has not been started again.
+func (c *Cluster) IsDown(i int) bool { return c.processes[i] == nil }
+
 // KillAll ends the processes of all nodes with SIGKILL.
 func (c *Cluster) KillAll() {
 	for i := range c.processes {

@@ -137,7 +137,7 @@ func (c *Cluster) MeasureGrowth(collections int, work func() error) (g Growth, e
 	}
 	g.Elapsed = after.Time.Sub(before.Time)
 	for i, a := range after.Nodes {
-		if c.processes[i] == nil {
+		if c.IsDown(i) {
 			continue
 		}
 		b := before.Nodes[i]
