@@ -18,6 +18,7 @@ const axeVersion = "4.11.0"
 // TestPage_Accessible: the page follows the rules of axe-core in all states and
 // in both color schemes.
 func TestPage_Accessible(t *testing.T) {
+	pages.enter(t)
 	axe := installAxe(t)
 	alice, bob := openPair(t)
 	check := func(a person, state string) {

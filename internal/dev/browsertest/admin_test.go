@@ -19,6 +19,7 @@ type adminTest struct {
 // TestAdmin uses the page for operators, and checks the effects in the cluster
 // and in the chat. The steps share a cluster, and depend on the earlier ones.
 func TestAdmin(t *testing.T) {
+	waits.enter(t)
 	p := newProfile(t)
 	c := startCluster(t)
 	a := adminTest{cluster: c, t: t, profile: p, axe: installAxe(t), olga: c.register(t, p, "olga"), ben: c.register(t, p, "ben")}

@@ -22,12 +22,7 @@ func openClient(t *testing.T, p profile, user string) (tab context.Context) {
 	t.Helper()
 	tab = p.openTab(t, "/me/session.json")
 	eval[any](t, tab, fmt.Sprintf(`(async () => {
-	  const request = fetch;
-	  globalThis.subscriptions = 0;
-	  globalThis.fetch = (url, options) => {
-	    if (String(url).endsWith("/Subscribe")) subscriptions++;
-	    return request(url, options);
-	  };
+	  Object.defineProperty(globalThis, "subscriptions", { get: () => attempts.filter((a) => a.endsWith(" Subscribe")).length });
 	  Object.assign(globalThis, await import("/chat/client.js"));
 	  globalThis.chat = new Client(await (await fetch("/me/session.json?as=%s")).json());
 	})()`, user))
@@ -50,11 +45,11 @@ func readEvents(t *testing.T, tab context.Context, text string) {
 	})`, text))
 }
 
-// TestTabs_Shared: eight tabs share one connection for events, because a
-// browser opens only six connections to a server with HTTP/1.1. The tab with
-// the connection closes while messages arrive. Each other tab gets all messages
+// TestTabs_Shared: eight tabs share one connection for events. The tab with the
+// connection closes while messages arrive. Each other tab gets all messages
 // once and in order, and one of them has the new connection.
 func TestTabs_Shared(t *testing.T) {
+	pages.enter(t)
 	p := newProfile(t)
 	const n = 200
 	var tabs []context.Context
@@ -104,6 +99,7 @@ func TestTabs_Shared(t *testing.T) {
 // do in the background. Another tab takes over the connection, and the first
 // tab has all messages after its return.
 func TestTabs_Frozen(t *testing.T) {
+	waits.enter(t)
 	p := newProfile(t)
 	tabs := []context.Context{openClient(t, p, "carol"), openClient(t, p, "carol")}
 	for _, tab := range tabs {
@@ -125,6 +121,7 @@ func TestTabs_Frozen(t *testing.T) {
 // TestTabs_SessionEnds: when a session ends, the events end in all tabs that
 // use it.
 func TestTabs_SessionEnds(t *testing.T) {
+	pages.enter(t)
 	p := newProfile(t)
 	first := openClient(t, p, "")
 	token := eval[string](t, first, `(async () => {
@@ -154,6 +151,7 @@ func TestTabs_SessionEnds(t *testing.T) {
 // TestClient_LeaderDies: calls without an answer from a killed leader take
 // effect once.
 func TestClient_LeaderDies(t *testing.T) {
+	faults.enter(t)
 	tab := openClient(t, newProfile(t), "carol")
 	eval[any](t, tab, `void (globalThis.done = (async () => {
 	  const { room } = await chat.rooms.createRoom({ name: "room-" + chat.newOperationId().toLowerCase() });
@@ -191,9 +189,9 @@ func TestClient_LeaderDies(t *testing.T) {
 // TestEventSource: a page without a library gets the events with the cookies of
 // the host program, also those that it has missed while it was disconnected.
 func TestEventSource(t *testing.T) {
+	waits.enter(t)
 	p := newProfile(t)
-	waitForLeader(t) // an earlier test may have killed the node that this test uses
-	tab, bob := openClient(t, p, "dave"), openClient(t, p, "bob")
+	tab, bob := openClient(t, p, "carol"), openClient(t, p, "bob")
 	token := eval[string](t, tab, `chat.token`)
 	node, err := url.Parse(eval[string](t, tab, `fetch("/me/session.json").then((r) => r.json()).then((s) => s.endpoints[0])`))
 	if err != nil {
@@ -230,7 +228,7 @@ func TestEventSource(t *testing.T) {
 	  };
 	})`, token))
 	send := func(text string) {
-		eval[any](t, bob, fmt.Sprintf(`chat.messages.send({ target: toUser("dave"), text: %q }).then(() => 0)`, text))
+		eval[any](t, bob, fmt.Sprintf(`chat.messages.send({ target: toUser("carol"), text: %q }).then(() => 0)`, text))
 	}
 	send("missed 0")
 	waitFor(t, tab, `texts.length > 0`)

@@ -5,6 +5,7 @@ import "testing"
 // TestClient_Plaintext: no password or token goes to another machine without
 // TLS.
 func TestClient_Plaintext(t *testing.T) {
+	pages.enter(t)
 	tab := openClient(t, newProfile(t), "alice")
 	got := eval[string](t, tab, `(async () => {
 	  const controller = () => { const c = new AbortController(); globalThis.fetch = async () => c.abort("sent"); return c; };
@@ -39,6 +40,7 @@ func TestClient_Plaintext(t *testing.T) {
 // returns the token that the client has. When this session ends later, the
 // client must not retry with the same token for ever.
 func TestClient_RepeatedChangePassword(t *testing.T) {
+	pages.enter(t)
 	ann := register(t, "ann")
 	got := eval[string](t, ann, `(async () => {
 	  const request = { operationId: chat.newOperationId(), oldPassword: "correct horse", newPassword: "another horse" };

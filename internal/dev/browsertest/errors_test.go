@@ -44,6 +44,7 @@ func refuse(reason string, retryDelay byte) response {
 // after the same errors as the Go client. It returns the reason and the text of
 // all others.
 func TestClient_Errors(t *testing.T) {
+	waits.enter(t)
 	type test struct {
 		name       string
 		responses  []response
@@ -94,12 +95,15 @@ func TestClient_Errors(t *testing.T) {
 	if err := chromedp.Do(tab, chromedp.Navigate(server.URL)); err != nil {
 		t.Fatal(err)
 	}
-	for _, tt := range tests {
-		got := eval[string](t, tab, fmt.Sprintf(`(async () => {
+	for _, tt := range tests { // all at once, because many of them wait
+		eval[any](t, tab, fmt.Sprintf(`void (globalThis[%[1]q] = (async () => {
 		  const { Client, reason, toUser } = await import("/client.js");
-		  const chat = new Client({ endpoints: ["/%s"] });
+		  const chat = new Client({ endpoints: ["/%[1]s"] });
 		  return chat.messages.send({ target: toUser("bob"), text: "hello" }).then(() => "sent", (err) => reason(err) + ": " + err.message);
-		})()`, tt.name))
+		})())`, tt.name))
+	}
+	for _, tt := range tests {
+		got := eval[string](t, tab, fmt.Sprintf(`globalThis[%q]`, tt.name))
 		if got != tt.wantResult {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.wantResult)
 		}
@@ -115,6 +119,7 @@ func TestClient_Errors(t *testing.T) {
 // TestClient_ExpectedUser: a call with cookies names its user, so that the node
 // can refuse the cookies of another one.
 func TestClient_ExpectedUser(t *testing.T) {
+	pages.enter(t)
 	got := eval[string](t, newProfile(t).openTab(t, "/me/session.json"), `(async () => {
 	  const { Client } = await import("/chat/client.js");
 	  return new Promise((resolve) => {

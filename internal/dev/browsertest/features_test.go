@@ -11,6 +11,7 @@ import (
 
 // TestPage_Features: alice and bob use all features of a room with each other.
 func TestPage_Features(t *testing.T) {
+	pages.enter(t)
 	alice, bob := openPair(t)
 	room := fmt.Sprintf("plans-%d", time.Now().UnixNano())
 
@@ -93,6 +94,7 @@ func TestPage_Features(t *testing.T) {
 // TestPage_Account: a person creates an account, changes the password, logs in
 // again and deletes the account.
 func TestPage_Account(t *testing.T) {
+	pages.enter(t)
 	carl := person{newProfile(t).openTab(t, "/me/"), t, "carl"}
 	name := fmt.Sprintf("carl-%d", time.Now().UnixNano())
 	const newPassword = "ends with a space "

@@ -4,9 +4,10 @@
 //
 //	go test -C internal/dev/browsertest .
 //
-// All tests share one browser and one demo. Each test opens its tabs in a
-// browser profile of its own:
+// All tests share one browser. Each test chooses a [lane], and opens its tabs
+// in a browser profile of its own:
 //
+//	faults.enter(t)
 //	p := newProfile(t)
 //	alice := p.openTab(t, "/me/?as=alice")
 //	waitFor(t, alice, `document.querySelector("#state").className === "live"`)
@@ -19,8 +20,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -43,7 +44,6 @@ const (
 
 var (
 	browser context.Context // the browser, nil without Chromium
-	demoURL string          // address of the demo, without a slash at the end
 	binary  string          // file of the program examples/standalone
 )
 
@@ -81,52 +81,18 @@ func runTests(m *testing.M) (code int, err error) {
 	}
 	defer os.RemoveAll(dir)
 	binary = filepath.Join(dir, "standalone")
-	stop, err := startDemo(binary)
-	if err != nil {
-		return 1, err
-	}
-	defer func() { err = errors.Join(err, stop()) }()
-	return m.Run(), nil
-}
-
-// startDemo builds the demo as a file, starts it, and sets demoURL. The demo
-// needs the file until its end. It also ends with this process, for example
-// after a timeout. stop returns an error if the demo has lost or duplicated a
-// message.
-func startDemo(file string) (stop func() error, err error) {
-	build := exec.Command("go", "build", "-o", file, "./examples/standalone")
+	build := exec.Command("go", "build", "-o", binary, "./examples/standalone")
 	build.Dir = "../../.."
 	if out, err := build.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("build the demo: %w\n%s", err, out)
+		return 1, fmt.Errorf("build the demo: %w\n%s", err, out)
 	}
-	cmd := exec.Command(file, "--json", "--stop-with-stdin")
-	cmd.Stderr = os.Stderr
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		return nil, err
+	// A test that waits for its lane counts as running, so only the lanes may
+	// limit the number of tests.
+	if err := flag.Set("test.parallel", "1000"); err != nil {
+		return 1, err
 	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	if err := cmd.Start(); err != nil {
-		return nil, err
-	}
-	stop = func() error {
-		go io.Copy(io.Discard, out) // the process must not block on a full pipe
-		return errors.Join(in.Close(), cmd.Wait())
-	}
-	for lines := json.NewDecoder(out); ; {
-		var e struct{ Event, Text string }
-		if err := lines.Decode(&e); err != nil {
-			return nil, errors.Join(fmt.Errorf("read the address of the page from the output of the demo: %w", err), stop())
-		}
-		if _, address, ok := strings.Cut(e.Text, "http://"); ok && e.Event == "page" {
-			demoURL = "http://" + address
-			go io.Copy(io.Discard, out) // the process must not block on a full pipe
-			return stop, nil
-		}
-	}
+	code = m.Run()
+	return code, errors.Join(calmDemo.stop(), faultyDemo.stop())
 }
 
 // profile is a browser profile. Its tabs share storage, locks and connections
@@ -153,7 +119,7 @@ func newProfile(t *testing.T) profile {
 func (p profile) openTab(t *testing.T, path string) (tab context.Context) {
 	t.Helper()
 	if strings.HasPrefix(path, "/") {
-		path = demoURL + path
+		path = demoURL(t) + path
 	}
 	tab, cancel := chromedp.NewContext(p)
 	console, ended := chromedp.Console(tab), make(chan struct{})
@@ -169,7 +135,7 @@ func (p profile) openTab(t *testing.T, path string) (tab context.Context) {
 		}
 	}()
 	t.Cleanup(func() { cancel(); <-ended })
-	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: offlineScript}
+	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: networkScript}
 	if _, err := chromedp.Call(tab, page.AddScriptToEvaluateOnNewDocument, script); err != nil {
 		t.Fatal(err)
 	}
@@ -181,18 +147,43 @@ func (p profile) openTab(t *testing.T, path string) (tab context.Context) {
 	return tab
 }
 
-// offlineScript defines setOffline in each page. The emulation of the browser
-// would not end the requests in progress.
-const offlineScript = `{
+// networkScript watches and breaks the requests and the sockets of each page.
+// The emulation of the browser would not end those in progress.
+//
+//   - setOffline is for the Go function of this name.
+//   - attempts has the attempts of calls, such as "socket Send" or "HTTP Send".
+//   - A call whose method is in the set swallowed never reaches a node.
+//   - sockets has all sockets, oldest first.
+const networkScript = `{
   const request = fetch;
   let network = new AbortController();
+  Object.assign(globalThis, { attempts: [], swallowed: new Set(), sockets: [] });
+  const passes = (transport, text) => {
+    const method = text.match(/\/chat\.v1\.\w+\/(\w+)/)?.[1];
+    if (method) attempts.push(transport + " " + method);
+    return !swallowed.has(method);
+  };
   globalThis.setOffline = (offline) => (offline ? network.abort(new TypeError("no network")) : (network = new AbortController()));
   globalThis.fetch = (url, options) =>
-    request(url, { ...options, signal: AbortSignal.any([network.signal, options?.signal].filter(Boolean)) });
+    passes("HTTP", String(url))
+      ? request(url, { ...options, signal: AbortSignal.any([network.signal, options?.signal].filter(Boolean)) })
+      : new Promise(() => {});
+  globalThis.WebSocket = class extends WebSocket {
+    constructor(...args) {
+      super(...args);
+      sockets.push(this);
+      const cut = () => (this.dispatchEvent(new Event("error")), this.close());
+      if (network.signal.aborted) queueMicrotask(cut);
+      else network.signal.addEventListener("abort", cut);
+    }
+    send(data) {
+      if (passes("socket", new TextDecoder().decode(data))) super.send(data);
+    }
+  };
 }`
 
-// setOffline ends all requests of a tab and lets new ones fail, or ends this
-// state.
+// setOffline ends all requests and sockets of a tab and lets new ones fail, or
+// ends this state.
 func setOffline(t *testing.T, tab context.Context, offline bool) {
 	t.Helper()
 	eval[any](t, tab, fmt.Sprintf(`void setOffline(%t)`, offline))
@@ -239,8 +230,8 @@ func waitUntil(t *testing.T, what string, condition func() bool) {
 
 // node is a node of the demo cluster.
 type node struct {
-	ID, Role string
-	PID      int
+	ID, Role, URL string
+	PID           int
 }
 
 // demoNodes returns the nodes of the demo cluster.
@@ -284,7 +275,7 @@ func killLeader(t *testing.T) {
 
 func requestDemo(t *testing.T, method, path string) []node {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, demoURL+path, nil)
+	req, err := http.NewRequestWithContext(t.Context(), method, demoURL(t)+path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

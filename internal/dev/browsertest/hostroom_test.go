@@ -8,6 +8,7 @@ import (
 // TestHostRoom: the JavaScript client addresses a room by its key and cannot
 // forge a card, and the page shows a card without a sender as its text.
 func TestHostRoom(t *testing.T) {
+	waits.enter(t)
 	p, c := newProfile(t), startCluster(t)
 	ann := c.register(t, p, "ann")
 	for _, args := range [][]string{

@@ -39,6 +39,7 @@ func startHostUsers(t *testing.T) (url string) {
 // TestPage_HostUsers: the page shows display names and never an ID, and the
 // completion tells two members with the same display name apart.
 func TestPage_HostUsers(t *testing.T) {
+	waits.enter(t)
 	p := newProfile(t)
 	url := startHostUsers(t)
 	setup := person{p.openTab(t, url+"/session.json"), t, "setup"}

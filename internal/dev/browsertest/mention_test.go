@@ -7,6 +7,7 @@ import (
 
 // TestClient_FindMentions shares its table with the test of the Go client.
 func TestClient_FindMentions(t *testing.T) {
+	pages.enter(t)
 	table, err := os.ReadFile("../../../rpc/client/testdata/mentions.json")
 	if err != nil {
 		t.Fatal(err)
@@ -27,6 +28,7 @@ func TestClient_FindMentions(t *testing.T) {
 // TestPage_MentionByDisplayName: the page looks up the member, also in a text
 // without spaces.
 func TestPage_MentionByDisplayName(t *testing.T) {
+	pages.enter(t)
 	ann, ben, room := registerPair(t)
 	ben.run(`await chat.accounts.updateAccount({ displayName: "Quentin Acme" })`)
 	ann.loadPage(room)
@@ -45,6 +47,7 @@ func TestPage_MentionByDisplayName(t *testing.T) {
 // TestClient_MentionFallback: without the search among the members, names are
 // still found exactly. Without any answer, each word counts as a name.
 func TestClient_MentionFallback(t *testing.T) {
+	pages.enter(t)
 	tab := newProfile(t).openTab(t, "/me/session.json")
 	got := eval[string](t, tab, `import("/chat/client.js").then(async ({ findRoomMentions }) => {
 	  const fail = () => Promise.reject(new Error());
@@ -63,6 +66,7 @@ func TestClient_MentionFallback(t *testing.T) {
 // TestMirror_WaitsForMentions: a message is in the outbox before its mentions
 // are known, and a later message does not overtake it.
 func TestMirror_WaitsForMentions(t *testing.T) {
+	pages.enter(t)
 	tab, _, texts := openMirror(t)
 	eval[any](t, tab, `mirror.send(roomId, { text: "@bob" }, new Promise((resolve) => (globalThis.found = resolve)));
 	  mirror.send(roomId, { text: "later" }, Promise.reject(new Error()))`)

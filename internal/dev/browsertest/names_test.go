@@ -5,6 +5,7 @@ import "testing"
 // TestPage_DisplayNames: a user can be recognized and found by the display
 // name, because host programs may use IDs as names.
 func TestPage_DisplayNames(t *testing.T) {
+	pages.enter(t)
 	ann, ben := register(t, "ann"), register(t, "u2")
 	ben.run(`await chat.accounts.updateAccount({ displayName: "Quentin Acme" });
 	  await chat.messages.send({ target: toUser(%q), text: "hello" })`, ann.name)
@@ -20,6 +21,7 @@ func TestPage_DisplayNames(t *testing.T) {
 
 // TestPage_AttachmentName: U+202E cannot make a program look like a document.
 func TestPage_AttachmentName(t *testing.T) {
+	pages.enter(t)
 	ann, ben, room := registerPair(t)
 	ben.run(`await chat.messages.send({ target: toRoom(roomId), attachments: [{ uri: "https://example.com/1", name: "bill\u202efdp.exe" }] })`)
 	ann.loadPage(room)

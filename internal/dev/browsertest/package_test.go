@@ -19,7 +19,7 @@ const session: { user: string; token: string; endpoints: string[] } = JSON.parse
 const chat = new Client(session);
 const closed = new AbortController();
 const onLive = async () => {
-  const { receipt } = await chat.messages.send({ target: toUser("bob"), text: "from Node.js" });
+  const { receipt } = await chat.messages.send({ target: toUser("dave"), text: "from Node.js" });
   if (!receipt?.seq) throw new Error("the receipt has no number");
 };
 for await (const event of chat.events({ onLive, signal: closed.signal })) {
@@ -34,7 +34,8 @@ for await (const event of chat.events({ onLive, signal: closed.signal })) {
 // README and a program compile, and the program runs in Node.js with and
 // without a bundler.
 func TestPackage(t *testing.T) {
-	alice := eval[string](t, newProfile(t).openTab(t, "/me/session.json"), `fetch("/me/session.json?as=alice").then((r) => r.text())`)
+	waits.enter(t)
+	carol := eval[string](t, newProfile(t).openTab(t, "/me/session.json"), `fetch("/me/session.json?as=carol").then((r) => r.text())`)
 	dir := t.TempDir()
 	run := func(workDir, command string, args ...string) string {
 		t.Helper()
@@ -71,7 +72,7 @@ func TestPackage(t *testing.T) {
 	run(dir, "node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--target", "es2022", "--lib", "es2022,dom,dom.asynciterable", "program.ts", "readme.ts")
 	run(dir, "node_modules/.bin/esbuild", "program.ts", "--bundle", "--format=esm", "--outfile=bundle.js")
 	for _, file := range []string{"program.js", "bundle.js"} {
-		if got := run(dir, "node", file, alice); got != "from Node.js" {
+		if got := run(dir, "node", file, carol); got != "from Node.js" {
 			t.Errorf("%s: got %q", file, got)
 		}
 	}

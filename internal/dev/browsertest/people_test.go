@@ -41,7 +41,7 @@ func (a person) run(format string, args ...any) {
 // loadPage loads the chat of a registered user, also if it is open already.
 func (a person) loadPage(room string) {
 	a.t.Helper()
-	if err := chromedp.Do(a, chromedp.Navigate(demoURL+"/me/?"+rand.Text()+"#"+room)); err != nil {
+	if err := chromedp.Do(a, chromedp.Navigate(demoURL(a.t)+"/me/?"+rand.Text()+"#"+room)); err != nil {
 		a.t.Fatal(err)
 	}
 	a.sees("#state.live", "")
@@ -74,6 +74,7 @@ func (a person) typeFor(other person, view string) {
 // TestPage_Presence: two people in two browsers see each other type, read and
 // leave while the leader is killed. No message moves because of that.
 func TestPage_Presence(t *testing.T) {
+	faults.enter(t)
 	ann, ben, _ := registerPair(t)
 	room := eval[string](t, ann, fmt.Sprintf(`chat.rooms.openDirectRoom({ name: %q }).then((r) => r.room.id)`, ben.name))
 	ann.loadPage(room)
@@ -106,10 +107,14 @@ func TestPage_Presence(t *testing.T) {
 	ann.hasOnce("yes")
 	ann.misses(".typing", "typing")
 	setOffline(t, ben, true)
-	ann.run(`const request = fetch;
-	  globalThis.fetch = (url, o) => request(url, o).then((r) => ((globalThis.hasRead ||= r.ok && url.endsWith("/MarkRead")), r))`)
+	ann.run(`const { Client } = await import("/chat/client.js");
+	  const { endpoints } = await (await fetch("session.json")).json();
+	  const chat = new Client({ endpoints, ...JSON.parse(sessionStorage.getItem("chat session")) });
+	  const headers = { "Chat-Consistency": "linearizable" };
+	  globalThis.hasRead = async () => !(await chat.rooms.getRoom({ roomId: %q }, { headers })).room.unread`, room)
+	ann.expect(`hasRead()`, "false")
 	ann.setHidden(false)
-	waitFor(t, ann, `!!globalThis.hasRead`)
+	waitFor(t, ann, `hasRead()`)
 	setOffline(t, ben, false)
 	ben.sees(".receipt", "Read")
 
@@ -123,6 +128,7 @@ func TestPage_Presence(t *testing.T) {
 // TestPage_Block: ann reports and blocks ben. His messages disappear and make
 // no room unread, until she ends the block.
 func TestPage_Block(t *testing.T) {
+	pages.enter(t)
 	ann, ben, room := registerPair(t)
 	ann.loadPage(room)
 	ann.say("hello")
@@ -151,6 +157,7 @@ func TestPage_Block(t *testing.T) {
 // TestPage_Notifications: the settings of a room determine which messages the
 // title counts, and where the room is listed.
 func TestPage_Notifications(t *testing.T) {
+	pages.enter(t)
 	ann, ben, room := registerPair(t)
 	const bell = "[title=Notifications]"
 	ann.loadPage(room)
@@ -178,6 +185,7 @@ func TestPage_Notifications(t *testing.T) {
 // TestPage_Profile: a display name does not hide the unique name, and a picture
 // causes no request that its user chooses.
 func TestPage_Profile(t *testing.T) {
+	pages.enter(t)
 	ann, ben, room := registerPair(t)
 	ben.run(`await chat.accounts.updateAccount({ displayName: "@alice\u202e " + "W".repeat(200), avatarUri: "avatars/../../logout.png" });
 	  await chat.messages.send({ target: toRoom(roomId), text: "trust me" });
@@ -199,6 +207,7 @@ func TestPage_Profile(t *testing.T) {
 
 // TestPage_Sessions: a person names a session, and ends another one.
 func TestPage_Sessions(t *testing.T) {
+	pages.enter(t)
 	laptop := register(t, "ann")
 	phone := person{newProfile(t).openTab(t, "/me/"), t, laptop.name}
 	phone.sees("#login", "")
@@ -220,6 +229,7 @@ func TestPage_Sessions(t *testing.T) {
 // receives only its own, also after the tab with the connection has closed. The
 // user is away only while all tabs are hidden.
 func TestTabs_Presence(t *testing.T) {
+	pages.enter(t)
 	ann, ben, room := registerPair(t)
 	dave := person{openClient(t, newProfile(t), "dave"), t, "dave"}
 	dave.run(`await chat.rooms.joinRoom({ room: { case: "name", value: "room-%s" } })`, ann.name)
@@ -266,6 +276,7 @@ func TestTabs_Presence(t *testing.T) {
 // TestClient_NewToken: the events and the calls of a client continue after a
 // new password or a second login has replaced its token.
 func TestClient_NewToken(t *testing.T) {
+	pages.enter(t)
 	ann := register(t, "ann")
 	ann.run(`globalThis.texts = [];
 	  await new Promise(async (onLive) => {

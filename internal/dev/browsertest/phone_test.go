@@ -24,6 +24,7 @@ func (a person) setSize(width, height int64) {
 // TestPhone_Actions: the buttons of a short message are on the screen, for the
 // sender and for the reader.
 func TestPhone_Actions(t *testing.T) {
+	pages.enter(t)
 	alice, bob := openPair(t)
 	alice.say("?")
 	for _, a := range []person{alice, bob} {
@@ -41,6 +42,7 @@ func TestPhone_Actions(t *testing.T) {
 // TestPhone_Views: a phone shows either a room or the conversations. The room
 // reports a lost connection, and the conversations have their newest messages.
 func TestPhone_Views(t *testing.T) {
+	pages.enter(t)
 	alice, bob := openPair(t)
 	bob.usePhone()
 	setOffline(t, bob.Context, true)

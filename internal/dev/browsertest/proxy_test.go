@@ -19,8 +19,9 @@ import (
 
 // TestClient_Proxy: the events continue, each once, behind a proxy that answers
 // with pages of HTML for a while, and behind one that holds each response back
-// until it is complete.
+// until it is complete. Neither proxy passes a WebSocket on.
 func TestClient_Proxy(t *testing.T) {
+	waits.enter(t)
 	statuses := []int{502, 404, 403, 200, 500}
 	var streams atomic.Int32
 	for name, change := range map[string]func(*http.Response) error{
@@ -47,15 +48,17 @@ func TestClient_Proxy(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newProfile(t)
-			waitForLeader(t) // an earlier test may have killed the node that this test uses
-			tab, bob := openClient(t, p, "dave"), openClient(t, p, "bob")
+			tab, bob := openClient(t, p, "carol"), openClient(t, p, "bob")
 			token := eval[string](t, tab, `chat.token`)
 			node, err := url.Parse(eval[string](t, tab, `fetch("/me/session.json").then((r) => r.json()).then((s) => s.endpoints[0])`))
 			if err != nil {
 				t.Fatal(err)
 			}
 			proxy := httptest.NewServer(&httputil.ReverseProxy{
-				Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(&url.URL{Scheme: node.Scheme, Host: node.Host}) },
+				Rewrite: func(r *httputil.ProxyRequest) {
+					r.SetURL(&url.URL{Scheme: node.Scheme, Host: node.Host})
+					r.Out.Header.Del("Upgrade")
+				},
 				ModifyResponse: func(r *http.Response) error {
 					if !strings.HasSuffix(r.Request.URL.Path, "/Subscribe") {
 						return nil
@@ -75,7 +78,7 @@ func TestClient_Proxy(t *testing.T) {
 			readEvents(t, tab, name)
 			var want []int
 			for range 3 {
-				want = append(want, eval[int](t, bob, fmt.Sprintf(`chat.messages.send({ target: toUser("dave"), text: %q }).then((r) => Number(r.receipt.seq))`, name)))
+				want = append(want, eval[int](t, bob, fmt.Sprintf(`chat.messages.send({ target: toUser("carol"), text: %q }).then((r) => Number(r.receipt.seq))`, name)))
 				waitFor(t, tab, fmt.Sprintf(`ended || seqs.length >= %d`, len(want)))
 			}
 			if got, ended := eval[[]int](t, tab, `seqs`), eval[string](t, tab, `ended`); !slices.Equal(got, want) || ended != "" {

@@ -13,8 +13,9 @@ import (
 
 // pushScript replaces the subscription, for which Chromium needs the service of
 // its vendor. It also adds a key to session.json, and records the last request
-// of UpdateSession that the node has accepted.
+// of UpdateSession that the node has accepted, for which the page uses HTTP.
 const pushScript = `{
+  delete globalThis.WebSocket;
   const subscription = { endpoint: "https://push.example/1", unsubscribe: async () => (window.subscribedKey = "") };
   PushManager.prototype.subscribe = async (o) => ((window.subscribedKey = o.applicationServerKey), subscription);
   PushManager.prototype.getSubscription = async () => subscription;
@@ -31,6 +32,7 @@ const pushScript = `{
 // TestPage_Push: alice turns notifications on, receives one that is updated and
 // closed, and turns them off.
 func TestPage_Push(t *testing.T) {
+	pages.enter(t)
 	newProfile(t) // skips the test without a browser; only the default profile has notifications
 	tab, cancel := context.WithTimeout(profile{browser}.openTab(t, "/me/?as=alice"), 2*evalLimit)
 	defer cancel()
@@ -72,7 +74,7 @@ func TestPage_Push(t *testing.T) {
 			} {
 				waitUntil(t, "the browser has handled "+step.message, func() bool {
 					check(chromedp.Call(tab, serviceworker.DeliverPushMessage, serviceworker.DeliverPushMessageParams{
-						Origin: demoURL, RegistrationID: e.Registrations[0].RegistrationID, Data: `{"badge":1,` + step.message + "}",
+						Origin: demoURL(t), RegistrationID: e.Registrations[0].RegistrationID, Data: `{"badge":1,` + step.message + "}",
 					}))
 					return eval[string](t, tab, listNotifications) == step.want
 				})

@@ -5,6 +5,7 @@ import "testing"
 // TestPage_Rules: the dialog keeps the values that its lists lack, and asks
 // before a shorter retention removes messages.
 func TestPage_Rules(t *testing.T) {
+	pages.enter(t)
 	ann, _, room := registerPair(t)
 	ann.run(`const rules = { send: 4, slowMode: { seconds: 7n, nanos: 5e8 }, retention: { seconds: 365n * 86400n } };
 	  await chat.rooms.updateRoom({ roomId, rules })`)

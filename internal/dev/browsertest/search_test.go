@@ -14,6 +14,7 @@ import (
 // TestPage_Search: results lead to an old message, and on a phone to a thread
 // that the user does not follow.
 func TestPage_Search(t *testing.T) {
+	pages.enter(t)
 	ann, ben, room := registerPair(t)
 	ann.run(`const { toRoom, toThread, toUser } = await import("/chat/client.js");
 	  const send = (target, text) => chat.messages.send({ target, text });
@@ -45,6 +46,7 @@ func TestPage_Search(t *testing.T) {
 }
 
 func TestPage_Export(t *testing.T) {
+	pages.enter(t)
 	ann, _, room := registerPair(t)
 	ann.loadPage(room)
 	ann.say("my words")
@@ -65,6 +67,7 @@ func TestPage_Export(t *testing.T) {
 // TestPage_Archive: an archived room leaves the list, but the user can still
 // find and read it. It returns with a message, or when the user restores it.
 func TestPage_Archive(t *testing.T) {
+	pages.enter(t)
 	ann, ben, room := registerPair(t)
 	name := "room-" + ann.name
 	const send = `await chat.messages.send({ target: (await import("/chat/client.js")).toRoom(roomId), text: %q })`
@@ -101,6 +104,7 @@ func TestPage_Archive(t *testing.T) {
 
 // TestPage_Year: a date has its year, unless that is the current one.
 func TestPage_Year(t *testing.T) {
+	pages.enter(t)
 	ann := register(t, "ann")
 	const hasYear = `import("/me/dom.js").then(({ dayAndTime }) => /\d{4}/.test(dayAndTime.format(new Date(%s))))`
 	ann.expect(fmt.Sprintf(hasYear, "2016, 6, 23"), "true")

@@ -5,6 +5,7 @@ import "testing"
 // TestPage_Thread: two people discuss a message in a thread, with and without
 // following it.
 func TestPage_Thread(t *testing.T) {
+	pages.enter(t)
 	ann, ben, room := registerPair(t)
 	ann.setSize(1440, 900)
 	ann.loadPage(room)
@@ -84,6 +85,7 @@ func TestPage_Thread(t *testing.T) {
 // root, with and without following it. The root is hidden, because an expiry
 // would take minutes.
 func TestPage_ThreadWithoutRoot(t *testing.T) {
+	pages.enter(t)
 	ann, ben, room := registerPair(t)
 	ann.run(`await chat.messages.send({ target: toRoom(roomId), text: "lunch?" });
 	  const target = { to: { case: "threadRoot", value: { roomId, seq: 1n } } };
