@@ -190,11 +190,13 @@ func TestOpen_Damaged(t *testing.T) {
 		}, chaterr.ErrCorrupt},
 		"state of the snapshot is too old": {func(t *testing.T, dir string) string {
 			removeTree(t, filepath.Join(dir, "state-00000001"))
-			all := listDir(t, dir, "snapshots")
-			newest := filepath.Join(dir, "snapshots", all[1], "state")
+			id := listDir(t, dir, "snapshots")[0]
+			older, logs := newTestFSM(t), makeLog(t, 10)
+			older.applyAll(logs, 10)
+			newest := filepath.Join(dir, "snapshots", id, "state")
 			removeTree(t, newest)
-			copyTree(t, filepath.Join(dir, "snapshots", all[0], "state"), newest)
-			return all[1]
+			copyTree(t, filepath.Join(older.dir, "snapshots", older.takeSnapshot(logs[9]), "state"), newest)
+			return id
 		}, chaterr.ErrCorrupt},
 	} {
 		t.Run(name, func(t *testing.T) {

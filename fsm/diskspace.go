@@ -3,6 +3,7 @@ package fsm
 import (
 	"context"
 	"errors"
+	"slices"
 )
 
 // maxCompactedBytes limits the records that Compact reads and rewrites.
@@ -14,6 +15,36 @@ func (f *FSM) Removals() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.state.Removals()
+}
+
+// SnapshotSpace returns the bytes of all tables in the newest snapshot, and the
+// bytes of those that compactions have replaced in the state since then. A new
+// snapshot frees the space of the replaced tables. SnapshotSpace does not use
+// the disk.
+func (f *FSM) SnapshotSpace() (total, replaced uint64) {
+	newest, ok := f.snapshots.newest()
+	if !ok {
+		return 0, 0
+	}
+	s, ok := f.acquireStore()
+	if !ok {
+		return 0, 0
+	}
+	defer s.release()
+	levels, _ := s.db.SSTables() // fails only with options
+	inUse := map[string]bool{}
+	for _, table := range slices.Concat(levels...) {
+		inUse[table.BackingSSTNum.String()+".sst"] = true
+	}
+	for _, file := range newest.manifest.Files {
+		if !isTable(file.Name) {
+			continue
+		}
+		if total += uint64(file.Size); !inUse[file.Name] {
+			replaced += uint64(file.Size)
+		}
+	}
+	return total, replaced
 }
 
 // CompactionSpace estimates how many bytes of disk space Pebble needs if the

@@ -44,7 +44,7 @@ func (f *FSM) ResetForNewCluster(c state.NewCluster, servers raft.Configuration,
 	if err := s.Persist(sink); err != nil {
 		return err
 	}
-	return f.snapshots.prune(1)
+	return f.snapshots.prune(nil)
 }
 
 // Position returns the index and the term of the last applied entry. raft must

@@ -27,7 +27,7 @@ func noPause(context.Context, uint64) error {
 
 func (f *testFSM) purge(pace files.Pace) error {
 	return f.Purge(f.t.Context(), pace, func(context.Context) error {
-		return errors.Join(f.RenewSnapshot(), f.Snapshots().RemoveOld())
+		return f.RenewSnapshot()
 	})
 }
 

@@ -49,7 +49,7 @@ func (f *FSM) Repair() error {
 	f.options.Logger.Warn("kept the diverged state", zap.String("dir", divergedDir))
 	f.fault.Store(newFirstFault())
 	f.options.Skipped()
-	return f.snapshots.prune(1)
+	return f.snapshots.prune(nil)
 }
 
 // DivergedDir returns the directory with the state that Repair has kept. It is

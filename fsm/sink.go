@@ -183,7 +183,10 @@ func (k *sink) Close() error {
 			return err
 		}
 	}
-	return errors.Join(k.snapshots.prune(retainedSnapshots), k.snapshots.removeKeptFiles(k.manifest.Index))
+	// This snapshot stays even if it is not the newest one. If it is from a
+	// leader, raft opens it next, and after an error the leader would send it
+	// again and again.
+	return errors.Join(k.snapshots.prune(snap), k.snapshots.removeKeptFiles(k.manifest.Index))
 }
 
 func (k *sink) makeDurable() error {

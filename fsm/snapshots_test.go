@@ -23,7 +23,7 @@ func (f *testFSM) snapshotIndexes() (indexes []uint64) {
 	return indexes
 }
 
-// The newest two snapshots are kept, also after a restart. An older one that is
+// Only the newest snapshot is kept, also after a restart. An older one that is
 // being read stays on disk until its readers are closed.
 func TestSnapshots_Retained(t *testing.T) {
 	logs := makeLog(t, 60)
@@ -51,10 +51,10 @@ func TestSnapshots_Retained(t *testing.T) {
 	for _, at := range []int{20, 30, 40} {
 		take(at)
 	}
-	if got := fsm.snapshotIndexes(); !slices.Equal(got, []uint64{40, 30}) {
+	if got := fsm.snapshotIndexes(); !slices.Equal(got, []uint64{40}) {
 		t.Errorf("snapshots %v", got)
 	}
-	if got := listDir(t, fsm.dir, "snapshots"); !slices.Equal(got, []string{ids[0], ids[2], ids[3]}) {
+	if got := listDir(t, fsm.dir, "snapshots"); !slices.Equal(got, []string{ids[0], ids[3]}) {
 		t.Errorf("snapshots on disk %v of %v", got, ids)
 	}
 	if _, _, err := fsm.Snapshots().Open(ids[0]); err == nil {
@@ -65,18 +65,18 @@ func TestSnapshots_Retained(t *testing.T) {
 		t.Errorf("got %d bytes and %v, want %d", 10+len(rest), err, len(stream))
 	}
 	for i, r := range []io.Closer{reader1, reader2} {
-		if got := listDir(t, fsm.dir, "snapshots"); len(got) != 3 {
+		if got := listDir(t, fsm.dir, "snapshots"); len(got) != 2 {
 			t.Errorf("before closing reader %d: snapshots %v", i, got)
 		}
 		if err := errors.Join(r.Close(), r.Close()); err != nil { // a second call has no effect
 			t.Error(err)
 		}
 	}
-	if got := listDir(t, fsm.dir, "snapshots"); !slices.Equal(got, ids[2:]) {
+	if got := listDir(t, fsm.dir, "snapshots"); !slices.Equal(got, ids[3:]) {
 		t.Errorf("snapshots on disk %v of %v", got, ids)
 	}
 	fsm = openFSM(t, copyLiveDir(t, fsm.dir))
-	if got := fsm.snapshotIndexes(); !slices.Equal(got, []uint64{40, 30}) {
+	if got := fsm.snapshotIndexes(); !slices.Equal(got, []uint64{40}) {
 		t.Errorf("snapshots after a restart: %v", got)
 	}
 }
@@ -129,6 +129,44 @@ func TestSnapshots_Order(t *testing.T) {
 	if got := listDir(t, fsm.dir); len(got) != 2 {
 		t.Errorf("remaining files %v", got)
 	}
+}
+
+// A leader may send a snapshot that is older than the newest one of this node.
+// Raft must be able to open it, or the leader would send it without end.
+func TestSnapshots_OlderFromLeader(t *testing.T) {
+	logs := makeLog(t, 40)
+	leader, fsm := newTestFSM(t), newTestFSM(t)
+	leader.applyAll(logs[:20], 10)
+	fsm.applyAll(logs, 10)
+	fsm.takeSnapshot(logs[39])
+	fsm.installStream(leader.readStream(leader.takeSnapshot(logs[19])))
+	fsm.takeSnapshot(logs[39])
+	if got := fsm.snapshotIndexes(); !slices.Equal(got, []uint64{40}) {
+		t.Errorf("snapshots %v", got)
+	}
+}
+
+func TestSnapshotSpace(t *testing.T) {
+	logs := makeLog(t, 40)
+	fsm := newTestFSM(t)
+	for _, at := range []int{20, 40} {
+		fsm.applyAll(logs[:at], 10)
+		fsm.takeSnapshot(logs[at-1])
+	}
+	check := func(when string, allReplaced bool) {
+		t.Helper()
+		total, replaced := fsm.SnapshotSpace()
+		if total == 0 || allReplaced && replaced != total || !allReplaced && replaced != 0 {
+			t.Errorf("%s: %d of %d bytes are replaced", when, replaced, total)
+		}
+	}
+	check("after a snapshot", false)
+	fsm.compactAll()
+	check("after a compaction", true)
+	if err := fsm.RenewSnapshot(); err != nil {
+		t.Fatal(err)
+	}
+	check("after the renewal", false)
 }
 
 // The callback is called once for each durable snapshot. If it fails, closing

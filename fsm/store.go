@@ -101,12 +101,11 @@ func storeOptions() *pebble.Options {
 	// that is being flushed or kept for reuse.
 	o.CacheSize = 2*int64(o.MemTableSize) + blockCacheBytes(memory.OfProcess())
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // most operation IDs are new
-	for i := range o.Levels {
-		// Only the last level is compressed, because the tables of the other
-		// levels are soon rewritten.
-		o.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }
-	}
-	o.Levels[len(o.Levels)-1].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }
+	// Pebble never reads the filters of the last level.
+	o.Levels[len(o.Levels)-1].FilterPolicy = pebble.NoFilterPolicy
+	// The other levels inherit the compression. Level 0 needs it too, because
+	// it can hold most of a state of some hundred megabytes.
+	o.Levels[0].Compression = func() *sstable.CompressionProfile { return sstable.FastestCompression }
 	return o
 }
 

@@ -33,11 +33,11 @@ func (d *Disk) replaceDeletedFiles(ctx context.Context, previous string) string 
 	return path
 }
 
-// replaceIncompleteSnapshots takes a snapshot, and removes all older snapshots.
+// replaceIncompleteSnapshots takes a snapshot, which removes the older ones.
 func (d *Disk) replaceIncompleteSnapshots() error {
 	if err := d.replica.Snapshot(); err != nil {
 		return err
 	}
 	// The directory of the snapshots may be new.
-	return errors.Join(d.dir.SyncStateDir(), d.fsm.Snapshots().RemoveOld())
+	return d.dir.SyncStateDir()
 }

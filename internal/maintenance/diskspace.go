@@ -21,7 +21,7 @@ const (
 	maxMinFreeDisk = 4 << 30
 
 	// leastMinFreeDisk is the smallest default, unless it is more than half of
-	// the disk. The log and the state each write up to 18 MiB at once, and a
+	// the disk. The state writes up to 18 MiB at once, the log 5 MiB, and a
 	// node needs 16 MiB to start.
 	leastMinFreeDisk = 64 << 20
 
@@ -48,12 +48,13 @@ type diskReplica interface {
 	Done() <-chan struct{}
 	Fail(error)
 	Snapshot() error
+	LogBytesAfterSnapshot() uint64
 }
 
 // Disk watches the disk of a node. It notices when little space is free, and
-// then frees the space of removed messages. It also replaces files that another
-// program has deleted, and makes the node fail if the whole data directory is
-// gone.
+// then frees the space of removed messages. It replaces a snapshot that wastes
+// space, and files that another program has deleted. It makes the node fail if
+// the whole data directory is gone.
 type Disk struct {
 	replica diskReplica
 	dir     *datadir.Dir
@@ -79,6 +80,7 @@ func (d *Disk) Run(ctx context.Context) {
 	var reclaim sync.WaitGroup
 	defer reclaim.Wait()
 	reclaim.Go(func() { d.reclaimLoop(ctx) })
+	reclaim.Go(func() { d.renewLoop(ctx) })
 
 	ticker := time.NewTicker(diskInterval)
 	defer ticker.Stop()
@@ -127,7 +129,7 @@ func (d *Disk) reclaimLoop(ctx context.Context) {
 			continue
 		}
 		var err error
-		if !awaitDisk(ctx, func() { err = d.replaceSnapshots(ctx) }) {
+		if !awaitDisk(ctx, func() { err = d.replaceSnapshot(ctx) }) {
 			return
 		}
 		if err != nil {
@@ -138,13 +140,9 @@ func (d *Disk) reclaimLoop(ctx context.Context) {
 	}
 }
 
-// replaceSnapshots compacts the state and takes a snapshot if the disk has
-// space for that, and removes all older snapshots.
-func (d *Disk) replaceSnapshots(ctx context.Context) error {
-	snapshots := d.fsm.Snapshots()
-	if err := snapshots.RemoveOld(); err != nil {
-		return err
-	}
+// replaceSnapshot compacts the state and takes a snapshot if the disk has space
+// for that.
+func (d *Disk) replaceSnapshot(ctx context.Context) error {
 	free, _ := d.dir.Space()
 	ctx, cancel := context.WithTimeout(ctx, reclaimInterval)
 	defer cancel()
@@ -155,10 +153,7 @@ func (d *Disk) replaceSnapshots(ctx context.Context) error {
 	if need := reclaimSpace + d.fsm.CompactionSpace(); !compacted && free < need {
 		return fmt.Errorf("a snapshot needs up to %d MiB, and %d MiB are free", need>>20, free>>20)
 	}
-	if err := d.replica.Snapshot(); err != nil {
-		return err
-	}
-	return snapshots.RemoveOld()
+	return d.replica.Snapshot()
 }
 
 // awaitDisk runs a function that may hang in a disk operation. It returns false

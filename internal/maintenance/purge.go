@@ -91,7 +91,7 @@ func (p *Purge) purgeIfDue(ctx context.Context) error {
 	if err := p.dir.Log().Purge(ctx, p.pace); err != nil {
 		return err
 	}
-	if err := p.fsm.Purge(ctx, p.pace, p.replaceSnapshots); err != nil {
+	if err := p.fsm.Purge(ctx, p.pace, p.takeSnapshot); err != nil {
 		return err
 	}
 	p.log.Info("removed deleted text from the files", zap.Duration("took", time.Since(start)))
@@ -126,20 +126,13 @@ func (p *Purge) pace(ctx context.Context, space uint64) error {
 	if total == 0 || free >= need && free+maxPurgeSpace > p.free { // total is 0 if the space is unknown
 		return nil
 	}
-	if err := p.replaceSnapshots(ctx); err != nil {
+	if err := p.takeSnapshot(ctx); err != nil {
 		return err
 	}
 	if p.free, _ = p.dir.Space(); p.free < need {
 		return fmt.Errorf("the next step needs up to %d MiB, and %d MiB are free; add disk space", need>>20, p.free>>20)
 	}
 	return nil
-}
-
-func (p *Purge) replaceSnapshots(ctx context.Context) error {
-	if err := p.takeSnapshot(ctx); err != nil {
-		return err
-	}
-	return p.fsm.Snapshots().RemoveOld()
 }
 
 // takeSnapshot takes a snapshot, but returns when ctx ends. Raft takes no

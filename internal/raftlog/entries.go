@@ -46,8 +46,9 @@ var _ raft.LogStore = (*entryStore)(nil)
 // randomSegmentSize returns the size in bytes at which Pebble begins another
 // segment, and writes the entries of the full segment to a table. The size is
 // random, so that the nodes of a cluster do not all do this work at the same
-// time (see storeOptions in package fsm).
-func randomSegmentSize() uint64 { return 6<<20 + rand.Uint64N(4<<20) }
+// time (see storeOptions in package fsm). Pebble keeps up to four segments on
+// the disk, to reuse them.
+func randomSegmentSize() uint64 { return 3<<20 + rand.Uint64N(2<<20) }
 
 // openEntryStore opens the Pebble database of the entries in dir. If create is
 // true, it creates a missing database.
@@ -58,6 +59,9 @@ func openEntryStore(fs files.FS, dir string, create, readOnly bool) (*entryStore
 		ErrorIfNotExists: !create,
 		MemTableSize:     randomSegmentSize(),
 		CacheSize:        1 << 20,
+		// Pebble frees the space of deleted entries only after a flush, which a
+		// quiet node might not need for days.
+		FlushDelayDeleteRange: time.Second,
 		EventListener: &pebble.EventListener{
 			WALCreated: func(i pebble.WALCreateInfo) { s.segment.Store(&segment{path: i.Path}) },
 		},

@@ -54,6 +54,30 @@ func TestEntryStore_Reopened(t *testing.T) {
 	}
 }
 
+// The space of deleted entries becomes free although nothing else is written.
+func TestEntryStore_FreesSpace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := openEntryStore(files.FS{FS: vfs.NewMem()}, "log", true, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		const entries, size = 8, 16 << 10
+		random, data := rand.NewChaCha8([32]byte{}), make([]byte, size)
+		for i := range uint64(entries) {
+			_, _ = random.Read(data) // never fails
+			err = errors.Join(err, s.StoreLog(&raft.Log{Index: i + 1, Data: data}), s.db.Flush())
+		}
+		err = errors.Join(err, s.DeleteRange(1, entries-1))
+		time.Sleep(2 * time.Second)
+		if n := s.db.Metrics().Total().TablesSize; n > 2*size {
+			t.Errorf("the tables have %d bytes for one entry of %d", n, size)
+		}
+		if err := errors.Join(err, s.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // Only the newest entries of a long log are read. The size of the others is
 // estimated.
 func TestEntryStore_LongLog(t *testing.T) {

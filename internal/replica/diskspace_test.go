@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,6 +52,38 @@ func TestReplica_ReclaimSpace(t *testing.T) {
 		}
 		if n := snapshotBytes(reclaimSpace + 1<<20); n >= full/2 {
 			t.Errorf("the snapshots have %d of %d bytes after the removal", n, full)
+		}
+	})
+}
+
+// A quiet node replaces a snapshot that makes it keep many entries, or tables
+// that the state no longer uses.
+func TestReplica_RenewSnapshot(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := prepareSimulation(t, 1, 0, bugs{})
+		s.configure = func(o *Options) { o.SnapshotEntries = 1 << 20 }
+		s.run()
+		l, m := startLoad(s, 0), s.leader()
+		r, f := m.node().replica, m.node().fsm
+		if err := l.sendBytes(m, 9<<20); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(3 * time.Second)
+		if n := r.LogBytesAfterSnapshot(); n > 1<<20 {
+			t.Errorf("the log has %d bytes after the snapshot", n)
+		}
+		// A purge compacts all tables.
+		pace := func(context.Context, uint64) error { time.Sleep(time.Millisecond); return nil }
+		if err := f.Purge(t.Context(), pace, func(context.Context) error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+		if total, replaced := f.SnapshotSpace(); replaced < total/2 {
+			t.Fatalf("the purge has replaced only %d of %d bytes", replaced, total)
+		}
+		time.Sleep(3 * time.Second)
+		if total, replaced := f.SnapshotSpace(); replaced > total/10 {
+			t.Errorf("%d of the %d bytes of the snapshot are not part of the state", replaced, total)
 		}
 	})
 }

@@ -3,6 +3,8 @@ package replica
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -22,6 +24,15 @@ const (
 	// snapshot.
 	stateSizeDivisor = 8
 
+	// The entries behind a snapshot are for followers that are away. While the
+	// leader misses no follower, their size is divided by presentDivisor. The
+	// rest bridges the time until the leader notices an absence.
+	presentDivisor = 8
+
+	// A follower counts as away for returnTime after its return, because raft
+	// waits for some time before it sends entries again.
+	returnTime = time.Minute
+
 	// A follower receives a state faster than it applies the entries that lead
 	// to this state. So a snapshot is too old for followers when the entries
 	// after it exceed Options.SnapshotBytes, divided by oldSnapshotDivisor.
@@ -39,6 +50,9 @@ type logLimit struct {
 	// lastRequest was the last entry of the log when apply last asked for a
 	// snapshot.
 	lastRequest uint64
+
+	// lastAbsence is when apply has last seen that a follower did not answer.
+	lastAbsence time.Time
 }
 
 func newLogLimit(o Options) *logLimit {
@@ -54,14 +68,18 @@ func newLogLimit(o Options) *logLimit {
 // reports whether the log has grown enough for another snapshot. Only
 // superviseLoop calls it.
 func (l *logLimit) apply(run *raftRun) (snapshotDue bool, err error) {
-	bytes := l.trailingBytes
+	var size uint64
 	if newest, ok := l.snapshots.Newest(); ok {
-		size := uint64(newest.Size)
-		bytes = max(bytes, size/stateSizeDivisor)
-		if run.replication.CatchingUp() { // keep the log until another snapshot would be smaller
-			bytes += max(l.snapshotBytes, size)
-		}
-		l.lastRequest = max(l.lastRequest, newest.Index)
+		size, l.lastRequest = uint64(newest.Size), max(l.lastRequest, newest.Index)
+	}
+	if run.missesFollower() {
+		l.lastAbsence = time.Now()
+	}
+	bytes := max(l.trailingBytes, size/stateSizeDivisor)
+	if run.replication.CatchingUp() { // keep the log until another snapshot would be smaller
+		bytes += max(l.snapshotBytes, size)
+	} else if time.Since(l.lastAbsence) > returnTime {
+		bytes /= presentDivisor
 	}
 	c := run.ReloadableConfig()
 	if keep := min(l.size.TrailingLogs(bytes), run.config.TrailingLogs); keep != c.TrailingLogs {
@@ -72,6 +90,23 @@ func (l *logLimit) apply(run *raftRun) (snapshotDue bool, err error) {
 		l.lastRequest = run.LastIndex()
 	}
 	return snapshotDue, err
+}
+
+// missesFollower reports whether this node leads, and a follower does not
+// answer its heartbeats.
+func (run *raftRun) missesFollower() bool {
+	return run.State() == raft.Leader &&
+		slices.ContainsFunc(run.servers(), func(s raft.Server) bool { return run.replication.IsSilent(s.ID) })
+}
+
+// LogBytesAfterSnapshot returns the size of the log entries after the newest
+// snapshot. It does not block.
+func (r *Replica) LogBytesAfterSnapshot() uint64 {
+	var index uint64
+	if newest, ok := r.logLimit.snapshots.Newest(); ok {
+		index = newest.Index
+	}
+	return r.logLimit.size.BytesAfter(index)
 }
 
 // refreshSnapshot takes a new snapshot if the newest snapshot is too old for

@@ -1,7 +1,8 @@
 package replica
 
 import (
-	"strings"
+	"encoding/base64"
+	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,11 +23,14 @@ func newLimitedSim(t *testing.T, machines int) (*simulation, *clientLoad) {
 	return s, startLoad(s, 0)
 }
 
-// sendLarge sends n messages of testMessageBytes, twenty a second.
+// sendLarge sends n messages of testMessageBytes, twenty a second. Their text
+// cannot be compressed.
 func (l *clientLoad) sendLarge(at *machine, n int) {
 	l.sim.t.Helper()
+	random, data := rand.NewChaCha8([32]byte{}), make([]byte, testMessageBytes*3/4)
 	for range n {
-		if _, err := l.sendThrough(at, strings.Repeat("x", testMessageBytes)); err != nil {
+		_, _ = random.Read(data) // never fails
+		if _, err := l.sendThrough(at, base64.StdEncoding.EncodeToString(data)); err != nil {
 			l.sim.t.Fatal(err)
 		}
 		time.Sleep(50 * time.Millisecond)
@@ -61,6 +65,30 @@ func TestReplica_LogBytes(t *testing.T) {
 		}
 		for _, f := range s.violations {
 			t.Error(f)
+		}
+	})
+}
+
+// The log is short while all followers answer. A follower that is away finds
+// more entries, and needs no snapshot.
+func TestReplica_LogForAbsentFollower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, l := newLimitedSim(t, 3)
+		leader, follower := s.leader(), s.followers()[0]
+		sendAndTruncate := func() {
+			l.sendLarge(leader, testLogBytes*3/4/testMessageBytes)
+			if err := leader.node().replica.Snapshot(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if sendAndTruncate(); leader.logBytes() > testLogBytes/2 {
+			t.Errorf("the log has %d bytes while all followers answer", leader.logBytes())
+		}
+		follower.stop()
+		sendAndTruncate()
+		follower.start()
+		if s.converge(); s.installCount() > 0 {
+			t.Error("the follower has needed a snapshot")
 		}
 	})
 }
