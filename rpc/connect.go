@@ -11,13 +11,11 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	gstatus "google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/guard"
+	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -343,22 +341,13 @@ func (c *connectStream) addOutcome(number uint64, result *state.Result, err erro
 		outcome = toOutcome(number, result)
 	} else {
 		c.failedCalls.CountN(rateKey(c.ctx), 1)
-		failure := toFailure(c.toStatus(connectMethod, err))
+		failure := transport.ToFailure(c.toStatus(connectMethod, err))
 		outcome = &chatpb.SendOutcome{Number: number, Outcome: &chatpb.SendOutcome_Failure{Failure: failure}}
 	}
 	c.mu.Lock()
 	c.outcomes = append(c.outcomes, outcome)
 	c.mu.Unlock()
 	signal(c.writerWake)
-}
-
-func toFailure(err error) *chatpb.Failure {
-	s := gstatus.Convert(err)
-	f := &chatpb.Failure{Code: int32(s.Code()), Reason: grpcerr.Reason(err), Message: s.Message()}
-	if delay := grpcerr.RetryDelay(err); delay > 0 {
-		f.RetryDelay = durationpb.New(delay)
-	}
-	return f
 }
 
 // writeFrames writes the first frame, which tells the caller maxInFlight, and

@@ -499,6 +499,7 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 			if err != nil {
 				return err
 			}
+			markAuthenticated(ctx)
 			if resp, err = s.runUnary(ctx, info.FullMethod, req, handle); err != nil {
 				s.pauseFailedCall(ctx, err)
 				return err
@@ -587,6 +588,7 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 				if err != nil {
 					return nil, err
 				}
+				markAuthenticated(ctx)
 				return s.responses.CountStream(ctx, callerFromContext(ctx).Account, stream), nil
 			}
 			var wrapped grpc.ServerStream = &singleRequestStream{stream, authorizeStream}

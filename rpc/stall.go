@@ -4,9 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"google.golang.org/grpc"
-
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/transport"
 )
 
 // A stalled node still answers calls, but it receives no new log entries, or
@@ -52,7 +51,7 @@ const closesPerSecond, closeBurst = 500, 2000
 // new connection reaches another node, and a web page cannot make its browser
 // open a new connection. gRPC clients reconnect by themselves.
 func (s *Service) closeConnIfStalled(ctx context.Context) {
-	t, isHTTP := grpc.ServerTransportStreamFromContext(ctx).(interface{ CloseConnection() })
+	t, isHTTP := transport.From[transport.HTTPCall](ctx)
 	if isHTTP && (s.checkStall(ctx) != nil || s.refusal.Load().reason() != nil) && s.closes.Allow() {
 		t.CloseConnection()
 	}

@@ -20,6 +20,7 @@ import (
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/node"
 	"example.com/chat/internal/signals"
+	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -90,13 +91,28 @@ func (s eventService) Subscribe(
 	r *chatpb.SubscribeRequest, stream grpc.ServerStreamingServer[chatpb.SubscribeResponse],
 ) (err error) {
 	ctx, cancel := s.withRefusal(stream.Context())
-	defer cancel()
 	events, err := s.openEventStream(ctx, r, stream)
 	if err != nil {
+		cancel()
 		return err
 	}
-	defer func() { events.close(err) }()
-	return events.resumeIfHostUser(ctx, events.run(ctx, r.Cursor))
+	events.cancel = cancel
+	isDetached := false
+	defer func() {
+		if !isDetached {
+			err = events.close(ctx, err)
+		}
+	}()
+	if err := events.setStartPosition(ctx, r.Cursor); err != nil {
+		return err
+	}
+	if err := events.subscribe(ctx); err != nil {
+		return err
+	}
+	if isDetached = events.detach(ctx); isDetached {
+		return nil
+	}
+	return events.sendLive(ctx)
 }
 
 // errAuthenticateAgain makes clients resume a subscription with a new stream.
@@ -164,9 +180,11 @@ func (s *Service) openEventStream(
 	return events, nil
 }
 
-// close undoes openEventStream. reason is the error with which the stream has
-// ended.
-func (s *eventStream) close(reason error) {
+// close undoes openEventStream and subscribe. reason is the error with which
+// the stream has ended, and the result is the error for the client.
+func (s *eventStream) close(ctx context.Context, reason error) error {
+	defer s.cancel()
+	s.unsubscribe()
 	delay := signals.ResumeTime
 	if s.refusal.Load().reason() != nil ||
 		errors.Is(reason, chaterr.ErrFault) || errors.Is(reason, chaterr.ErrNoLeader) {
@@ -175,6 +193,7 @@ func (s *eventStream) close(reason error) {
 	s.options.Signals.Disconnect(s.caller.Account, s.presence, delay)
 	s.closeStream(s.subscribeStreams, s.caller)
 	s.eventStreams.Add(-1)
+	return s.resumeIfHostUser(ctx, reason)
 }
 
 // Streams returns the number of open Subscribe and Connect streams.
@@ -236,6 +255,16 @@ type eventStream struct {
 
 	visibility *visibility
 
+	cancel context.CancelFunc // ends the context of the stream
+	resume func()             // nil unless the stream is detached; see detach
+
+	// sub is the current subscription of the hub. timer wakes it at timerEnd,
+	// and the end of the context wakes it unless stopWake was called.
+	sub      *fanout.Subscription
+	timer    *time.Timer
+	timerEnd time.Time
+	stopWake func() bool
+
 	earliestEnd                     time.Time // on a stalled node; see minStreamTime
 	nextHeartbeat, lastSessionCheck time.Time
 
@@ -258,27 +287,6 @@ type eventStream struct {
 	// know better than the node who is connected; see
 	// [signals.Exchange.Recovering].
 	omitOffline bool
-}
-
-// run sends the events after a cursor, until ctx or the session ends. Without a
-// cursor, it starts with new events.
-func (s *eventStream) run(ctx context.Context, cursor string) error {
-	if err := s.setStartPosition(ctx, cursor); err != nil {
-		return err
-	}
-	for {
-		err := s.sendFromPosition(ctx)
-		switch {
-		case errors.Is(err, fanout.ErrLagged):
-			continue
-		case errors.Is(err, fanout.ErrEnded):
-			return chaterr.ErrUnauthenticated
-		case errors.Is(err, fanout.ErrClosed):
-			return chaterr.ErrDraining
-		default:
-			return err
-		}
-	}
 }
 
 // setStartPosition sets s.position to the position of a cursor, or to the end
@@ -311,20 +319,34 @@ func (s *eventStream) setPositionToNow() error {
 	})
 }
 
-// sendFromPosition sends the stored events after s.position, and then new
-// events as they are committed. It returns [fanout.ErrLagged] if the hub has
-// dropped events for this stream. Another call then reads the missing events
-// from the state.
-func (s *eventStream) sendFromPosition(ctx context.Context) error {
-	sub := s.options.Hub.Subscribe(s.caller)
-	defer sub.Close()
-	if err := s.setUpSubscription(ctx, sub); err != nil {
+// subscribe replaces the subscription of the stream, and sends the stored
+// events after s.position. The new subscription has all later events.
+func (s *eventStream) subscribe(ctx context.Context) error {
+	s.unsubscribe()
+	s.sub = s.options.Hub.Subscribe(s.caller)
+	if err := s.setUpSubscription(ctx, s.sub); err != nil {
 		return err
 	}
-	if err := s.sendStored(ctx, sub); err != nil {
+	if err := s.sendStored(ctx, s.sub); err != nil {
 		return err
 	}
-	return s.sendLive(ctx, sub)
+	now := time.Now()
+	s.nextHeartbeat = s.heartbeatAfter(now)
+	s.timerEnd = s.nextWake(now)
+	s.timer = time.AfterFunc(s.timerEnd.Sub(now), s.sub.Wake)
+	s.stopWake = context.AfterFunc(ctx, s.sub.Wake)
+	return nil
+}
+
+func (s *eventStream) unsubscribe() {
+	if s.timer != nil {
+		s.timer.Stop()
+		s.stopWake()
+	}
+	if s.sub != nil {
+		s.sub.Close()
+	}
+	s.sub, s.timer = nil, nil
 }
 
 // setUpSubscription makes a new subscription receive the events of the caller's
@@ -405,36 +427,49 @@ func requireSession(v *state.View, caller state.Actor) error {
 }
 
 // sendLive sends new events as they are committed, as well as signals and
-// heartbeats. A frame has all events that are ready. For speed, the loop waits
-// in only one place, sub.Next. The heartbeat timer and the end of ctx wake the
-// loop there.
-func (s *eventStream) sendLive(ctx context.Context, sub *fanout.Subscription) error {
-	defer context.AfterFunc(ctx, sub.Wake)()
-	s.nextHeartbeat = s.heartbeatAfter(time.Now())
-	timerEnd := s.nextWake(time.Now())
-	timer := time.AfterFunc(time.Until(timerEnd), sub.Wake)
-	defer timer.Stop()
+// heartbeats, until ctx or the session ends. A frame has all events that are
+// ready. For speed, the loop waits in only one place, Next. The heartbeat timer
+// and the end of ctx wake the loop there. A detached stream returns errParked
+// instead of waiting, and must not be touched afterwards.
+func (s *eventStream) sendLive(ctx context.Context) error {
 	for {
-		batches, err := sub.Next()
+		if s.resume != nil && s.sub.Park(s.resume) {
+			return errParked
+		}
+		batches, err := s.sub.Next()
+		switch {
+		case err == nil:
+			err = s.handleWake(ctx, batches)
+		case errors.Is(err, fanout.ErrLagged): // the state has the missed events
+			err = s.subscribe(ctx)
+		case errors.Is(err, fanout.ErrEnded):
+			err = chaterr.ErrUnauthenticated
+		case errors.Is(err, fanout.ErrClosed):
+			err = chaterr.ErrDraining
+		}
 		if err != nil {
 			return err
 		}
-		now := time.Now()
-		if err := s.sendReady(ctx, sub, batches, now); err != nil || ctx.Err() != nil {
-			// A client that polls with short deadlines must learn of a stall
-			// too.
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				err = s.checkStall(ctx)
-			}
-			return cmp.Or(err, context.Cause(ctx))
-		}
-		// Resetting the timer after each frame would be slow, so the timer is
-		// set again only after it has fired.
-		if !now.Before(timerEnd) {
-			timerEnd = s.nextWake(now)
-			timer.Reset(time.Until(timerEnd))
-		}
 	}
+}
+
+// handleWake sends what is ready, and sets the timer for the next wake-up.
+func (s *eventStream) handleWake(ctx context.Context, batches []*fanout.Batch) error {
+	now := time.Now()
+	if err := s.sendReady(ctx, s.sub, batches, now); err != nil || ctx.Err() != nil {
+		// A client that polls with short deadlines must learn of a stall too.
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			err = s.checkStall(ctx)
+		}
+		return cmp.Or(err, context.Cause(ctx))
+	}
+	// Resetting the timer after each frame would be slow, so the timer is set
+	// again only after it has fired.
+	if !now.Before(s.timerEnd) {
+		s.timerEnd = s.nextWake(now)
+		s.timer.Reset(time.Until(s.timerEnd))
+	}
+	return nil
 }
 
 // nextWake returns when the stream must wake even without an event. That is
@@ -578,7 +613,8 @@ func (s *eventStream) omitUnreadable(
 // sharedFrame returns the frame of a batch, which all streams share. Do not
 // modify it.
 func (s *eventStream) sharedFrame(b *fanout.Batch) *chatpb.SubscribeResponse {
-	return b.Once(func(events []state.Event) any { return s.toFrame(events) }).(*chatpb.SubscribeResponse)
+	shared := b.Once(func(events []state.Event) any { return transport.Share(s.toFrame(events)) })
+	return shared.(*transport.SharedFrame).Frame.(*chatpb.SubscribeResponse)
 }
 
 // sendUpTo sends a frame, and advances s.position to position, up to which the

@@ -85,6 +85,7 @@ type Subscription struct {
 	endErr          error // why the subscription has ended; nil before
 	signals         []*Signal
 	presenceChanges map[uint64]struct{} // accounts; nil if there are none
+	resume          func()              // see Park
 }
 
 // Subscribe returns a subscription that receives the private events of an
@@ -365,10 +366,33 @@ func (s *Subscription) end(err error) {
 // Wake makes the current or the next call of [Subscription.Next] return, even
 // if there are no events. It does not block.
 func (s *Subscription) Wake() {
+	s.mu.Lock()
 	select {
 	case s.wake <- struct{}{}:
 	default:
 	}
+	resume := s.resume
+	s.resume = nil
+	s.mu.Unlock()
+	if resume != nil {
+		go resume()
+	}
+}
+
+// Park lets a subscriber wait without a goroutine. It returns false if
+// [Subscription.Next] would return at once. Otherwise it returns true, and
+// resume will run once, on a new goroutine, as soon as Next would return. Park
+// ends the validity of the last result of Next, and must not be called
+// concurrently with Next.
+func (s *Subscription) Park(resume func()) bool {
+	clear(s.returned) // release the batches
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.wake) > 0 {
+		return false
+	}
+	s.resume = resume
+	return true
 }
 
 // WakeAll calls [Subscription.Wake] for all subscriptions.

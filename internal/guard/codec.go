@@ -6,6 +6,8 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/transport"
 )
 
 // serverCodec is gRPC's codec for Protocol Buffers with two additions. It tells
@@ -35,11 +37,16 @@ func (c serverCodec) Unmarshal(data mem.BufferSlice, v any) error {
 }
 
 // Marshal encodes a response. If the response has a reservation, Marshal uses a
-// buffer that ends the reservation when gRPC frees the buffer.
+// buffer that ends the reservation when gRPC frees the buffer. A shared frame
+// has no reservation, and is encoded only once.
 func (c serverCodec) Marshal(v any) (mem.BufferSlice, error) {
 	m, ok := v.(generatedMessage)
 	if !ok {
 		return c.CodecV2.Marshal(v)
+	}
+	if transport.Shared(m) != nil {
+		data, err := transport.Encode(m, transport.Binary, proto.Marshal)
+		return mem.BufferSlice{mem.SliceBuffer(data)}, err
 	}
 	release, ok := reservations.LoadAndDelete(m)
 	if !ok {

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/transport"
 )
 
 const (
@@ -71,7 +72,8 @@ func (r *Responses) Count(ctx context.Context, account uint64, response proto.Me
 // an error that wraps [chaterr.ErrOverloaded].
 func (r *Responses) CountStream(ctx context.Context, account uint64, stream grpc.ServerStream) grpc.ServerStream {
 	disableCompression(ctx)
-	return &countedStream{ServerStream: stream, ctx: ctx, responses: r, account: account}
+	_, isHTTP := transport.From[transport.HTTPCall](ctx)
+	return &countedStream{ServerStream: stream, ctx: ctx, responses: r, account: account, hasQueue: !isHTTP}
 }
 
 // reservations passes the function that ends the reservation of a response on
@@ -84,11 +86,7 @@ var reservations sync.Map // from proto.Message to func()
 // done after the server has taken the response. done ends the reservation,
 // unless the codec has taken the reservation over.
 func (r *Responses) reserve(ctx context.Context, account uint64, m proto.Message, size int) (done func(), err error) {
-	contentType := metadata.ValueFromIncomingContext(ctx, "content-type")
-	if len(contentType) > 0 && strings.Contains(strings.ToLower(contentType[0]), "json") {
-		size *= jsonFactor
-	}
-	release, ok := r.unread.reserve(account, size)
+	release, ok := r.unread.reserve(account, encodedSize(ctx, size))
 	if !ok {
 		return nil, errUnread
 	}
@@ -98,6 +96,16 @@ func (r *Responses) reserve(ctx context.Context, account uint64, m proto.Message
 			release()
 		}
 	}, nil
+}
+
+// encodedSize returns the most bytes that a message of a binary size can have
+// in the format of a call.
+func encodedSize(ctx context.Context, size int) int {
+	contentType := metadata.ValueFromIncomingContext(ctx, "content-type")
+	if len(contentType) > 0 && strings.Contains(strings.ToLower(contentType[0]), "json") {
+		return size * jsonFactor
+	}
+	return size
 }
 
 // disableCompression keeps gRPC from queueing a compressed copy of a response,
@@ -113,6 +121,7 @@ type countedStream struct {
 	ctx       context.Context
 	responses *Responses
 	account   uint64
+	hasQueue  bool // frames can stay in memory after SendMsg has returned
 
 	// uncounted is the size in bytes of the small frames since the last
 	// reservation. These frames count as a part of the next reservation.
@@ -124,6 +133,9 @@ func (s *countedStream) Context() context.Context { return s.ctx }
 func (s *countedStream) SendMsg(m any) error {
 	// Many streams send the same frame, whose size is computed only once.
 	size := proto.MarshalOptions{UseCachedSize: true}.Size(m.(proto.Message))
+	if !s.hasQueue {
+		return s.sendUnqueued(m, size)
+	}
 	if s.uncounted += size + frameOverhead; s.uncounted <= SmallMessageBytes {
 		return s.ServerStream.SendMsg(m)
 	}
@@ -136,6 +148,18 @@ func (s *countedStream) SendMsg(m any) error {
 	defer done()
 	s.uncounted = 0
 	return s.ServerStream.SendMsg(frame)
+}
+
+// sendUnqueued counts a large frame while it is being written.
+func (s *countedStream) sendUnqueued(m any, size int) error {
+	if size > SmallMessageBytes {
+		release, ok := s.responses.unread.reserve(s.account, encodedSize(s.ctx, size))
+		if !ok {
+			return errUnread
+		}
+		defer release()
+	}
+	return s.ServerStream.SendMsg(m)
 }
 
 // copyFields returns a message that shares the values of its fields with m.

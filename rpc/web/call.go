@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"crypto/tls"
 	"maps"
 	"net"
 	"net/http"
@@ -13,6 +14,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/transport"
 )
 
 // minCompressedSize is the size in bytes from which messages are compressed.
@@ -46,6 +49,26 @@ func (s *serviceMux) unaryHandler(path string, m grpc.MethodDesc, service any) h
 // newCallContext returns the context of a gRPC call. It has the request headers
 // as metadata, and the address and the TLS state of the caller.
 func newCallContext(ctx context.Context, header http.Header, addr string, t *transportStream) context.Context {
+	t.connection = connectionFromContext(ctx)
+	ctx = metadata.NewIncomingContext(withPeer(ctx, addr, t.connection.tls), toMetadata(header))
+	return grpc.NewContextWithServerTransportStream(ctx, t)
+}
+
+// withPeer adds the address and the TLS state of the caller to the context of a
+// request. state is nil without TLS.
+func withPeer(ctx context.Context, addr string, state *tls.ConnectionState) context.Context {
+	p := &peer.Peer{Addr: address(addr)}
+	p.LocalAddr, _ = ctx.Value(http.LocalAddrContextKey).(net.Addr)
+	if state != nil {
+		p.AuthInfo = credentials.TLSInfo{
+			State:          *state,
+			CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity},
+		}
+	}
+	return peer.NewContext(ctx, p)
+}
+
+func toMetadata(header http.Header) metadata.MD {
 	md := make(metadata.MD, len(header))
 	for k, values := range header {
 		k = strings.ToLower(k)
@@ -54,17 +77,7 @@ func newCallContext(ctx context.Context, header http.Header, addr string, t *tra
 		}
 		md[k] = values
 	}
-	p := &peer.Peer{Addr: address(addr)}
-	p.LocalAddr, _ = ctx.Value(http.LocalAddrContextKey).(net.Addr)
-	if state := connectionFromContext(ctx).tls; state != nil {
-		p.AuthInfo = credentials.TLSInfo{
-			State:          *state,
-			CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity},
-		}
-	}
-	t.connection = connectionFromContext(ctx)
-	ctx = metadata.NewIncomingContext(peer.NewContext(ctx, p), md)
-	return grpc.NewContextWithServerTransportStream(ctx, t)
+	return md
 }
 
 // decodeBinary decodes the values of a header whose name ends with "-bin". gRPC
@@ -91,7 +104,10 @@ type transportStream struct {
 	connection      *connection // set by newCallContext
 }
 
-var _ grpc.ServerTransportStream = (*transportStream)(nil)
+var (
+	_ grpc.ServerTransportStream = (*transportStream)(nil)
+	_ transport.HTTPCall         = (*transportStream)(nil)
+)
 
 func (t *transportStream) Method() string                  { return t.method }
 func (t *transportStream) SetHeader(md metadata.MD) error  { return addMetadata(t.header, md) }

@@ -13,6 +13,7 @@ import (
 
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/guard"
+	"example.com/chat/internal/transport"
 )
 
 // message is a request or a response. Only the gRPC method knows the type of
@@ -40,6 +41,7 @@ func (m *message) decode(ctx context.Context, to any) error {
 // codec encodes and decodes messages for package connect.
 type codec struct {
 	name      string
+	format    transport.Format
 	marshal   func([]byte, proto.Message) ([]byte, error)
 	unmarshal func([]byte, proto.Message) error
 	turns     codingTurns
@@ -50,12 +52,12 @@ var _ connect.Codec = codec{}
 // newProtoCodec returns the binary format. It ignores unknown fields, so that a
 // newer client can call an older node.
 func newProtoCodec(turns codingTurns) codec {
-	return codec{"proto", proto.MarshalOptions{}.MarshalAppend, proto.Unmarshal, turns}
+	return codec{"proto", transport.Binary, proto.MarshalOptions{}.MarshalAppend, proto.Unmarshal, turns}
 }
 
 // newJSONCodec returns a format that omits unset fields.
 func newJSONCodec(name string, turns codingTurns) codec {
-	return codec{name, protojson.MarshalOptions{}.MarshalAppend, guard.UnmarshalJSON, turns}
+	return codec{name, transport.JSON, protojson.MarshalOptions{}.MarshalAppend, guard.UnmarshalJSON, turns}
 }
 
 func (c codec) Name() string                  { return c.name }
@@ -67,8 +69,18 @@ func (c codec) MarshalAppend(to []byte, m any) ([]byte, error) {
 	if response, ok := m.(*message); ok {
 		m = response.value
 	}
-	err := c.turns.do(context.Background(), proto.Size(m.(proto.Message)), func() (err error) {
-		to, err = c.marshal(to, m.(proto.Message))
+	if transport.Shared(m.(proto.Message)) == nil {
+		return c.marshalInTurn(to, m.(proto.Message))
+	}
+	data, err := transport.Encode(m.(proto.Message), c.format, func(m proto.Message) ([]byte, error) {
+		return c.marshalInTurn(nil, m)
+	})
+	return append(to, data...), err // connect reuses the memory of the result
+}
+
+func (c codec) marshalInTurn(to []byte, m proto.Message) ([]byte, error) {
+	err := c.turns.do(context.Background(), proto.Size(m), func() (err error) {
+		to, err = c.marshal(to, m)
 		return err
 	})
 	return to, err

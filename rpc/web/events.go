@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -35,9 +36,9 @@ func (s *serviceMux) eventsHandler(path string, m grpc.StreamDesc, service any) 
 		t := &transportStream{method: path, header: w.Header(), trailer: http.Header{}}
 		out := &eventWriter{w: w, json: newJSONCodec("json", s.turns), connection: connectionFromContext(r.Context())}
 		err := s.runStream(m, service, &serverStream{
-			transportStream: t, ctx: newCallContext(r.Context(), r.Header, r.RemoteAddr, t),
+			ServerTransportStream: t, ctx: newCallContext(r.Context(), r.Header, r.RemoteAddr, t),
 			request: &message{data: request, codec: newProtoCodec(s.turns)},
-			send:    func(m proto.Message) error { return out.write(m.(*chatpb.SubscribeResponse)) },
+			send:    out.write,
 		})
 		isEventSource := strings.Contains(r.Header.Get("Accept"), "text/event-stream")
 		switch {
@@ -97,34 +98,39 @@ func (e *eventWriter) start(reconnectDelay time.Duration) error {
 	return err
 }
 
-func (e *eventWriter) write(frame *chatpb.SubscribeResponse) error {
+func (e *eventWriter) write(frame proto.Message) error {
+	e.connection.extendWriteDeadline()
 	if err := e.start(resumeDelay); err != nil {
 		return err
 	}
-	for _, event := range frame.Events {
-		data, err := e.json.Marshal(event)
-		if err != nil {
-			return err
-		}
-		if _, err := fmt.Fprintf(e.w, "id: %s\ndata: %s\n\n", event.Cursor, data); err != nil {
-			return err
-		}
+	text, err := transport.Encode(frame, transport.EventStream, e.encode)
+	if err != nil {
+		return err
 	}
-	if len(frame.Events) == 0 { // a heartbeat
-		if _, err := fmt.Fprintf(e.w, "id: %s\n\n", frame.Cursor); err != nil {
-			return err
-		}
-	}
-	for _, signal := range frame.Signals {
-		data, err := e.json.Marshal(signal)
-		if err != nil {
-			return err
-		}
-		if _, err := fmt.Fprintf(e.w, "event: signal\ndata: %s\n\n", data); err != nil {
-			return err
-		}
+	if _, err := e.w.Write(text); err != nil {
+		return err
 	}
 	return e.connection.Flush()
+}
+
+func (e *eventWriter) encode(m proto.Message) (text []byte, err error) {
+	frame := m.(*chatpb.SubscribeResponse)
+	for _, event := range frame.Events {
+		if text, err = e.json.marshalInTurn(fmt.Appendf(text, "id: %s\ndata: ", event.Cursor), event); err != nil {
+			return nil, err
+		}
+		text = append(text, "\n\n"...)
+	}
+	if len(frame.Events) == 0 { // a heartbeat
+		text = fmt.Appendf(text, "id: %s\n\n", frame.Cursor)
+	}
+	for _, signal := range frame.Signals {
+		if text, err = e.json.marshalInTurn(append(text, "event: signal\ndata: "...), signal); err != nil {
+			return nil, err
+		}
+		text = append(text, "\n\n"...)
+	}
+	return text, nil
 }
 
 // writeEnd writes the event "end", which says why the stream ends.

@@ -25,6 +25,7 @@
 //
 //	POST /chat.v1.SERVICE/METHOD  the methods of the schema chat.v1
 //	GET  /events                  the events of the caller
+//	GET  /socket                  calls and events on one WebSocket
 //	GET  /client.js               the JavaScript client
 //	GET  /admin.js                its module for operators
 //	GET  /openapi.yaml            a description of the methods
@@ -77,6 +78,26 @@
 //
 // When the node ends the stream, the last event has the type "end", and its
 // data has the code, reason and message of the error.
+//
+// # The WebSocket
+//
+// The JavaScript client makes its calls and receives its events on one
+// WebSocket, which costs a node less than half of what HTTP does. Where a
+// socket cannot be opened, the client uses HTTP. SocketRequest in the schema
+// chat.v1 documents the protocol. A proxy must pass on the headers Upgrade,
+// Connection and Host.
+//
+// The interceptors and the Authenticator see each call on a socket, with its
+// token. Middleware and proxies see only the handshake. So rules for single
+// methods belong into an interceptor or into chat.Options.Authorizer, and a
+// socket does not serve chat.admin.v1. If a cookie identifies the user, the
+// socket carries only the events. The calls then use HTTP, so that a logout
+// takes effect at once. To find that out, the handler passes each handshake to
+// the Authenticator without a token, as if it were a call of GetOwnAccount.
+//
+// To do without sockets, add a route that hides the path:
+//
+//	mux.Handle("/chat/socket", http.NotFoundHandler())
 //
 // # Users
 //
@@ -131,8 +152,8 @@
 // Nodes reach each other with gRPC, so only a cluster of one node works without
 // a [grpc.Server]. [Split] serves gRPC and HTTP on one port.
 //
-// [http.Server.Shutdown] waits for event streams, which only Drain ends. So
-// stop in this order:
+// [http.Server.Shutdown] waits for event streams and ignores sockets. Only
+// Drain ends both. So stop in this order:
 //
 //	node.Drain(ctx)
 //	httpServer.Shutdown(ctx)
@@ -156,6 +177,7 @@ import (
 
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/guard"
+	"example.com/chat/internal/transport"
 )
 
 // maxRequestSize is the maximum size of a request in bytes. It should be small,
@@ -188,7 +210,8 @@ type Options struct {
 	UnaryInterceptor grpc.UnaryServerInterceptor
 
 	// StreamInterceptor runs around each stream, including GET /events. nil
-	// means no interceptor.
+	// means no interceptor. With an interceptor, each socket with a
+	// subscription needs one more goroutine.
 	StreamInterceptor grpc.StreamServerInterceptor
 }
 
@@ -198,7 +221,8 @@ type Options struct {
 // The interceptors and the functions in chat.Options, such as Authenticator,
 // receive the context of the HTTP request. This context has the values that the
 // middleware of the host program has stored, and has all request headers as
-// gRPC metadata.
+// gRPC metadata. For a call on a socket, that request is the handshake, whose
+// handler may have returned already.
 func NewHandler(n Registrar, o Options) http.Handler {
 	turns := newCodingTurns()
 	s := &serviceMux{
@@ -206,6 +230,7 @@ func NewHandler(n Registrar, o Options) http.Handler {
 		slowCalls:      guard.NewSlowCalls(),
 		turns:          turns,
 		handlerOptions: newHandlerOptions(turns),
+		socketMethods:  map[string]*socketMethod{},
 	}
 	n.RegisterClients(s)
 	if o.RegisterAdmin != nil {
@@ -214,8 +239,18 @@ func NewHandler(n Registrar, o Options) http.Handler {
 	s.mux.HandleFunc("GET /client.js", serveScript)
 	s.mux.HandleFunc("GET /admin.js", serveScript)
 	s.mux.HandleFunc("GET /openapi.yaml", serveDescription)
+	s.mux.HandleFunc(socketPath, refuseSocket)
 	s.mux.HandleFunc("/", refuseUnknownPath)
-	return withConnection(checkOrigin(o.AllowOrigin, &s.mux))
+	requests := withConnection(checkOrigin(o.AllowOrigin, &s.mux))
+	// A socket has no *connection, which would keep the buffers of net/http.
+	sockets := checkOrigin(o.AllowOrigin, http.HandlerFunc(s.serveSocket))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == socketPath && s.socketService != nil && isSocketHandshake(r) {
+			sockets.ServeHTTP(w, r)
+		} else {
+			requests.ServeHTTP(w, r)
+		}
+	})
 }
 
 // serviceMux creates an HTTP handler for each gRPC method that is registered.
@@ -225,6 +260,8 @@ type serviceMux struct {
 	slowCalls      guard.SlowCalls
 	turns          codingTurns
 	handlerOptions connect.HandlerOption
+	socketMethods  map[string]*socketMethod // by path
+	socketService  transport.SocketService  // nil without the method Subscribe
 }
 
 var _ grpc.ServiceRegistrar = (*serviceMux)(nil)
@@ -233,6 +270,7 @@ func (s *serviceMux) RegisterService(d *grpc.ServiceDesc, service any) {
 	for _, m := range d.Methods {
 		path := fmt.Sprintf("/%s/%s", d.ServiceName, m.MethodName)
 		s.handleMethod(path, "application/", unaryUsage, s.unaryHandler(path, m, service))
+		s.addSocketMethod(&socketMethod{path: path, service: service, unary: m.Handler})
 	}
 	for _, m := range d.Streams {
 		if m.ClientStreams { // browsers cannot send streams
@@ -242,6 +280,8 @@ func (s *serviceMux) RegisterService(d *grpc.ServiceDesc, service any) {
 		s.handleMethod(path, "application/connect+", streamUsage, prepareStream(s.streamHandler(path, m, service)))
 		if m.StreamName == "Subscribe" {
 			s.mux.Handle("GET /events", prepareStream(s.eventsHandler(path, m, service)))
+			s.addSocketMethod(&socketMethod{path: path, service: service, stream: m})
+			s.socketService, _ = service.(transport.SocketService)
 		}
 	}
 }
@@ -302,7 +342,7 @@ func (s *serviceMux) serveTracked(w http.ResponseWriter, r *http.Request, method
 
 func refuseUnknownPath(w http.ResponseWriter, r *http.Request) {
 	writeError(w, http.StatusNotFound, "%s %s does not exist. "+
-		"There are POST /chat.v1.SERVICE/METHOD, GET /events, GET /client.js and "+
+		"There are POST /chat.v1.SERVICE/METHOD, GET /events, GET /socket, GET /client.js and "+
 		"GET /openapi.yaml, which describes all methods. Only gRPC has EventService.Connect.", r.Method, r.URL.Path)
 }
 

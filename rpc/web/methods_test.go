@@ -74,6 +74,20 @@ func (h *testHost) callGRPC(conn *grpc.ClientConn) callFunc {
 	}
 }
 
+// call is a callFunc.
+func (s testSocket) call(m protoreflect.MethodDescriptor, request proto.Message, header []string) outcome {
+	s.t.Helper()
+	s.start(strings.TrimPrefix(methodPath(m), "chat.v1."), request, withToken(header[1]))
+	r, response := s.receive(), newMessage(s.t, m.Output())
+	if f := r.GetFailure(); f != nil {
+		return outcome{code: connect.Code(f.Code).String(), reason: f.Reason, message: f.Message}
+	}
+	if err := proto.Unmarshal(r.GetResponse(), response); err != nil {
+		s.t.Fatal(err)
+	}
+	return outcome{response: response, index: r.Index}
+}
+
 // callHTTP calls methods with a POST of JSON or of binary messages.
 func (h *testHost) callHTTP(c *http.Client, contentType string, marshal func(proto.Message) ([]byte, error), unmarshal func([]byte, proto.Message) error) callFunc {
 	return func(m protoreflect.MethodDescriptor, request proto.Message, header []string) (o outcome) {
@@ -220,6 +234,7 @@ func TestHandler_Methods(t *testing.T) {
 			"JSON, HTTP/2":   h.callHTTP(h.newHTTPClient(2), "application/json", toJSON, fromJSON),
 			"binary":         h.callHTTP(h.newHTTPClient(1), "application/proto", proto.Marshal, proto.Unmarshal),
 			"gRPC over HTTP": h.callGRPC(h.dialGRPC(n.httpAddr)),
+			"socket":         h.openSocket().call,
 		}
 		methods := unaryMethods()
 		alice := h.login("alice")

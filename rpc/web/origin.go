@@ -1,6 +1,9 @@
 package web
 
-import "net/http"
+import (
+	"net/http"
+	"strings"
+)
 
 // exposedHeaders are the response headers that pages of other origins may read.
 const exposedHeaders = "Chat-Index, Grpc-Status, Grpc-Message, Grpc-Status-Details-Bin"
@@ -13,13 +16,12 @@ const exposedHeaders = "Chat-Index, Grpc-Status, Grpc-Message, Grpc-Status-Detai
 // permission with OPTIONS, and the answer has no
 // Access-Control-Allow-Credentials.
 func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
-	protection := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Add("Vary", "Origin")
 		origin := r.Header.Get("Origin")
 		isAllowed := origin != "" && allow != nil && allow(origin)
-		if !isAllowed && protection.Check(asPost(r)) != nil {
+		if !isAllowed && isOtherOrigin(r) {
 			writeError(w, http.StatusForbidden,
 				"pages of the origin %q may not call this handler, see AllowOrigin in package web", origin)
 			return
@@ -39,12 +41,26 @@ func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 	})
 }
 
-// asPost makes GET /events look like a POST request, because
+var originProtection = http.NewCrossOriginProtection()
+
+// isOtherOrigin reports whether a page of another origin has made a request.
+// Without the header Sec-Fetch-Site, which Chromium omits for sockets, net/http
+// compares only the hosts. It would accept a page without TLS, which anybody on
+// the network of the user can forge.
+func isOtherOrigin(r *http.Request) bool {
+	if r.URL.Path == socketPath && r.TLS != nil && r.Header.Get("Sec-Fetch-Site") == "" &&
+		strings.HasPrefix(r.Header.Get("Origin"), "http:") {
+		return true
+	}
+	return originProtection.Check(asPost(r)) != nil
+}
+
+// asPost makes GET /events and GET /socket look like POST requests, because
 // http.CrossOriginProtection accepts every GET. A foreign page could otherwise
 // open many event streams with the cookies of a user, and use up the streams of
-// the session.
+// the session. On a socket, it could also read the events.
 func asPost(r *http.Request) *http.Request {
-	if r.URL.Path != "/events" {
+	if r.URL.Path != "/events" && r.URL.Path != socketPath {
 		return r
 	}
 	post := *r

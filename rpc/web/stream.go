@@ -59,8 +59,11 @@ func (s *serviceMux) streamHandler(path string, m grpc.StreamDesc, service any) 
 	call := func(ctx context.Context, req *connect.Request[message], out *connect.ServerStream[message]) error {
 		t := &transportStream{method: path, header: out.ResponseHeader(), trailer: out.ResponseTrailer()}
 		err := s.runStream(m, service, &serverStream{
-			transportStream: t, ctx: newCallContext(ctx, req.Header(), req.Peer().Addr, t), request: req.Msg,
-			send: func(m proto.Message) error { return out.Send(&message{value: m}) },
+			ServerTransportStream: t, ctx: newCallContext(ctx, req.Header(), req.Peer().Addr, t), request: req.Msg,
+			send: func(m proto.Message) error {
+				t.connection.extendWriteDeadline()
+				return out.Send(&message{value: m})
+			},
 		})
 		if err != nil {
 			return convertError(err) // connect has the metadata already
@@ -75,13 +78,13 @@ func (s *serviceMux) runStream(m grpc.StreamDesc, service any, stream *serverStr
 	if s.options.StreamInterceptor == nil {
 		return m.Handler(service, stream)
 	}
-	info := &grpc.StreamServerInfo{FullMethod: stream.method, IsServerStream: true}
+	info := &grpc.StreamServerInfo{FullMethod: stream.Method(), IsServerStream: true}
 	return grpcerr.NameHostRefusal(s.options.StreamInterceptor(service, stream, info, m.Handler))
 }
 
 // serverStream is a grpc.ServerStream with one request.
 type serverStream struct {
-	*transportStream
+	grpc.ServerTransportStream
 	ctx     context.Context
 	request *message // nil after RecvMsg
 	send    func(proto.Message) error
@@ -91,8 +94,8 @@ var _ grpc.ServerStream = (*serverStream)(nil)
 
 func (s *serverStream) Context() context.Context { return s.ctx }
 
-// SetTrailer drops the error of transportStream, which is always nil.
-func (s *serverStream) SetTrailer(md metadata.MD) { _ = s.transportStream.SetTrailer(md) }
+// SetTrailer drops the error of the transport, which is always nil.
+func (s *serverStream) SetTrailer(md metadata.MD) { _ = s.ServerTransportStream.SetTrailer(md) }
 
 func (s *serverStream) RecvMsg(m any) error {
 	if s.request == nil {
@@ -106,7 +109,6 @@ func (s *serverStream) RecvMsg(m any) error {
 // SendMsg returns a status if the write fails, as gRPC does. It is normal that
 // clients disconnect, but the node would log any error that is not a status.
 func (s *serverStream) SendMsg(m any) error {
-	connectionFromContext(s.ctx).extendWriteDeadline()
 	if err := s.send(m.(proto.Message)); err != nil {
 		return status.Errorf(codes.Unavailable, "send a message: %v", err)
 	}

@@ -1,0 +1,92 @@
+// Package testsocket is a client of the WebSocket of package web, for tests. It
+// neither retries nor resumes, so a test sees exactly what the node sends.
+package testsocket
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+
+	"github.com/gobwas/ws"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/rpc/chatpb"
+)
+
+// Socket is an open WebSocket. One goroutine may send while another receives.
+type Socket struct {
+	net.Conn
+	reader io.Reader
+	lastID uint32
+}
+
+// CloseError is the close frame of the node.
+type CloseError struct {
+	Code ws.StatusCode
+	Text string
+}
+
+func (e *CloseError) Error() string { return fmt.Sprintf("closed with %d: %s", e.Code, e.Text) }
+
+// Dial opens the socket at a URL such as "wss://host/chat/socket". If the
+// server refuses the handshake, the error is a [ws.StatusError].
+func Dial(ctx context.Context, d ws.Dialer, url string) (*Socket, error) {
+	d.Protocols = []string{"chat.v1"}
+	conn, buffer, _, err := d.Dial(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	if buffer != nil {
+		return &Socket{Conn: conn, reader: buffer}, nil
+	}
+	return &Socket{Conn: conn, reader: conn}, nil
+}
+
+// Start begins a call of a method such as "MessageService/Send", and returns
+// its ID. fields has the further fields of the SocketRequest, or is nil.
+func (s *Socket) Start(method string, request proto.Message, fields *chatpb.SocketRequest) (id uint32, err error) {
+	s.lastID++
+	r := &chatpb.SocketRequest{Id: s.lastID, Method: "/chat.v1." + method}
+	proto.Merge(r, fields)
+	if r.Request, err = proto.Marshal(request); err != nil {
+		return 0, err
+	}
+	return r.Id, s.Send(r)
+}
+
+// Send sends one message.
+func (s *Socket) Send(r *chatpb.SocketRequest) error {
+	data, err := proto.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return s.SendFrame(ws.NewBinaryFrame(data))
+}
+
+// SendFrame masks and sends one frame.
+func (s *Socket) SendFrame(f ws.Frame) error {
+	data, err := ws.CompileFrame(ws.MaskFrame(f))
+	if err == nil {
+		_, err = s.Write(data)
+	}
+	return err
+}
+
+// Receive returns the next message, and skips pongs. If the node closes the
+// socket with a code, the error is a *[CloseError].
+func (s *Socket) Receive() (*chatpb.SocketResponse, error) {
+	for {
+		f, err := ws.ReadFrame(s.reader)
+		switch {
+		case err != nil:
+			return nil, err
+		case f.Header.OpCode == ws.OpClose:
+			code, text := ws.ParseCloseFrameData(f.Payload)
+			return nil, &CloseError{code, text}
+		case f.Header.OpCode != ws.OpPong:
+			r := &chatpb.SocketResponse{}
+			return r, proto.Unmarshal(f.Payload, r)
+		}
+	}
+}

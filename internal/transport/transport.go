@@ -1,0 +1,75 @@
+// Package transport has what the handlers of package rpc and the transports of
+// package web need from each other beyond the interfaces of gRPC. Neither
+// package imports the other one.
+package transport
+
+import (
+	"context"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/rpc/chatpb"
+)
+
+// HTTPCall is the [grpc.ServerTransportStream] of a call over HTTP or on a
+// WebSocket. Unlike gRPC, these transports queue no frames: a frame needs no
+// more memory when SendMsg has returned.
+type HTTPCall interface {
+	// CloseConnection makes the client open a new connection for later calls.
+	// Call it before the response begins.
+	CloseConnection()
+}
+
+// SocketCall is the [grpc.ServerTransportStream] of a call on a WebSocket.
+type SocketCall interface {
+	HTTPCall
+
+	// MarkAuthenticated tells the socket that it belongs to a user. A socket
+	// without authenticated calls is closed.
+	MarkAuthenticated()
+
+	// Detach lets a stream continue after its handler has returned nil, so that
+	// an idle stream needs no goroutine. The stream lasts until end is called
+	// with its status. Detach returns nil if an interceptor of the host program
+	// waits for the handler, which must then run until the stream ends.
+	Detach() (end func(error))
+}
+
+// From returns the transport of a call, if it has the type T.
+func From[T HTTPCall](ctx context.Context) (call T, ok bool) {
+	call, ok = grpc.ServerTransportStreamFromContext(ctx).(T)
+	return call, ok
+}
+
+// SocketService is implemented by the service that has the method Subscribe.
+type SocketService interface {
+	// OpenSocket makes Drain wait for a socket, because an http.Server forgets
+	// a hijacked connection. serving ends when the node refuses calls, with the
+	// reason as its cause. The socket must then answer its calls, close, and
+	// call release once.
+	OpenSocket() (serving context.Context, release func())
+
+	// Identify asks only the Authenticator about a call. It returns nil if the
+	// Authenticator names a user, and otherwise a gRPC status. Its code is not
+	// temporary if the caller is unknown, or if there is no Authenticator.
+	Identify(ctx context.Context) error
+}
+
+// ToFailure converts a gRPC status for the transports that carry many calls on
+// one stream.
+func ToFailure(err error) *chatpb.Failure {
+	s := status.Convert(err)
+	f := &chatpb.Failure{
+		Code:    int32(s.Code()),
+		Reason:  grpcerr.Reason(err),
+		Message: strings.ToValidUTF8(s.Message(), "\ufffd"), // the text of the host program may be anything
+	}
+	if delay := grpcerr.RetryDelay(err); delay > 0 {
+		f.RetryDelay = durationpb.New(delay)
+	}
+	return f
+}

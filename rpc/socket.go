@@ -1,0 +1,72 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/transport"
+	"example.com/chat/rpc/chatpb"
+)
+
+var _ transport.SocketService = eventService{}
+
+// OpenSocket implements [transport.SocketService].
+func (s eventService) OpenSocket() (serving context.Context, release func()) {
+	if err := s.beginCall(); err != nil {
+		refused, cancel := context.WithCancelCause(context.Background())
+		cancel(err)
+		return refused, func() {}
+	}
+	return s.servingContext(), s.endCall
+}
+
+// Identify implements [transport.SocketService]. A refusal is the normal case,
+// so Identify neither logs nor counts it.
+func (s eventService) Identify(ctx context.Context) error {
+	return grpcerr.ToStatus(s.runWithRecover("Authenticator", func() error {
+		_, byHost, err := s.identifyByHost(ctx)
+		if !byHost {
+			return chaterr.ErrUnauthenticated
+		}
+		return err
+	}))
+}
+
+// markAuthenticated keeps the socket of a call open, if the caller is a user.
+func markAuthenticated(ctx context.Context) {
+	if call, ok := transport.From[transport.SocketCall](ctx); ok && callerFromContext(ctx).Account != 0 {
+		call.MarkAuthenticated()
+	}
+}
+
+// errParked is the result of sendLive for a detached stream that has nothing to
+// send at the moment.
+var errParked = errors.New("the stream waits without a goroutine")
+
+// detach lets a stream continue without its handler, if the transport allows
+// that, and reports whether it has done so. The stack of a waiting goroutine
+// would be a quarter of the memory of an idle socket. So each wake-up of a
+// detached stream starts a goroutine, which ends when everything is sent.
+func (s *eventStream) detach(ctx context.Context) bool {
+	call, ok := transport.From[transport.SocketCall](ctx)
+	if !ok || s.beginCall() != nil { // after a refusal, the stream ends at once
+		return false
+	}
+	end := call.Detach()
+	if end == nil {
+		s.endCall()
+		return false
+	}
+	const method = chatpb.EventService_Subscribe_FullMethodName
+	s.resume = func() {
+		err := s.runWithRecover(method, func() error { return s.sendLive(ctx) })
+		if !errors.Is(err, errParked) {
+			defer s.endCall()
+			end(s.toStatus(method, s.runWithRecover(method, func() error { return s.close(ctx, err) })))
+		}
+	}
+	s.resume()
+	return true
+}

@@ -1,0 +1,354 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gobwas/ws"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/rpc/chatpb"
+)
+
+const (
+	socketPath     = "/socket"
+	socketProtocol = "chat.v1"
+
+	// maxSocketCalls is the number of calls that may wait for their answers on
+	// one socket, as on a connection of HTTP/2.
+	maxSocketCalls = 100
+
+	// authenticationTimeout is the time that a new socket has for its first
+	// authenticated call. After that call, idleTimeout applies.
+	authenticationTimeout = 10 * time.Second
+)
+
+// These are the errors with which a socket itself refuses a call.
+var (
+	errHTTPRequired = grpcerr.FromReason(codes.FailedPrecondition, "HTTP_REQUIRED",
+		"the handshake of this socket identifies a user, for example by a cookie, "+
+			"which the node cannot check again; make this call over HTTP", 0)
+	errTooManyCalls = grpcerr.ToStatus(fmt.Errorf("%w: %d calls of this socket have no answer yet",
+		chaterr.ErrOverloaded, maxSocketCalls))
+	errNoSocketMethod = grpcerr.FromReason(codes.Unimplemented, "UNIMPLEMENTED",
+		"a socket has the methods of chat.v1, such as /chat.v1.MessageService/Send, except EventService.Connect", 0)
+	errSocketClosing = status.Error(codes.Unavailable, "the socket is closing; open a new one")
+)
+
+// socket is a WebSocket with the calls and the subscription of one client.
+// SocketRequest in chat.v1 documents the protocol.
+//
+// One goroutine runs serve until the connection ends, and each call has a
+// goroutine. The subscription has a goroutine only while it sends, unless an
+// interceptor waits for it.
+type socket struct {
+	mux      *serviceMux
+	conn     *socketConn
+	ctx      context.Context // has the values of the handshake, and never ends
+	metadata metadata.MD     // of the handshake
+	release  func()          // lets Drain continue; may be called many times
+
+	// hasUser is true if the handshake alone identifies a user. Only the first
+	// request of such a socket can be served, and only if it is a subscription
+	// and maySubscribe is true.
+	hasUser, maySubscribe bool
+
+	authorization []string // the metadata for the current token; only for serve
+
+	mu           sync.Mutex // guards the fields below
+	calls        map[uint32]*socketCall
+	subscription *socketCall // the newest one, until it has its answer
+	idleTimer    *time.Timer
+	idleTime     time.Time // when a socket without a subscription is idle
+
+	// closing says how the socket closes as soon as all calls have their
+	// answers. Until then, new calls fail with refusal, if that is not nil.
+	closing *closeError
+	refusal error
+}
+
+// isSocketHandshake reports whether a request asks for a socket with our
+// protocol. Package ws checks the rest of the handshake.
+func isSocketHandshake(r *http.Request) bool {
+	if r.ProtoMajor != 1 || !strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {
+		return false
+	}
+	for protocol := range strings.SplitSeq(strings.Join(r.Header.Values("Sec-WebSocket-Protocol"), ","), ",") {
+		if strings.TrimSpace(protocol) == socketProtocol {
+			return true
+		}
+	}
+	return false
+}
+
+func refuseSocket(w http.ResponseWriter, _ *http.Request) {
+	writeError(w, http.StatusBadRequest, "open a WebSocket with the subprotocol %s; "+
+		"a proxy must pass on the headers Upgrade and Connection over HTTP/1.1", socketProtocol)
+}
+
+// serveSocket completes the handshake of a socket.
+//
+// It normally returns at once, so that net/http frees its buffers and its large
+// stack. But if the handshake identifies the user, the values in its context
+// must stay valid, and a middleware may end that context at a logout. Such a
+// request therefore lasts as long as its socket, like GET /events.
+func (s *serviceMux) serveSocket(w http.ResponseWriter, r *http.Request) {
+	c := &socket{
+		mux:          s,
+		ctx:          withPeer(context.WithoutCancel(r.Context()), r.RemoteAddr, r.TLS),
+		metadata:     handshakeMetadata(r),
+		maySubscribe: !isOtherOrigin(r),
+		calls:        map[uint32]*socketCall{},
+	}
+	c.hasUser = c.identifiesUser(withPeer(r.Context(), r.RemoteAddr, r.TLS))
+	if c.conn = upgrade(w, r, s.slowCalls); c.conn == nil {
+		return
+	}
+	if !c.hasUser {
+		go c.serve()
+		return
+	}
+	defer context.AfterFunc(r.Context(), c.conn.drop)()
+	c.serve()
+}
+
+// handshakeMetadata returns the headers that all calls of a socket share.
+// Browsers open a socket with the credentials of the user even for a page of
+// another origin, which must not use these credentials.
+func handshakeMetadata(r *http.Request) metadata.MD {
+	header, isOther := http.Header{}, isOtherOrigin(r)
+	for name, values := range r.Header {
+		isCredential := name == "Cookie" || name == "Authorization"
+		isHandshake := name == "Connection" || name == "Upgrade" || strings.HasPrefix(name, "Sec-Websocket-")
+		if !isHandshake && (!isCredential || !isOther) {
+			header[name] = values
+		}
+	}
+	return toMetadata(header)
+}
+
+// identifiesUser reports whether the host program names a user for a call that
+// has no token, or cannot say so at the moment. An interceptor may prepare the
+// user for the Authenticator, so the question looks like GetOwnAccount.
+func (c *socket) identifiesUser(ctx context.Context) bool {
+	const method = chatpb.AccountService_GetOwnAccount_FullMethodName
+	call := &socketCall{socket: c, method: c.mux.socketMethods[method]}
+	ctx = grpc.NewContextWithServerTransportStream(metadata.NewIncomingContext(ctx, c.metadata), call)
+	identify := func(ctx context.Context, _ any) (any, error) {
+		return &chatpb.GetOwnAccountResponse{}, c.mux.socketService.Identify(ctx)
+	}
+	var err error
+	if intercept := c.mux.options.UnaryInterceptor; intercept != nil {
+		info := &grpc.UnaryServerInfo{Server: call.method.service, FullMethod: method}
+		_, err = intercept(ctx, &chatpb.GetOwnAccountRequest{}, info, identify)
+	} else {
+		_, err = identify(ctx, nil)
+	}
+	isRefused := grpcerr.Reason(grpcerr.NameHostRefusal(err)) == grpcerr.HostRefused
+	return err == nil || ctx.Err() != nil || !isRefused && grpcerr.IsTemporary(toStatus(err).Code())
+}
+
+// serve reads the requests of the client until the connection ends.
+func (c *socket) serve() {
+	defer c.start()()
+	for {
+		data, err := c.conn.read()
+		if err == nil {
+			err = c.handleRequest(data)
+		}
+		if err != nil {
+			c.end(err)
+			return
+		}
+	}
+}
+
+// start makes the socket close when it is idle, or when the node refuses calls.
+// The caller must call stop after the connection has ended.
+func (c *socket) start() (stop func()) {
+	serving, release := c.mux.socketService.OpenSocket()
+	c.release = sync.OnceFunc(release)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.idleTime = time.Now().Add(authenticationTimeout)
+	c.idleTimer = time.AfterFunc(authenticationTimeout, c.closeIfIdle)
+	stopWatching := context.AfterFunc(serving, func() {
+		c.conn.hurry()
+		c.closeAfterCalls(errGoingAway, grpcerr.ToStatus(context.Cause(serving)))
+	})
+	return func() {
+		stopWatching()
+		c.release()
+	}
+}
+
+// end cancels all calls, and closes the connection. reason is the error that
+// has ended the reading.
+func (c *socket) end(reason error) {
+	closing, hasCode := errors.AsType[*closeError](reason)
+	if hasCode {
+		c.conn.close(closing)
+	}
+	c.mu.Lock()
+	c.refusal, c.closing = errSocketClosing, nil
+	c.idleTimer.Stop()
+	c.cancelCallsLocked()
+	c.mu.Unlock()
+	if hasCode && closing != errClosedByClient {
+		// Closing a connection with unread data would reset it, and the client
+		// might never see the code. The copy ends with the connection.
+		_, _ = io.CopyN(io.Discard, c.conn.reader, 4*maxRequestSize)
+	}
+	c.conn.drop()
+}
+
+func (c *socket) cancelCallsLocked() {
+	for _, call := range c.calls {
+		call.cancel()
+	}
+}
+
+// handleRequest starts, cancels or refuses a call. It returns an error if the
+// socket must end.
+func (c *socket) handleRequest(data []byte) error {
+	r, err := decodeSocketRequest(data)
+	if err != nil {
+		return err
+	}
+	if r.Cancel {
+		return c.cancelCall(r.Id)
+	}
+	if r.Token != nil {
+		c.authorization = nil
+		if *r.Token != "" {
+			c.authorization = []string{"Bearer " + *r.Token}
+		}
+	}
+	err = c.startCall(r, len(data))
+	if _, mustEnd := errors.AsType[*closeError](err); err == nil || mustEnd {
+		return err
+	}
+	if err := c.conn.countWaste(); err != nil {
+		return err
+	}
+	return c.conn.write(encodeFailure(r.Id, err), nil)
+}
+
+func (c *socket) cancelCall(id uint32) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if call := c.calls[id]; call != nil && call.ctx.Err() == nil {
+		call.cancel()
+		return nil
+	}
+	return c.conn.countWaste()
+}
+
+// startCall starts a call, or returns the reason why it does not. size is the
+// size of the whole message in bytes.
+func (c *socket) startCall(r *chatpb.SocketRequest, size int) error {
+	method := c.mux.socketMethods[r.Method]
+	maySubscribe := c.maySubscribe
+	c.maySubscribe = false
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.calls[r.Id] != nil:
+		return &closeError{ws.StatusInvalidFramePayloadData, "two calls have the same ID"}
+	case c.refusal != nil:
+		return c.refusal
+	case method == nil:
+		return errNoSocketMethod
+	case c.hasUser && (method.unary != nil || !maySubscribe):
+		return errHTTPRequired
+	case len(c.calls) >= maxSocketCalls:
+		return errTooManyCalls
+	}
+	call := c.newCall(r, method, size)
+	c.calls[r.Id] = call
+	if method.unary == nil {
+		if call.previous = c.subscription; call.previous != nil {
+			call.previous.cancel()
+		}
+		c.subscription = call
+	}
+	go call.run()
+	return nil
+}
+
+// answer writes the answer of a call. The call counts until its answer is the
+// next message, so that a client that does not read cannot start more calls,
+// and a client that has the answer can.
+func (c *socket) answer(call *socketCall, data []byte) {
+	// After an error, serve ends the socket.
+	_ = c.conn.write(data, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.calls, call.id)
+		if c.subscription == call {
+			c.subscription = nil
+		}
+		if call.isAuthenticated {
+			c.idleTime = time.Now().Add(idleTimeout)
+		}
+	})
+	c.closeIfDone()
+}
+
+// closeIfIdle closes the socket if no user needs it. Running calls do not keep
+// it open, because a stranger could always have one running.
+func (c *socket) closeIfIdle() {
+	c.mu.Lock()
+	left := time.Until(c.idleTime)
+	if c.subscription != nil && c.subscription.isAuthenticated {
+		left = idleTimeout
+	}
+	isIdle := left <= 0
+	if isIdle {
+		c.cancelCallsLocked()
+		c.refusal = errSocketClosing
+	} else if c.refusal == nil {
+		c.idleTimer.Reset(left)
+	}
+	c.mu.Unlock()
+	if isIdle {
+		c.closeAfterCalls(errIdle, errSocketClosing)
+	}
+}
+
+// closeAfterCalls closes the socket as soon as all its calls have their
+// answers. Until then, new calls fail with refusal, unless that is nil.
+func (c *socket) closeAfterCalls(closing *closeError, refusal error) {
+	c.mu.Lock()
+	c.closing = closing
+	if refusal != nil {
+		c.refusal = refusal
+	}
+	c.mu.Unlock()
+	c.closeIfDone()
+}
+
+func (c *socket) closeIfDone() {
+	c.mu.Lock()
+	closing := c.closing
+	isDone := closing != nil && len(c.calls) == 0
+	if isDone && c.refusal == nil {
+		c.refusal = errSocketClosing
+	}
+	c.mu.Unlock()
+	if isDone {
+		c.conn.close(closing)
+		c.release()
+	}
+}

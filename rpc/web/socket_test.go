@@ -1,0 +1,517 @@
+package web_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gobwas/ws"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testsocket"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/web"
+)
+
+// testSocket is a socket whose methods fail the test after an error.
+type testSocket struct {
+	*testsocket.Socket
+	t *testing.T
+}
+
+// dialSocket opens a socket to the first node. header has names and values.
+func (h *testHost) dialSocket(header ...string) (testSocket, error) {
+	dial, fields := h.network.Dialer("browser"), http.Header{}
+	for i := 0; i < len(header); i += 2 {
+		fields.Set(header[i], header[i+1])
+	}
+	d := ws.Dialer{
+		NetDial: func(ctx context.Context, _, addr string) (net.Conn, error) { return dial(ctx, addr) },
+		Header:  ws.HandshakeHeaderHTTP(fields),
+	}
+	url := "ws://" + h.nodes[0].addr + "/chat/socket"
+	if h.options.tls != nil {
+		url, d.TLSConfig = "wss"+url[2:], h.options.tls.Clone()
+		d.TLSConfig.NextProtos = []string{"http/1.1"} // as in browsers
+	}
+	s, err := testsocket.Dial(h.t.Context(), d, url)
+	if err == nil {
+		h.t.Cleanup(func() { _ = s.Close() }) // the node may have closed it
+	}
+	return testSocket{s, h.t}, err
+}
+
+func (h *testHost) openSocket(header ...string) testSocket {
+	h.t.Helper()
+	s, err := h.dialSocket(header...)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return s
+}
+
+// withToken returns the fields that set a token, which may begin with "Bearer".
+func withToken(token string) *chatpb.SocketRequest {
+	return &chatpb.SocketRequest{Token: new(strings.TrimPrefix(token, "Bearer "))}
+}
+
+func (s testSocket) start(method string, request proto.Message, fields *chatpb.SocketRequest) uint32 {
+	s.t.Helper()
+	id, err := s.Start(method, request, fields)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return id
+}
+
+func (s testSocket) receive() *chatpb.SocketResponse {
+	s.t.Helper()
+	r, err := s.Receive()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return r
+}
+
+// answer skips frames, and returns the next answer, which must have an ID. The
+// result is "OK", a reason, or else a code.
+func (s testSocket) answer(id uint32) string {
+	s.t.Helper()
+	r := s.receive()
+	for r.GetFrame() != nil {
+		r = s.receive()
+	}
+	if r.Id != id {
+		s.t.Fatalf("got %v, want the answer of call %d", r, id)
+	}
+	if f := r.GetFailure(); f.GetReason() == "" {
+		return codes.Code(f.GetCode()).String()
+	}
+	return r.GetFailure().Reason
+}
+
+// checkCall makes a call that only reads, and checks its answer.
+func (s testSocket) checkCall(fields *chatpb.SocketRequest, want string) {
+	s.t.Helper()
+	if got := s.answer(s.start("AccountService/GetOwnAccount", &chatpb.GetOwnAccountRequest{}, fields)); got != want {
+		s.t.Errorf("the call with {%v} got %s, want %s", fields, got, want)
+	}
+}
+
+// subscribe starts a subscription, and waits for its first frame.
+func (s testSocket) subscribe(fields *chatpb.SocketRequest) uint32 {
+	s.t.Helper()
+	id := s.start("EventService/Subscribe", &chatpb.SubscribeRequest{RoomSignals: true}, fields)
+	if r := s.receive(); r.GetFrame().GetCursor() == "" {
+		s.t.Fatalf("got %v, want the first frame", r)
+	}
+	return id
+}
+
+// nextText returns the text of the next message in a frame.
+func (s testSocket) nextText() string {
+	s.t.Helper()
+	for {
+		r := s.receive()
+		if r.GetFrame() == nil {
+			s.t.Fatalf("got %v, want a frame", r)
+		}
+		for _, e := range r.GetFrame().Events {
+			if m := e.GetMessage(); m != nil {
+				return m.Text
+			}
+		}
+	}
+}
+
+// closeCode skips all messages, and returns the code with which the socket
+// closes, or 0 if the node drops the connection.
+func (s testSocket) closeCode() ws.StatusCode {
+	for {
+		if _, err := s.Receive(); err != nil {
+			if closed, ok := errors.AsType[*testsocket.CloseError](err); ok {
+				return closed.Code
+			}
+			return 0
+		}
+	}
+}
+
+func toUser(name string) *chatpb.Target {
+	return &chatpb.Target{To: &chatpb.Target_User{User: name}}
+}
+
+// One socket carries calls, events, signals and heartbeats. A subscription
+// without a goroutine behaves like one for which an interceptor waits.
+func TestSocket(t *testing.T) {
+	for _, intercepts := range []bool{false, true} {
+		t.Run(fmt.Sprint("interceptor=", intercepts), func(t *testing.T) {
+			if intercepts {
+				heavy.Only(t)
+			}
+			synctest.Test(t, func(t *testing.T) { testSocketSession(t, intercepts) })
+		})
+	}
+}
+
+func testSocketSession(t *testing.T, intercepts bool) {
+	o := testOptions{tls: newTLSConfig(t), newServer: web.NewServer}
+	o.middleware = func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			next.ServeHTTP(unwrappingRecorder{statusRecorder{ResponseWriter: w}}, r)
+		})
+	}
+	var streams atomic.Int32
+	if intercepts {
+		o.web.StreamInterceptor = func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+			streams.Add(1)
+			defer streams.Add(-1)
+			return next(srv, s)
+		}
+	}
+	h := startHost(t, o)
+	alice, bob := h.login("alice"), h.login("bob")
+	s, other := h.openSocket(), h.openSocket()
+	first := s.subscribe(withToken(bob[1]))
+	id := other.start("MessageService/Send", &chatpb.SendRequest{Target: toUser("bob"), Text: "hello"}, withToken(alice[1]))
+	r, sent := other.receive(), &chatpb.SendResponse{}
+	if err := proto.Unmarshal(r.GetResponse(), sent); err != nil || r.Id != id || r.Index == 0 || sent.GetReceipt().GetSeq() != 1 {
+		t.Fatalf("Send got %v, %v", r, err)
+	}
+	if got := s.nextText(); got != "hello" {
+		t.Errorf("got the message %q, want hello", got)
+	}
+	if intercepts && streams.Load() != 1 {
+		t.Error("the interceptor has returned during the subscription")
+	}
+	h.send(bob, "alice", "hi")
+	s.nextText()
+	other.answer(other.start("EventService/SendSignal", &chatpb.SendSignalRequest{Target: toUser("bob"), Name: "typing"}, nil))
+	for signaled := false; !signaled; {
+		signaled = len(s.receive().GetFrame().GetSignals()) > 0
+	}
+	for start := time.Now(); time.Since(start) < 3*time.Minute; { // beyond all timeouts of the server
+		last := time.Now()
+		if r := s.receive(); r.GetFrame() == nil || time.Since(last) > 5*time.Second {
+			t.Fatalf("got %v after %v, want a heartbeat", r, time.Since(last))
+		}
+	}
+	if got := other.closeCode(); got != ws.StatusNormalClosure {
+		t.Errorf("the idle socket closed with %d", got)
+	}
+
+	second := s.start("EventService/Subscribe", &chatpb.SubscribeRequest{}, nil)
+	if got := s.answer(first); got != "Canceled" {
+		t.Errorf("the replaced subscription ended with %s", got)
+	}
+	s.receive()
+	h.send(alice, "bob", "again")
+	if got := s.nextText(); got != "again" {
+		t.Errorf("got the message %q, want again", got)
+	}
+	h.post("AccountService/Logout", "{}", bob...)
+	if got := s.answer(second); got != "UNAUTHENTICATED" {
+		t.Errorf("after the logout, the subscription ended with %s", got)
+	}
+	s.checkCall(nil, "UNAUTHENTICATED")
+	s.checkCall(withToken(alice[1]), "OK")
+	s.checkCall(withToken(""), "UNAUTHENTICATED")
+}
+
+// blockingHost returns a host whose Authenticator takes the token for the name
+// of the user. The call of the user "slow" waits for its end or for unblock.
+func blockingHost(t *testing.T, o testOptions) (h *testHost, unblock func()) {
+	blocked, unblock := context.WithCancel(t.Context())
+	o.chat = func(o *chat.Options) {
+		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
+			user := strings.TrimPrefix(strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), ""), "Bearer ")
+			if user == "slow" {
+				select {
+				case <-blocked.Done():
+				case <-ctx.Done():
+				}
+			}
+			return chat.Identity{ID: user}, ctx.Err()
+		}
+	}
+	return startHost(t, o), unblock
+}
+
+// Each call has one answer: after its deadline, its cancellation, a refusal or
+// a panic, and before the node closes the socket.
+func TestSocket_Calls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		panics := func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+			if _, ok := req.(*chatpb.GetSettingsRequest); ok {
+				panic("a bug of the host program")
+			}
+			return next(ctx, req)
+		}
+		admin := func(r grpc.ServiceRegistrar) {
+			r.RegisterService(&grpc.ServiceDesc{ServiceName: "chat.admin.v1.S", Methods: []grpc.MethodDesc{{MethodName: "M"}}}, nil)
+		}
+		h, unblock := blockingHost(t, testOptions{web: web.Options{UnaryInterceptor: panics, RegisterAdmin: admin}})
+		s := h.openSocket()
+		s.checkCall(withToken("slow2"), "OK")
+		s.checkCall(&chatpb.SocketRequest{User: "bob"}, "UNAUTHENTICATED")
+		s.checkCall(&chatpb.SocketRequest{Consistency: "never"}, "INVALID")
+		s.checkCall(&chatpb.SocketRequest{Index: 1 << 40}, "NO_LEADER")
+		s.checkCall(&chatpb.SocketRequest{Method: "/chat.v1.ClusterService/GetSettings"}, "Internal")
+		for _, method := range []string{"/chat.v1.EventService/Connect", "/chat.admin.v1.S/M", "Send"} {
+			s.checkCall(&chatpb.SocketRequest{Method: method}, "UNIMPLEMENTED")
+		}
+		subscription := s.subscribe(nil)
+		s.checkCall(&chatpb.SocketRequest{Token: new("slow"), TimeoutMs: 50}, "DeadlineExceeded")
+
+		var ids []uint32
+		for range 99 {
+			ids = append(ids, s.start("ClusterService/GetStatus", &chatpb.GetStatusRequest{}, nil))
+		}
+		s.checkCall(nil, "OVERLOADED")
+		if err := s.Send(&chatpb.SocketRequest{Id: ids[0], Cancel: true}); err != nil {
+			t.Fatal(err)
+		}
+		s.answer(ids[0])
+
+		stopped := make(chan error)
+		go func() { stopped <- h.nodes[0].stop(t.Context()) }()
+		if got := s.answer(subscription); got != "DRAINING" {
+			t.Errorf("the subscription ended with %s", got)
+		}
+		synctest.Wait()
+		s.checkCall(nil, "DRAINING")
+		unblock()
+		for range ids[1:] {
+			if r := s.receive(); r.GetResponse() == nil {
+				t.Fatalf("got %v, want the response of an accepted call", r)
+			}
+		}
+		if got := s.closeCode(); got != ws.StatusGoingAway {
+			t.Errorf("the socket closed with %d", got)
+		}
+		if err := <-stopped; err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// A middleware or a proxy checks a cookie only during the handshake. So the
+// cookie must not authenticate later calls, or a page of another origin.
+func TestSocket_Cookies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		loggedIn, logOut := context.WithCancel(t.Context())
+		defer logOut()
+		h := startHost(t, testOptions{
+			tls: newTLSConfig(t),
+			web: web.Options{
+				AllowOrigin: func(origin string) bool { return origin == "https://friend.example" },
+				UnaryInterceptor: func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+					if users := metadata.ValueFromIncomingContext(ctx, "proxy-user"); len(users) > 0 {
+						ctx = context.WithValue(ctx, userKey{}, users[0])
+					}
+					return next(ctx, req)
+				},
+			},
+			middleware: func(next http.Handler) http.Handler {
+				return withSession(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					ctx, cancel := context.WithCancel(r.Context())
+					defer cancel()
+					defer context.AfterFunc(loggedIn, cancel)()
+					next.ServeHTTP(w, r.WithContext(ctx))
+				}))
+			},
+			chat: func(o *chat.Options) {
+				o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
+					md, _ := metadata.FromIncomingContext(ctx)
+					switch {
+					case len(md["outage"]) > 0:
+						return chat.Identity{}, status.Error(codes.Unavailable, "the database is down")
+					case strings.Join(md["cookie"], "") == "direct=carol":
+						return chat.Identity{ID: "carol"}, nil
+					case len(md["authorization"]) > 0:
+						return chat.Identity{ID: "dave"}, nil
+					}
+					return sessionUser(ctx)
+				}
+			},
+		})
+		const cookie, own = "session=cookie-of-alice", "https://n1.sim:8443"
+		for _, origin := range []string{"https://evil.example", "http://n1.sim:8443", "null"} {
+			if _, err := h.dialSocket("Cookie", cookie, "Origin", origin); !errors.Is(err, ws.StatusError(http.StatusForbidden)) {
+				t.Errorf("the handshake from %s got %v, want 403", origin, err)
+			}
+		}
+		checkSubscription := func(s testSocket, want string) {
+			t.Helper()
+			if got := s.answer(s.start("EventService/Subscribe", &chatpb.SubscribeRequest{}, nil)); got != want {
+				t.Errorf("the subscription got %s, want %s", got, want)
+			}
+		}
+		for _, header := range [][]string{{"Cookie", cookie}, {"Cookie", "direct=carol"}, {"Proxy-User", "bob"}, {"Outage", "1"}} {
+			s := h.openSocket(header...)
+			s.checkCall(withToken("any"), "HTTP_REQUIRED")
+			checkSubscription(s, "HTTP_REQUIRED") // it is not the first request
+		}
+		checkSubscription(h.openSocket("Cookie", cookie, "Origin", "https://friend.example"), "HTTP_REQUIRED")
+		friend := h.openSocket("Cookie", "direct=carol", "Origin", "https://friend.example")
+		checkSubscription(friend, "UNAUTHENTICATED")
+		friend.checkCall(withToken("any"), "OK")
+
+		s := h.openSocket("Cookie", cookie, "Origin", own)
+		s.subscribe(nil)
+		checkSubscription(s, "HTTP_REQUIRED")
+		h.send([]string{"Cookie", cookie}, "alice", "note")
+		if got := s.nextText(); got != "note" {
+			t.Errorf("got the message %q, want note", got)
+		}
+		logOut()
+		if got := s.closeCode(); got != 0 {
+			t.Errorf("after the end of its request, the socket closed with %d", got)
+		}
+	})
+}
+
+// A socket that sends garbage, floods the node or never authenticates is
+// closed, and other sockets continue.
+func TestSocket_BadInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := blockingHost(t, testOptions{})
+		good := h.openSocket()
+		good.subscribe(withToken("alice"))
+		request := func(r *chatpb.SocketRequest) ws.Frame {
+			data, _ := proto.Marshal(r)
+			return ws.NewBinaryFrame(data)
+		}
+		const getStatus = "/chat.v1.ClusterService/GetStatus"
+		slowCall := request(&chatpb.SocketRequest{Id: 1, Method: getStatus, Token: new("slow")})
+		login := request(&chatpb.SocketRequest{Id: 9, Method: "/chat.v1.RoomService/ListRooms", Token: new("alice")})
+		begin, more := ws.NewFrame(ws.OpBinary, false, nil), ws.NewFrame(ws.OpContinuation, false, nil)
+		for name, tt := range map[string]struct {
+			frames []ws.Frame
+			repeat int // how often the last frame follows again
+			code   ws.StatusCode
+			after  time.Duration
+		}{
+			"silence":          {nil, 0, 1000, 10 * time.Second},
+			"public call":      {[]ws.Frame{request(&chatpb.SocketRequest{Id: 1, Method: getStatus})}, 0, 1000, 10 * time.Second},
+			"endless call":     {[]ws.Frame{slowCall}, 0, 1000, 10 * time.Second},
+			"close":            {[]ws.Frame{ws.NewCloseFrame(nil)}, 0, 1000, 0},
+			"reserved opcode":  {[]ws.Frame{ws.NewFrame(3, true, nil)}, 0, 1002, 0},
+			"stray fragment":   {[]ws.Frame{more}, 0, 1002, 0},
+			"text":             {[]ws.Frame{ws.NewTextFrame([]byte("{}"))}, 0, 1003, 0},
+			"garbage":          {[]ws.Frame{ws.NewBinaryFrame([]byte("garbage"))}, 0, 1007, 0},
+			"no ID":            {[]ws.Frame{ws.NewBinaryFrame(nil)}, 0, 1007, 0},
+			"same ID":          {[]ws.Frame{slowCall}, 1, 1007, 0},
+			"bad token":        {[]ws.Frame{request(&chatpb.SocketRequest{Id: 1, Token: new("a\nb")})}, 0, 1007, 0},
+			"pings":            {[]ws.Frame{ws.NewPingFrame(nil)}, 500, 1008, 0},
+			"empty fragments":  {[]ws.Frame{begin, more}, 500, 1008, 0},
+			"cancellations":    {[]ws.Frame{request(&chatpb.SocketRequest{Id: 1, Cancel: true})}, 500, 1008, 0},
+			"refused calls":    {[]ws.Frame{request(&chatpb.SocketRequest{Id: 1})}, 500, 1008, 0},
+			"large message":    {[]ws.Frame{ws.NewBinaryFrame(make([]byte, 256<<10+1))}, 0, 1009, 0},
+			"large fragments":  {[]ws.Frame{begin, ws.NewFrame(ws.OpContinuation, false, make([]byte, 64<<10))}, 4, 1009, 0},
+			"endless fragment": {[]ws.Frame{login, begin}, 0, 0, 30 * time.Second},
+		} {
+			s, start := h.openSocket(), time.Now()
+			go func() {
+				for i := range len(tt.frames) + tt.repeat {
+					_ = s.SendFrame(tt.frames[min(i, len(tt.frames)-1)]) // the node may have closed the socket
+				}
+			}()
+			if got := s.closeCode(); got != tt.code || time.Since(start) != tt.after {
+				t.Errorf("%s: closed with %d after %v, want %d after %v", name, got, time.Since(start), tt.code, tt.after)
+			}
+			if start = time.Now(); s.closeCode() != 0 || time.Since(start) > 2*time.Second {
+				t.Errorf("%s: the connection has lasted %v after the close frame", name, time.Since(start))
+			}
+		}
+		good.checkCall(nil, "OK")
+		if res := h.do(h.newHTTPClient(1), "GET", h.url("socket"), nil); res.StatusCode != http.StatusBadRequest {
+			t.Errorf("GET /socket without Upgrade got %s", res.Status)
+		}
+	})
+}
+
+// Large messages that never end count as slow calls.
+func TestSocket_SlowCalls(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		h := startHost(t, testOptions{})
+		var dropped atomic.Int32
+		for range 70 {
+			s := h.openSocket()
+			if err := s.SendFrame(ws.NewFrame(ws.OpBinary, false, make([]byte, 9<<10))); err != nil {
+				t.Fatal(err)
+			}
+			go func() {
+				s.closeCode()
+				dropped.Add(1)
+			}()
+		}
+		time.Sleep(time.Second)
+		if got := dropped.Load(); got != 70-64 {
+			t.Errorf("the node has dropped %d sockets, want 6", got)
+		}
+	})
+}
+
+// A socket that does not read is dropped, and delays neither other sockets nor
+// the shutdown. A socket that only pauses loses no message.
+func TestSocket_Unread(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := blockingHost(t, testOptions{})
+		open := func() testSocket {
+			s := h.openSocket()
+			s.subscribe(withToken("alice"))
+			return s
+		}
+		const count = 800 // more than the network and the hub can queue
+		sender := h.openSocket()
+		flood := func(reader testSocket) {
+			for i := range count {
+				text := fmt.Sprint(i, strings.Repeat("x", 4000))
+				sender.answer(sender.start("MessageService/Send", &chatpb.SendRequest{Target: toUser("alice"), Text: text}, withToken("alice")))
+				if reader.nextText() != text {
+					t.Fatalf("the reader has missed message %d", i)
+				}
+			}
+		}
+		reader, pausing, deaf := open(), open(), open()
+		flood(reader)
+		for next := 0; next < count; {
+			for _, e := range pausing.receive().GetFrame().GetEvents() {
+				if m := e.GetMessage(); m != nil {
+					if next++; m.Seq != uint64(next) {
+						t.Fatalf("after the pause, message %d arrived instead of %d", m.Seq, next)
+					}
+				}
+			}
+		}
+		time.Sleep(31 * time.Second)
+		if start := time.Now(); deaf.closeCode() != 0 || time.Since(start) > 0 {
+			t.Error("the socket that has not read for 30 seconds is still open")
+		}
+
+		flood(reader) // pausing does not read any more
+		start := time.Now()
+		if err := h.nodes[0].Drain(t.Context()); err != nil || time.Since(start) > 3*time.Second {
+			t.Errorf("Drain took %v: %v", time.Since(start), err)
+		}
+		if got := h.openSocket().closeCode(); got != ws.StatusGoingAway {
+			t.Errorf("a socket to the drained node closed with %d", got)
+		}
+	})
+}
