@@ -67,8 +67,16 @@ var files embed.FS
 // page from calling other servers than its own. So if nodes run on other
 // servers, pass their origins, such as "https://node1.example".
 func Handler(nodes ...string) http.Handler {
+	sources := []string{"'self'"}
+	for _, origin := range nodes {
+		sources = append(sources, origin)
+		// A source with https does not allow a WebSocket with wss.
+		if rest, ok := strings.CutPrefix(origin, "http"); ok {
+			sources = append(sources, "ws"+rest)
+		}
+	}
 	policy := "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
-		"connect-src " + strings.Join(append([]string{"'self'"}, nodes...), " ") +
+		"connect-src " + strings.Join(sources, " ") +
 		"; frame-src 'self'; frame-ancestors 'self'; base-uri 'none'; form-action 'none'"
 	content := http.FileServerFS(files)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

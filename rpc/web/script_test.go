@@ -22,10 +22,12 @@ import (
 
 var tokenTime = flag.Duration("token-time", 0, "makes TestScript also talk for seven times this lifetime of a token")
 
-// TestScript runs client.js in Node.js, with tokens that expire: once as it is,
-// and once without the functions that React Native lacks. The node refuses old
-// tokens under /chat, and a middleware under /guarded. Without Node.js the test
-// is skipped, and fails if CHAT_BROWSER=required.
+// TestScript runs client.js in Node.js, with tokens that expire: over HTTP,
+// over HTTP without the functions that React Native lacks, and over a
+// WebSocket. The node refuses old tokens under /chat, and a middleware under
+// /guarded. Only a middleware reads the tokens under /trusted, and under
+// /cookie each request has a user. Without Node.js the test is skipped, and
+// fails if CHAT_BROWSER=required.
 //
 //	go test -tags heavy ./rpc/web -run TestScript -token-time 10s
 func TestScript(t *testing.T) {
@@ -36,6 +38,12 @@ func TestScript(t *testing.T) {
 	c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
 		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 			md, _ := metadata.FromIncomingContext(ctx)
+			if user := md.Get("x-user"); len(user) > 0 {
+				return chat.Identity{ID: user[0]}, nil
+			}
+			if len(md.Get("x-trusted")) > 0 {
+				return chat.Identity{}, errors.New("the middleware has found no user")
+			}
 			user, err := checkExpiringToken(fmt.Sprint(md.Get("authorization")))
 			return chat.Identity{ID: user}, err
 		}
@@ -49,15 +57,30 @@ func TestScript(t *testing.T) {
 		}
 		http.StripPrefix("/guarded", handler).ServeHTTP(w, r)
 	})
+	mux.HandleFunc("/trusted/", func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Set("X-Trusted", "true")
+		if user, err := checkExpiringToken(fmt.Sprint(r.Header.Values("Authorization"))); err == nil {
+			r.Header.Set("X-User", user)
+		}
+		http.StripPrefix("/trusted", handler).ServeHTTP(w, r)
+	})
+	mux.HandleFunc("/cookie/{user}/", func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Set("X-User", r.PathValue("user"))
+		http.StripPrefix("/cookie/"+r.PathValue("user"), handler).ServeHTTP(w, r)
+	})
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
-	for _, platform := range []string{"full", "reduced"} {
-		t.Run(platform, func(t *testing.T) {
+	lifetime := fmt.Sprint(tokenTime.Milliseconds())
+	for name, args := range map[string][]string{
+		"full":    {"testdata/tokens.mjs", server.URL, "full", lifetime},
+		"reduced": {"testdata/tokens.mjs", server.URL, "reduced", lifetime},
+		"socket":  {"--experimental-websocket", "testdata/socket.mjs", server.URL},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute+7**tokenTime)
 			defer cancel()
-			out, err := exec.CommandContext(ctx, "node", "testdata/tokens.mjs", server.URL, platform,
-				fmt.Sprint(tokenTime.Milliseconds())).CombinedOutput()
+			out, err := exec.CommandContext(ctx, "node", args...).CombinedOutput()
 			if t.Logf("%s", out); err != nil {
 				t.Error(err)
 			}

@@ -70,9 +70,9 @@ export interface Options {
   trustedNetwork?: boolean;
 
   /**
-   * The function that makes all requests. The default is the global fetch. If
-   * its responses are not streamed, as in React Native, the client polls for
-   * events once a second.
+   * The function that makes all requests, for example to add headers. If it is
+   * set, the client opens no WebSocket. If its responses are not streamed, the
+   * client polls for events once a second.
    */
   fetch?: typeof fetch;
 }
@@ -143,6 +143,10 @@ export interface Subscription extends AsyncGenerator<Event, void, undefined> {
  * first node cannot serve it. Each call that changes data has an operation ID,
  * so a repeated call takes effect only once. The client gives up after 30
  * seconds, or after the call option timeoutMs.
+ *
+ * While the program reads {@link Client.events}, one WebSocket carries the
+ * events, the signals and the calls. Otherwise, and wherever a socket does not
+ * work, the client uses HTTP.
  *
  * The message of an error is meant for users. Programs use {@link reason} and
  * {@link retryable}. A call that the program aborts rejects with the reason of

@@ -74,11 +74,12 @@ export async function* subscribeShared(
 /**
  * SharedStream is a subscription that the tabs of a session share.
  *
- * With HTTP/1.1, a browser opens only six connections to a server, so a stream
- * for each tab would soon block all calls. Therefore only the tab that holds a
- * Web Lock has a connection, and it sends the frames to the other tabs. If that
- * tab closes, the next tab gets the lock, and continues at the same cursor. If
- * that tab does not answer, another tab takes the lock from it.
+ * Each stream costs the node memory and a write for each event. And without a
+ * socket, six streams over HTTP/1.1 would block all calls of a browser.
+ * Therefore only the tab that holds a Web Lock has a connection, and it sends
+ * the frames to the other tabs. If that tab closes, the next tab gets the lock,
+ * and continues at the same cursor. If that tab does not answer, another tab
+ * takes the lock from it.
  */
 export class SharedStream {
   #name: string;

@@ -5,7 +5,7 @@ import { create, fromBinary, toBinary, type MessageInitShape } from "@bufbuild/p
 import { base64Decode } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { SubscribeRequestSchema, SubscribeResponseSchema, type SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
-import { concat, type Watchdog } from "./watchdog.ts";
+import { concat, type Attempt } from "./watchdog.ts";
 
 const contentType = "application/connect+proto";
 
@@ -19,14 +19,13 @@ const endFlag = 2;
 const deniedCodes: Record<number, Code> = { 401: Code.Unauthenticated, 403: Code.PermissionDenied };
 
 /**
- * readStream calls EventService.Subscribe at one node, and yields the frames.
+ * readStream calls EventService.Subscribe over HTTP, and yields the frames.
  * It throws the error with which the stream ends, or if signal aborts.
  */
 export async function* readStream(
   baseUrl: string,
   request: MessageInitShape<typeof SubscribeRequestSchema>,
-  { headers, signal }: { headers: Headers; signal: AbortSignal },
-  watchdog: Watchdog,
+  { headers, signal, watchdog }: Attempt,
 ): AsyncGenerator<SubscribeResponse> {
   const message = toBinary(SubscribeRequestSchema, create(SubscribeRequestSchema, request));
   const body = concat([new Uint8Array(prefixBytes), message]);

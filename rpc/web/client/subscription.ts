@@ -5,7 +5,7 @@ import { ChatError, maxDeniedTime, retryable, Streak, toFailure } from "./errors
 import { AttemptTokens, type TokenSource } from "./renewal.ts";
 import type { SignalRequest } from "./signals.ts";
 import { onReturn } from "./sleep.ts";
-import { readStream } from "./stream.ts";
+import { StreamSource } from "./streamsource.ts";
 import { answerTimeout, maxAnswerTimeout, type FailoverTransport } from "./transport.ts";
 import { Watchdog } from "./watchdog.ts";
 
@@ -19,8 +19,8 @@ export const heartbeatTimeout = 7_000;
  * Some proxies, and the fetch of React Native, hold a response back until it is
  * complete, so the frames of an endless stream never arrive. After a stream
  * without any frame, the client therefore asks the node to end the next stream
- * after this many milliseconds. The client continues to poll in this way as
- * long as the frames arrive only at the end of a stream.
+ * over HTTP after this many milliseconds. The client continues to poll in this
+ * way as long as the frames arrive only at the end of a stream.
  */
 const pollTime = 1_000;
 
@@ -36,6 +36,15 @@ const returnTimeout = 6_000;
  * it with LIMIT.
  */
 const maxLimitedTime = 60_000;
+
+/**
+ * All clients of a failed node lose their streams in the same moment, and must
+ * not return together. So each client waits for a random part of this many
+ * milliseconds. Calls do not wait. Nobody watches a hidden page, so it waits
+ * longer, but continues as soon as it becomes visible.
+ */
+const reconnectSpread = 500;
+const hiddenReconnectSpread = 3_000;
 
 export interface SubscriptionOptions {
   cursor?: string;
@@ -63,6 +72,24 @@ export interface SubscriptionOptions {
  * reason, if the user has logged out, or if access is denied from the start.
  */
 export async function* subscribe(
+  t: FailoverTransport,
+  credentials: string | TokenSource,
+  o: SubscriptionOptions,
+): AsyncGenerator<SubscribeResponse> {
+  const source = new StreamSource(!t.fetch);
+  // The program may abort without reading on, so that finally does not run.
+  const close = () => source.close();
+  o.signal.addEventListener("abort", close);
+  try {
+    yield* readStreams(source, t, credentials, o);
+  } finally {
+    o.signal.removeEventListener("abort", close);
+    close();
+  }
+}
+
+async function* readStreams(
+  source: StreamSource,
   t: FailoverTransport,
   credentials: string | TokenSource,
   o: SubscriptionOptions,
@@ -99,8 +126,8 @@ export async function* subscribe(
     let firstFrameTime = 0;
     let cause: unknown;
     try {
-      const options = { signal: anySignal(o.signal, watchdog.signal, changed), headers };
-      for await (const frame of readStream(endpoint.baseUrl, { cursor, ...fields }, options, watchdog)) {
+      const attempt = { headers, signal: anySignal(o.signal, watchdog.signal, changed), watchdog };
+      for await (const frame of source.read(endpoint, { cursor, ...fields }, attempt)) {
         t.endpoints.markWorking(endpoint);
         t.session.updateFromFrame(frame);
         accepted = true;
@@ -115,8 +142,9 @@ export async function* subscribe(
         watchdog.pause();
         yield frame;
         watchdog.resume();
-        throwIfAborted(options.signal); // More frames may have arrived already.
+        throwIfAborted(attempt.signal); // More frames may have arrived already.
       }
+      continue;
     } catch (err) {
       if (o.signal.aborted) return;
       if (changed.aborted) continue;
@@ -150,8 +178,11 @@ export async function* subscribe(
     }
     // A node without a leader still answers, so the subscription remains live
     // while it tries each other node once.
-    if (leaderless) t.endpoints.moveToBack(endpoint);
-    else o.onLost(cause);
-    await t.endpoints.waitForRetry(o.signal, 20).catch(() => {}); // aborted
+    if (!leaderless) o.onLost(cause);
+    // The failed node may be due again after the pause below.
+    if (leaderless || firstFrameTime) t.endpoints.moveToBack(endpoint);
+    const spread = globalThis.document?.hidden && fields.away ? hiddenReconnectSpread : reconnectSpread;
+    const delay = 20 + (firstFrameTime ? Math.random() * spread : 0);
+    await t.endpoints.waitForRetry(o.signal, delay).catch(() => {}); // aborted
   }
 }

@@ -1,5 +1,14 @@
 import { untilAborted } from "./abort.ts";
 
+/** Attempt has what one attempt of a call or a stream needs at any node. */
+export interface Attempt {
+  headers: Headers;
+
+  /** The signal also aborts when the watchdog does. */
+  signal: AbortSignal;
+  watchdog: Watchdog;
+}
+
 /**
  * Watchdog aborts a call or a stream that makes no progress.
  *
@@ -51,8 +60,7 @@ export class Watchdog {
     if (!reader) return yield new Uint8Array(await untilAborted(response.arrayBuffer(), signal));
     try {
       for (let part; !(part = await untilAborted(reader.read(), signal)).done; ) {
-        this.#lastProgress = Date.now();
-        this.onProgress?.();
+        this.markProgress();
         yield part.value;
       }
     } finally {
@@ -83,6 +91,12 @@ export class Watchdog {
     return { status: response.status, headers: response.headers, arrayBuffer, json } as Response;
   };
 
+  /** markProgress records that bytes have arrived. */
+  markProgress() {
+    this.#lastProgress = Date.now();
+    this.onProgress?.();
+  }
+
   /**
    * cancelAfter aborts the call now if it has been silent for the given time.
    */
@@ -97,6 +111,7 @@ export class Watchdog {
     this.#paused = true;
   }
 
+  /** resume starts the timeout again. */
   resume() {
     this.#paused = false;
     this.#lastProgress = Date.now();

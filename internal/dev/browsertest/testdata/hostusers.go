@@ -21,9 +21,12 @@ import (
 
 var displayNames = map[string]string{"Xk3Pa": "Ann Lee", "Xk3Pb": "Kim", "Xk3PB": "Kim"}
 
-// authenticate takes the token as the ID.
+// authenticate takes the token or the cookie user as the ID.
 func authenticate(ctx context.Context) (chat.Identity, error) {
 	id := strings.TrimPrefix(strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), ""), "Bearer ")
+	if id == "" {
+		id = strings.TrimPrefix(strings.Join(metadata.ValueFromIncomingContext(ctx, "cookie"), ""), "user=")
+	}
 	return chat.Identity{ID: id, DisplayName: displayNames[id]}, nil
 }
 
