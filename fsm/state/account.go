@@ -245,6 +245,13 @@ func (v *View) Account(id uint64) (a Account, ok bool, err error) {
 	return newAccount(id, rec, v.profile(id)), true, v.err
 }
 
+// AccountName returns the name of an account, without the cost of its profile.
+// ok is as for [View.Account].
+func (v *View) AccountName(id uint64) (name string, ok bool, err error) {
+	rec := v.activeAccount(id)
+	return rec.GetName(), rec != nil, v.err
+}
+
 // DisplayName returns the display name of an account. It is empty if the
 // account has none, and after an error of the view.
 func (v *View) DisplayName(account uint64) string { return v.profile(account).DisplayName }

@@ -181,7 +181,21 @@ func (v *View) Messages(
 
 // HasHiddenMessages reports whether an account has hidden any message.
 func (v *View) HasHiddenMessages(account uint64) (bool, error) {
-	return v.countEntries(key(keyHide, account), 1) > 0, v.err
+	return v.hasHidden(account), v.err
+}
+
+// hasHidden remembers its result. Most accounts hide nothing, and a list then
+// need not look for hidden messages in each of its rooms.
+func (v *View) hasHidden(account uint64) bool {
+	if v.hiddenOwner != account {
+		v.hiddenOwner, v.ownerHasHidden = account, v.countEntries(key(keyHide, account), 1) > 0
+	}
+	return v.ownerHasHidden
+}
+
+// isHidden reports whether an account has hidden a message.
+func (v *View) isHidden(account, room, seq uint64) bool {
+	return v.hasHidden(account) && v.has(key(keyHide, account, room, seq))
 }
 
 // ChangesHiddenMessage reports whether an event is the change of a message that
@@ -200,7 +214,7 @@ const maxLastMessages, maxLastBytes = 100, 128 << 10
 func (v *View) lastMessage(room uint64, rec *fsmpb.Room, account uint64, member *fsmpb.Member) *Message {
 	first, bytes := firstReadable(rec, member), 0
 	for seq := rec.LastSeq; seq >= first && seq+maxLastMessages > rec.LastSeq && bytes < maxLastBytes; seq-- {
-		if v.has(key(keyHide, account, room, seq)) {
+		if v.isHidden(account, room, seq) {
 			continue
 		}
 		m := v.message(room, seq)

@@ -29,13 +29,14 @@ func newSharedReads() *sharedReads { return &sharedReads{records: viewcache.New(
 // commit writes a batch to the store. dirty has its cached records, and meta is
 // its Meta record, which must not change afterwards.
 func (s *sharedReads) commit(b *pebble.Batch, dirty *cache, meta *fsmpb.Meta) error {
-	s.records.Invalidate(dirty.dirtyKeys, meta.Index)
-	s.meta.Store(nil)
-	if err := b.Commit(pebble.NoSync); err != nil {
-		return err
-	}
-	s.meta.Store(meta)
-	return nil
+	return s.records.Write(dirty.writes, meta.Index, func() error {
+		s.meta.Store(nil)
+		if err := b.Commit(pebble.NoSync); err != nil {
+			return err
+		}
+		s.meta.Store(meta)
+		return nil
+	})
 }
 
 // newSnapshot returns a snapshot and its Meta record. The caller closes the

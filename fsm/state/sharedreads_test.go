@@ -44,7 +44,9 @@ func TestSharedReads(t *testing.T) {
 			if err == nil {
 				_, err = b.Apply(h.index+1, 1, data)
 			}
-			h.state.cache.dirtyKeys(func(k string) bool { known[k] = true; return true })
+			for k := range h.state.cache.writes {
+				known[k] = true
+			}
 			if err != nil || b.Close() != nil {
 				t.Errorf("the batch that is not committed: %v", err)
 				break

@@ -79,8 +79,11 @@ func (c *unreadCounter) newMessages() {
 	v, first, last := c.view, c.firstNew(), c.rec.LastSeq
 	uncounted := v.newSeqIterator(key(keyList, c.room, listUncounted), first, last, true)
 	defer uncounted.close()
-	hidden := v.newSeqIterator(key(keyHide, c.account, c.room), first, last, true)
-	defer hidden.close()
+	hidden := &seqIterator{} // finds nothing
+	if v.hasHidden(c.account) {
+		hidden = v.newSeqIterator(key(keyHide, c.account, c.room), first, last, true)
+		defer hidden.close()
+	}
 	var messages *seqIterator
 	if len(c.blocks) > 0 {
 		messages = v.newSeqIterator(key(keyMessage, c.room), first, last, true)
@@ -171,7 +174,7 @@ func (c *unreadCounter) scanMentions(ownList, roomList, from uint64, counts func
 			}
 			c.cost++
 			seq := lastNumber(k)
-			if !seen[seq] && !c.view.has(key(keyHide, c.account, c.room, seq)) && counts(seq) {
+			if !seen[seq] && !c.view.isHidden(c.account, c.room, seq) && counts(seq) {
 				c.found++
 			}
 			seen[seq] = true

@@ -22,9 +22,11 @@ type View struct {
 	snapshot *pebble.Snapshot
 	release  func()
 
-	blocksOwner uint64 // see cachedBlocks
-	ownerBlocks Blocks
-	countCost   int // of all unread counts so far; see limitCounts
+	blocksOwner    uint64 // see cachedBlocks
+	ownerBlocks    Blocks
+	hiddenOwner    uint64 // see hasHidden
+	ownerHasHidden bool
+	countCost      int // of all unread counts so far; see limitCounts
 }
 
 // NewView returns a view of the committed state. It may be called while a batch

@@ -10,6 +10,7 @@
 package viewcache
 
 import (
+	"bytes"
 	"iter"
 	"sync"
 
@@ -61,31 +62,54 @@ func (c *Cache) Get(key []byte, index uint64) (value []byte, ok bool) {
 // Add offers the value that the store has for a key at a log index. nil means
 // that there is no record. The cache may keep the value, so do not modify it.
 func (c *Cache) Add(key, value []byte, index uint64) {
-	group, size := xxhash.Sum64(key)%groups, len(key)+len(value)+entryOverhead
+	group := xxhash.Sum64(key) % groups
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if _, isKnown := c.young[string(key)]; isKnown || c.lastWrite[group] > index || size > c.limit {
+	if _, isKnown := c.young[string(key)]; !isKnown && c.lastWrite[group] <= index {
+		c.addLocked(string(key), value)
+	}
+}
+
+func (c *Cache) addLocked(key string, value []byte) {
+	size := len(key) + len(value) + entryOverhead
+	if size > c.limit {
 		return
 	}
 	if c.bytes+size > c.limit {
 		c.old, c.young, c.bytes = c.young, map[string][]byte{}, 0
 	}
-	c.young[string(key)] = value
+	c.young[key] = value
 	c.bytes += size
 }
 
-// Invalidate drops the records that the log entries up to index write or
-// delete. Call it before the store has these writes. If they then fail, the
-// cache is still correct.
-func (c *Cache) Invalidate(keys iter.Seq[string], index uint64) {
+// Write calls commit, which must give the store the writes of the log entries
+// up to index, and returns its error. writes has their keys and values, with
+// nil for a deleted record. Only one Write may run at a time.
+//
+// The cache changes first, because a view can have the new index as soon as the
+// store has. Until then, no view uses the new values.
+func (c *Cache) Write(writes iter.Seq2[string, []byte], index uint64, commit func() error) error {
+	c.replace(writes, index)
+	err := commit()
+	if err != nil { // other entries may get this index
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.old, c.young, c.bytes = nil, map[string][]byte{}, 0
+	}
+	return err
+}
+
+// replace changes the records that are in the cache, and adds no others.
+func (c *Cache) replace(writes iter.Seq2[string, []byte], index uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for key := range keys {
+	for key, value := range writes {
 		c.lastWrite[xxhash.Sum64String(key)%groups] = index
-		if value, ok := c.young[key]; ok {
-			c.bytes -= len(key) + len(value) + entryOverhead
-			delete(c.young, key)
-		}
 		delete(c.old, key)
+		if before, ok := c.young[key]; ok {
+			c.bytes -= len(key) + len(before) + entryOverhead
+			delete(c.young, key)
+			c.addLocked(key, bytes.Clone(value))
+		}
 	}
 }

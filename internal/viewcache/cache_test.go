@@ -2,9 +2,10 @@ package viewcache
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
-	"slices"
 	"testing"
 )
 
@@ -18,14 +19,21 @@ func TestCache(t *testing.T) {
 		n, newest := random.IntN(40), len(history)-1
 		key := fmt.Append(nil, n)
 		if random.IntN(5) == 0 {
-			c.Invalidate(slices.Values([]string{string(key)}), uint64(newest+1))
 			next := history[newest]
 			if next[n] = nil; random.IntN(4) > 0 {
 				next[n] = fmt.Appendf(nil, "%*d", random.IntN(100), newest)
 			}
-			if random.IntN(10) > 0 { // otherwise the write has failed
+			// The test is only about what a failure leaves in the cache.
+			_ = c.Write(maps.All(map[string][]byte{string(key): next[n]}), uint64(newest+1), func() error {
+				if got, ok := c.Get(key, uint64(newest)); ok {
+					t.Fatalf("key %s has the value %q during its commit", key, got)
+				}
+				if random.IntN(30) == 0 {
+					return errors.New("the disk has failed")
+				}
 				history = append(history, next)
-			}
+				return nil
+			})
 		} else {
 			index := max(0, newest-random.IntN(20))
 			got, ok := c.Get(key, uint64(index))
