@@ -161,7 +161,7 @@ func (s *Service) newAction(ctx context.Context, method string, req any) (Action
 	if r, ok := req.(interface{ GetAttachments() []*chatpb.Attachment }); ok {
 		a.Attachments = r.GetAttachments()
 	}
-	a.Target, _ = s.accountName("user", targetUser(req)) // the handler refuses invalid names
+	a.Target = s.targetName(req)
 	switch r := req.(type) {
 	case *chatpb.CreateRoomRequest:
 		a.RoomName, _ = canonicalName("name", r.Name)
@@ -193,22 +193,23 @@ func namesDirectRoom(req proto.Message) bool {
 // It returns ErrNoSuchRoom for an ID that has no room yet, because the ID could
 // belong to a thread by the time that the command is applied.
 func (s *Service) completeAction(ctx context.Context, a *Action) error {
+	account := callerFromContext(ctx).Account
 	room, _ := parseRoomID(a.RoomID) // the handler returns the error
 	return s.withViewOfRooms(ctx, func(v *state.View) error {
-		caller, ok, err := v.Account(callerFromContext(ctx).Account)
+		name, ok, err := v.AccountName(account)
 		if !ok {
 			return cmp.Or(err, chaterr.ErrUnauthenticated)
 		}
-		a.User = caller.Name
+		a.User = name
 		if room == 0 && a.Target != "" && namesDirectRoom(a.Request) {
-			if room, err = v.DirectRoom(caller.ID, a.Target); errors.Is(err, chaterr.ErrNoSuchUser) {
+			if room, err = v.DirectRoom(account, a.Target); errors.Is(err, chaterr.ErrNoSuchUser) {
 				return nil
 			}
 		}
 		if room == 0 {
 			return err
 		}
-		names, err := v.RoomNames(caller.ID, room)
+		names, err := v.RoomNames(account, room)
 		if err == nil {
 			a.setRoom(names)
 		}
@@ -266,19 +267,30 @@ func isTemporary(err error) bool {
 
 // propose proposes a command and returns its result. If the state refuses the
 // command, propose returns that refusal as an error.
+func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result, error) {
+	c, err := s.prepareProposal(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	result, err := s.options.Replica.Propose(ctx, c)
+	if err = proposalError(ctx, result, err); err != nil {
+		return nil, err
+	}
+	return result, nil
+}
+
+// prepareProposal returns the command that goes into the log for c.
 //
 // If the host program has refused the call, an earlier attempt that the host
 // program has accepted may still be on its way, and could succeed after the
-// caller has received the refusal. Therefore propose records the refusal under
-// the operation ID, in the place of the command. If the earlier attempt has
-// succeeded already, propose returns the result of that attempt.
-func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result, error) {
+// caller has received the refusal. Therefore the refusal is recorded under the
+// operation ID, in the place of the command. If the earlier attempt has
+// succeeded already, the result is that of the earlier attempt.
+func (s *Service) prepareProposal(ctx context.Context, c *state.Command) (*state.Command, error) {
 	if err := cmp.Or(s.checkStall(ctx), s.requireRecentLogin(ctx, c)); err != nil {
 		return nil, err
 	}
-	var refusal error
 	if call := hostCallFromContext(ctx); call != nil && call.refusal != nil {
-		refusal = call.refusal
 		record, err := state.NewCommand(callerFromContext(ctx), c.OperationId, &state.RecordRefusal{})
 		if err != nil {
 			return nil, err
@@ -287,17 +299,20 @@ func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result,
 		c = record
 	}
 	setLimits(ctx, c)
-	result, err := s.options.Replica.Propose(ctx, c)
+	return c, nil
+}
+
+// proposalError returns the error of a call, for the outcome of a command from
+// prepareProposal.
+func proposalError(ctx context.Context, result *state.Result, err error) error {
 	if err == nil {
 		err = state.Err(result)
 	}
-	if refusal != nil && (errors.Is(err, chaterr.ErrNotAllowed) || err == nil && !result.Duplicate) {
-		err = refusal
+	call := hostCallFromContext(ctx)
+	if call != nil && call.refusal != nil && (errors.Is(err, chaterr.ErrNotAllowed) || err == nil && !result.Duplicate) {
+		return call.refusal
 	}
-	if err != nil {
-		return nil, err
-	}
-	return result, nil
+	return err
 }
 
 // isRefusedRetry reports whether the host program has refused a call. If such a
@@ -309,19 +324,16 @@ func isRefusedRetry(ctx context.Context) bool {
 	return call != nil && call.refusal != nil
 }
 
-// proposeDraft proposes a command that sends or edits a message. newCommand
-// builds the command from the current content of draft. Before the command is
-// proposed, [Options.BeforeCommit] can change the draft or refuse it.
-func (s *Service) proposeDraft(
+// draftCommand returns a command that sends or edits a message. newCommand
+// builds the command from the current content of draft. [Options.BeforeCommit]
+// can change the draft, or refuse it like the Authorizer.
+func (s *Service) draftCommand(
 	ctx context.Context, draft *chatpb.SendRequest, newCommand func() (*state.Command, error),
-) (*state.Result, error) {
+) (*state.Command, error) {
 	command, err := newCommand()
-	if err != nil {
-		return nil, err
-	}
 	call := hostCallFromContext(ctx)
-	if s.options.BeforeCommit == nil || call == nil || call.refusal != nil {
-		return s.propose(ctx, command)
+	if err != nil || s.options.BeforeCommit == nil || call == nil || call.refusal != nil {
+		return command, err
 	}
 	err = s.callHost(ctx, func() error { return s.options.BeforeCommit(ctx, call.action, draft) })
 	var changed *state.Command
@@ -340,5 +352,5 @@ func (s *Service) proposeDraft(
 		changed.Intent = state.Intent(command)
 		command = changed
 	}
-	return s.propose(ctx, command)
+	return command, nil
 }

@@ -52,8 +52,8 @@ const (
 )
 
 // connectStream is one Connect stream. Beside its handler, it has the
-// goroutines readFrames and writeFrames, and a goroutine sendAlone for each
-// message about which the host program is asked.
+// goroutines readFrames and writeFrames, and goroutines askHost while the host
+// program is asked about messages.
 //
 // Recv and Send may block until the handler returns. Therefore the handler
 // calls neither Recv nor Send, and remains able to end the stream of a caller
@@ -73,9 +73,20 @@ type connectStream struct {
 	inFlight int                   // sends whose outcomes are not written yet
 	outcomes []*chatpb.SendOutcome // not written yet
 
+	// hostSends wait for askHost. While there are any, hasSpare is true: one
+	// goroutine askHost was started and has not taken a send yet.
+	hostSends []hostSend
+	hasSpare  bool
+
 	// closeErr is the reason why the stream accepts no more sends. It is io.EOF
 	// after CloseSend, and nil while the stream accepts sends.
 	closeErr error
+}
+
+// hostSend is a message about which the host program must be asked.
+type hostSend struct {
+	number  uint64
+	request *chatpb.SendRequest
 }
 
 // Connect receives messages from the caller, and returns an outcome for each
@@ -244,7 +255,7 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 		cleanRequest(r)
 		err := cmp.Or(c.countSend(), stall)
 		if err == nil && c.needsHost(r) {
-			go c.sendAlone(c.lastNumber, r)
+			c.queueForHost(hostSend{c.lastNumber, r})
 			continue
 		}
 		var command *state.Command
@@ -277,19 +288,59 @@ func (s *Service) needsHost(r *chatpb.SendRequest) bool {
 		(o.LookupUser != nil || o.HostStartsConversations) && r.GetTarget().GetUser() != ""
 }
 
-// sendAlone sends one message and queues its outcome. It runs in a goroutine of
-// its own, so that a slow function of the host program does not delay the other
-// messages of the stream.
-func (c *connectStream) sendAlone(number uint64, r *chatpb.SendRequest) {
-	var result *state.Result
-	err := c.runWithRecover(connectMethod, func() error {
-		ctx, err := c.authorizeByHost(c.ctx, chatpb.MessageService_Send_FullMethodName, r)
-		if err == nil {
-			result, err = c.send(ctx, r)
+func (c *connectStream) queueForHost(send hostSend) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hostSends = append(c.hostSends, send)
+	c.startSpareLocked()
+}
+
+func (c *connectStream) startSpareLocked() {
+	if len(c.hostSends) > 0 && !c.hasSpare {
+		c.hasSpare = true
+		go c.askHost()
+	}
+}
+
+// askHost handles c.hostSends until none is left. A slow function of the host
+// program must not delay the other messages of the stream, but a goroutine for
+// each message would cost more than a fast function. So one spare goroutine is
+// ready to take over. If the host program is fast, the spare finds no work.
+func (c *connectStream) askHost() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hasSpare = false
+	for len(c.hostSends) > 0 {
+		send := c.hostSends[0]
+		c.hostSends = c.hostSends[1:]
+		c.startSpareLocked()
+		c.mu.Unlock()
+		if err := c.runWithRecover(connectMethod, func() error { return c.authorizeAndSubmit(send) }); err != nil {
+			c.addOutcome(send.number, nil, err)
 		}
+		c.mu.Lock()
+	}
+	c.hostSends = nil // an idle stream must not keep the requests in memory
+}
+
+// authorizeAndSubmit asks the host program about a message and submits it.
+// Unless it returns an error, the outcome is queued later.
+func (c *connectStream) authorizeAndSubmit(send hostSend) error {
+	ctx, err := c.authorizeByHost(c.ctx, chatpb.MessageService_Send_FullMethodName, send.request)
+	var command *state.Command
+	if err == nil {
+		command, err = c.draftSendCommand(ctx, send.request)
+	}
+	if err == nil {
+		command, err = c.prepareProposal(ctx, command)
+	}
+	if err != nil {
 		return err
+	}
+	c.options.Replica.Submit(ctx, []*state.Command{command}, func(_ int, r *state.Result, err error) {
+		c.addOutcome(send.number, r, explainSendError(send.request, proposalError(ctx, r, err)))
 	})
-	c.addOutcome(number, result, err)
+	return nil
 }
 
 // errNotReading ends the stream of a caller that does not read the outcomes.

@@ -42,8 +42,8 @@ func (s *Service) checkStartsNoConversation(ctx context.Context, req any) error 
 			return errHostStarts
 		}
 	}
-	name, err := s.accountName("user", targetUser(req))
-	if err != nil { // the request names no user, or its handler refuses the name
+	name := s.targetName(req)
+	if name == "" {
 		return nil
 	}
 	check := func(v *state.View) error {

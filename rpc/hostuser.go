@@ -228,26 +228,30 @@ func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
 	if _, isDeletion := req.(*adminpb.DeleteAccountRequest); isDeletion {
 		return nil
 	}
-	name, err := s.accountName("user", targetUser(req))
-	if err != nil { // the request names no user, or its handler refuses the name
+	name := s.targetName(req)
+	if name == "" {
 		return nil
 	}
-	if _, err = s.ensureHostAccount(ctx, Identity{ID: name}, false); errors.Is(err, chaterr.ErrNoSuchUser) {
+	_, err := s.ensureHostAccount(ctx, Identity{ID: name}, false)
+	if errors.Is(err, chaterr.ErrNoSuchUser) {
 		return nil
 	}
 	return err
 }
 
-// targetUser returns the other user whom a request names, or an empty name.
-func targetUser(req any) string {
+// targetName returns the canonical name of the other user whom a request names.
+// It is empty if there is none, or if the handler will refuse the name.
+func (s *Service) targetName(req any) (name string) {
 	switch r := req.(type) {
 	case interface{ GetTarget() *chatpb.Target }:
-		return r.GetTarget().GetUser()
+		name = r.GetTarget().GetUser()
 	case interface{ GetUser() string }:
-		return r.GetUser()
+		name = r.GetUser()
 	case *chatpb.OpenDirectRoomRequest:
-		return r.Name
-	default:
-		return ""
+		name = r.Name
 	}
+	if name != "" { // most requests name nobody, and an error is slow to create
+		name, _ = s.accountName("user", name)
+	}
+	return name
 }

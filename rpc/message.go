@@ -21,23 +21,29 @@ type messageService struct {
 var _ chatpb.MessageServiceServer = messageService{}
 
 func (s messageService) Send(ctx context.Context, r *chatpb.SendRequest) (*chatpb.SendResponse, error) {
-	result, err := s.send(ctx, r)
+	command, err := s.draftSendCommand(ctx, r)
 	if err != nil {
 		return nil, err
+	}
+	result, err := s.propose(ctx, command)
+	if err != nil {
+		return nil, explainSendError(r, err)
 	}
 	return &chatpb.SendResponse{Receipt: toReceipt(result)}, nil
 }
 
-// send sends a message of the caller.
-func (s *Service) send(ctx context.Context, r *chatpb.SendRequest) (*state.Result, error) {
-	result, err := s.proposeDraft(ctx, r, func() (*state.Command, error) {
-		return s.newSendCommand(callerFromContext(ctx), r)
-	})
+// draftSendCommand is newSendCommand with the changes of BeforeCommit.
+func (s *Service) draftSendCommand(ctx context.Context, r *chatpb.SendRequest) (*state.Command, error) {
+	return s.draftCommand(ctx, r, func() (*state.Command, error) { return s.newSendCommand(callerFromContext(ctx), r) })
+}
+
+// explainSendError adds the next step to the refusal of a message with a type.
+func explainSendError(r *chatpb.SendRequest, err error) error {
 	//nolint:errorlint // A wrapped error has an explanation already.
 	if err == chaterr.ErrNotAllowed && r.Type != "" {
-		err = fmt.Errorf("%w: only the host program and bots that may send here can set type; omit it", err)
+		return fmt.Errorf("%w: only the host program and bots that may send here can set type; omit it", err)
 	}
-	return result, err
+	return err
 }
 
 // newSendCommand validates a request and returns its command.
@@ -274,7 +280,7 @@ func (s messageService) UpdateMessage(
 		Attachments:      r.Attachments,
 		Data:             r.Data,
 	}
-	if _, err := s.proposeDraft(ctx, draft, func() (*state.Command, error) {
+	command, err := s.draftCommand(ctx, draft, func() (*state.Command, error) {
 		mentions, attachments, err := s.convertContent(draft)
 		if err != nil {
 			return nil, err
@@ -289,7 +295,11 @@ func (s messageService) UpdateMessage(
 			Data:             draft.Data,
 			Revision:         r.Revision,
 		})
-	}); err != nil {
+	})
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.propose(ctx, command); err != nil {
 		return nil, explainInvalid(err, "a message with a type needs a text")
 	}
 	message, err := s.readChangedMessage(ctx, room, r.Seq)

@@ -70,8 +70,8 @@ func (t *Turns[K]) IsWanted(caller K) bool {
 	return slices.ContainsFunc(t.order, func(q *turnQueue) bool { return q == own || q.running < t.perCaller })
 }
 
+// enqueue returns nil if the request may run at once.
 func (t *Turns[K]) enqueue(caller K) (turn chan struct{}) {
-	turn = make(chan struct{})
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	q := t.queues[caller]
@@ -79,18 +79,23 @@ func (t *Turns[K]) enqueue(caller K) (turn chan struct{}) {
 		q = &turnQueue{}
 		t.queues[caller] = q
 	}
+	// While a slot is free, only callers at their own limit wait, so this
+	// request overtakes nobody.
+	if t.running < t.slots && q.running < t.perCaller {
+		q.running++
+		t.running++
+		return nil
+	}
+	turn = make(chan struct{})
 	if q.waiting = append(q.waiting, turn); len(q.waiting) == 1 {
 		t.order = append(t.order, q)
 	}
-	t.startNextLocked()
 	return turn
 }
 
 func (t *Turns[K]) wait(ctx context.Context, caller K, turn <-chan struct{}) error {
-	select {
-	case <-turn:
+	if turn == nil {
 		return context.Cause(ctx)
-	default:
 	}
 	evicted := make(chan struct{})
 	remove, ok := t.waiting.Add(caller, func() { close(evicted) })
