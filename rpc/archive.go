@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
-	"time"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
@@ -27,17 +26,6 @@ func (s roomService) ArchiveRoom(
 			err, state.MaxArchiveMembers)
 	}
 	return &chatpb.ArchiveRoomResponse{}, err
-}
-
-func (s roomService) GetUnreadCount(
-	ctx context.Context, _ *chatpb.GetUnreadCountRequest,
-) (*chatpb.GetUnreadCountResponse, error) {
-	var unread int
-	err := s.withViewInTurn(ctx, func(v *state.View) (err error) {
-		unread, err = v.Badge(callerFromContext(ctx).Account, time.Now().UnixMilli())
-		return err
-	})
-	return &chatpb.GetUnreadCountResponse{Unread: uint32(unread)}, err
 }
 
 func (s roomService) ListRooms(ctx context.Context, r *chatpb.ListRoomsRequest) (*chatpb.ListRoomsResponse, error) {

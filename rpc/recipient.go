@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
@@ -100,24 +99,6 @@ func (s *Service) authorizeRecipient(ctx context.Context, user string, room uint
 		return false, refusal
 	}
 	return refusal == nil, nil
-}
-
-// Badge returns the number of unread messages to show for a user; see
-// [state.View.Badge]. It returns 0 if the user has no account, and an error if
-// the name is invalid.
-func (s *Service) Badge(user string) (badge int, err error) {
-	name, err := s.accountName("user", user)
-	if err != nil {
-		return 0, err
-	}
-	err = s.withView(func(v *state.View) error {
-		a, ok, err := v.AccountByName(name)
-		if ok {
-			badge, err = v.Badge(a.ID, max(time.Now().UnixMilli(), v.TimeMS()))
-		}
-		return err
-	})
-	return badge, err
 }
 
 // RemovePushToken removes a push token from all sessions of a user.

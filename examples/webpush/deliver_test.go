@@ -180,7 +180,7 @@ func TestDeliver_FollowsMessage(t *testing.T) {
 			s.send("muted", "ben")
 			s.expect("", 0, 1)
 			time.Sleep(3 * time.Second)
-			if got := must(s.cluster.Nodes[0].Badge("ben")); got != 3 {
+			if got := must(s.cluster.Nodes[0].Badge(t.Context(), "ben")); got != 3 {
 				s.t.Errorf("the badge is %d after the mute, want 3", got)
 			}
 			reply("after")

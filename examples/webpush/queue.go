@@ -84,7 +84,7 @@ func (s *Sender) dequeue(user string) (n notification, ok bool) {
 // notifyUser sends a push message to each device of a user, the newest session
 // first. It adds the tokens that are no longer valid to removed.
 func (s *Sender) notifyUser(node *chat.Node, user string, n notification, removed map[string]bool) {
-	n.Badge, _ = node.Badge(user) // 0 if the node has stopped
+	n.Badge, _ = node.Badge(s.ctx, user) // 0 after an error, which the next message corrects
 	s.mu.Lock()
 	needed := s.devices.setBadge(user, n)
 	s.mu.Unlock()

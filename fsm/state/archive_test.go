@@ -193,7 +193,7 @@ func TestArchive_Restore(t *testing.T) {
 	if events := h.eventsSince(bob.Account, archived, 10); len(events) > 0 {
 		t.Errorf("an archived room has the events %v", formatEvents(events))
 	}
-	if badge, err := h.newView().Badge(bob.Account, h.nowMS); badge != 0 || err != nil {
+	if badge, err := badgeOf(h.newView(), bob.Account, h.nowMS); badge != 0 || err != nil {
 		t.Errorf("the badge is %d, %v", badge, err)
 	}
 	for _, restore := range []func(){
@@ -358,7 +358,7 @@ var roomReads = map[string]func(v *View, account uint64) error{
 		return err
 	},
 	"badge": func(v *View, account uint64) error {
-		_, err := v.Badge(account, 0)
+		_, err := badgeOf(v, account, 0)
 		return err
 	},
 }

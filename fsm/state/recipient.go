@@ -14,9 +14,9 @@ const (
 	// is the default, and maxMembersAll that of the largest room in which it
 	// has an effect.
 	maxMembersDefaultAll, maxMembersAll = 100, 1000
-	// maxBadge is the number at which Badge stops counting. After maxBadgeReads
-	// records or KiB, it examines no further room.
-	maxBadge, maxBadgeReads = 100, 3 * maxCountCost
+	// maxBadgeReads is the number of records or KiB after which UnreadCounts
+	// examines no further room.
+	maxBadgeReads = 3 * maxCountCost
 )
 
 // NotificationAction is what the devices of a [Recipient] must do.
@@ -342,27 +342,36 @@ func (v *View) pushTokens(account uint64) (tokens []string) {
 	return tokens
 }
 
-// Badge returns the number of unread messages that the notification settings of
-// an account select at the time nowMS. It stops counting at 100, and omits
-// archived rooms. It can miss rooms if very many messages do not count, and
-// replaces the function that [View.StopWhen] has set.
-func (v *View) Badge(account uint64, nowMS int64) (int, error) {
-	badge := uint64(0)
+// UnreadCount is what a room or a thread adds to a badge.
+type UnreadCount struct {
+	Room     uint64
+	Messages int // 1 or more
+}
+
+// UnreadCounts returns the numbers of unread messages that the notification
+// settings of an account select at the time nowMS. It stops when their sum has
+// reached limit, and omits archived rooms. It can miss rooms if very many
+// messages do not count, and replaces the function that [View.StopWhen] has
+// set.
+func (v *View) UnreadCounts(account uint64, nowMS int64, limit int) (counts []UnreadCount, err error) {
 	v.eachConversation(account, func(a *access) bool {
+		var unread uint64
 		switch {
 		case a.isMuted(nowMS):
 		case a.notificationLevel() == NotifyMentions:
 			// Large rooms are seldom read to the end. Counting their other
 			// messages would use up the reads.
 			c := v.newUnreadCounter(a.room, a.rec, account, a.member)
-			badge += c.count(c.newMentions) + c.count(c.addedMentions)
+			unread = c.count(c.newMentions) + c.count(c.addedMentions)
 		default:
-			unread, _ := v.countUnread(a.room, a.rec, account, a.member)
-			badge += unread
+			unread, _ = v.countUnread(a.room, a.rec, account, a.member)
 		}
-		return badge < maxBadge
+		if unread > 0 {
+			counts, limit = append(counts, UnreadCount{a.room, int(unread)}), limit-int(unread)
+		}
+		return limit > 0
 	})
-	return int(min(badge, maxBadge)), v.err
+	return counts, v.err
 }
 
 // eachConversation calls f for the active rooms of an account and for the

@@ -144,14 +144,14 @@ func TestBadge(t *testing.T) {
 	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "reply", Mentions: []string{"bob"}, ThreadRoot: 1})
 	for level, want := range map[NotificationLevel]int{NotifyAll: 3, NotifyMentions: 2, NotifyNone: 0} {
 		h.mustApply(bob, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Level: level}})
-		if got, err := h.newView().Badge(bob.Account, h.nowMS); got != want || err != nil {
+		if got, err := badgeOf(h.newView(), bob.Account, h.nowMS); got != want || err != nil {
 			t.Errorf("%v: got %d, %v, want %d", level, got, err, want)
 		}
 	}
 	end := h.nowMS + dayMS
 	h.mustApply(bob, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{MuteEndTimeMs: end}})
 	for nowMS, want := range map[int64]int{end - 1: 0, end: 3} {
-		if got, err := h.newView().Badge(bob.Account, nowMS); got != want || err != nil {
+		if got, err := badgeOf(h.newView(), bob.Account, nowMS); got != want || err != nil {
 			t.Errorf("%d ms before the end of a mute: got %d, %v, want %d", end-nowMS, got, err, want)
 		}
 	}
@@ -316,14 +316,14 @@ func TestBadge_Cost(t *testing.T) {
 	}
 	r.send(r.cleo, 1, &SendMessage{Target: ToUser("ben")})
 	v := r.newView()
-	if _, err := v.Badge(r.ben.Account, r.nowMS); err != nil || v.countCost > maxBadgeReads+maxCountCost {
+	if _, err := badgeOf(v, r.ben.Account, r.nowMS); err != nil || v.countCost > maxBadgeReads+maxCountCost {
 		t.Errorf("the badge has cost %d, %v, want about %d", v.countCost, err, maxBadgeReads)
 	}
 	for _, room := range rooms {
 		r.mustApply(r.ben, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Level: NotifyMentions}})
 	}
 	v = r.newView()
-	if got, err := v.Badge(r.ben.Account, r.nowMS); got != 1 || err != nil || v.countCost > 10 {
+	if got, err := badgeOf(v, r.ben.Account, r.nowMS); got != 1 || err != nil || v.countCost > 10 {
 		t.Errorf("got the badge %d for the cost %d, %v, want 1 for almost nothing", got, v.countCost, err)
 	}
 }
@@ -387,4 +387,13 @@ func BenchmarkRecipients(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+// badgeOf returns the sum of the unread counts of an account, up to MaxUnread.
+func badgeOf(v *View, account uint64, nowMS int64) (badge int, err error) {
+	counts, err := v.UnreadCounts(account, nowMS, MaxUnread)
+	for _, c := range counts {
+		badge += c.Messages
+	}
+	return min(badge, MaxUnread), err
 }

@@ -73,7 +73,7 @@ func (r *unreadRoom) want(room, unread, mentions uint64) {
 	if err != nil || got.Unread != unread || got.UnreadMentions != mentions {
 		r.t.Errorf("got %d unread, %d mentions, %v, want %d and %d", got.Unread, got.UnreadMentions, err, unread, mentions)
 	}
-	if badge, err := v.Badge(r.ben.Account, 0); err != nil || badge != int(unread) {
+	if badge, err := badgeOf(v, r.ben.Account, 0); err != nil || badge != int(unread) {
 		r.t.Errorf("the badge is %d, %v, want %d", badge, err, unread)
 	}
 }

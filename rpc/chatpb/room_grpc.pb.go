@@ -255,8 +255,8 @@ type RoomServiceClient interface {
 	// GetUnreadCount returns the number for a badge: the unread messages in the
 	// active rooms of the caller and in their followed threads. Only the messages
 	// that the NotificationSettings select count, so a muted room adds nothing,
-	// and a large room by default only its mentions. The number includes rooms
-	// that the host program hides from the caller.
+	// and a large room by default only its mentions. Rooms that the host program
+	// hides from the caller do not count.
 	//
 	// Callers: users.
 	GetUnreadCount(ctx context.Context, in *GetUnreadCountRequest, opts ...grpc.CallOption) (*GetUnreadCountResponse, error)
@@ -672,8 +672,8 @@ type RoomServiceServer interface {
 	// GetUnreadCount returns the number for a badge: the unread messages in the
 	// active rooms of the caller and in their followed threads. Only the messages
 	// that the NotificationSettings select count, so a muted room adds nothing,
-	// and a large room by default only its mentions. The number includes rooms
-	// that the host program hides from the caller.
+	// and a large room by default only its mentions. Rooms that the host program
+	// hides from the caller do not count.
 	//
 	// Callers: users.
 	GetUnreadCount(context.Context, *GetUnreadCountRequest) (*GetUnreadCountResponse, error)
