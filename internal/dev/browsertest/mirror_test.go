@@ -3,6 +3,9 @@ package browsertest
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"testing"
 )
 
@@ -131,6 +134,7 @@ func TestMirror_Archive(t *testing.T) {
 // TestMirror_RoomChanged: a new topic needs no call, and leaves the loaded
 // messages in the mirror.
 func TestMirror_RoomChanged(t *testing.T) {
+	pages.enter(t)
 	tab, other, texts := openMirror(t)
 	eval[any](t, tab, `mirror.loadEarlier(roomId)`)
 	waitFor(t, tab, texts+` === "one,two"`)
@@ -144,13 +148,20 @@ func TestMirror_RoomChanged(t *testing.T) {
 // TestMirror_Import: the mirror reads the messages of a room again after an
 // import, whose messages have no events.
 func TestMirror_Import(t *testing.T) {
+	waits.enter(t)
 	c := startCluster(t)
 	ann := c.register(t, newProfile(t), "ann")
-	c.makeOperator(ann)
 	ann.run(`globalThis.roomId = (await chat.rooms.createRoom({ name: "old" })).room.id;
 	  globalThis.mirror = new Mirror(chat, { user: "ann" })`)
 	waitFor(t, ann, `mirror.state === "live"`)
-	ann.run(`const message = { id: "1", sender: "ann", text: "imported", createTime: { seconds: 1_000_000_000n } };
-	  await admin.importMessages({ roomId, messages: [message] })`)
+	file := filepath.Join(t.TempDir(), "old.jsonl")
+	line := `{"room": "old", "sender": "ann", "time": "2016-03-01T10:00:00Z", "text": "imported"}`
+	if err := os.WriteFile(file, []byte(line), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(binary, "import", file, "--servers", c.addrs[0], "--secret-file", c.secretFile)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", cmd, err, out)
+	}
 	waitFor(t, ann, `mirror.get(roomId).messages[0]?.text === "imported"`)
 }
