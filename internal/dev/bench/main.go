@@ -5,6 +5,7 @@
 //
 //	go run ./internal/dev/bench -h
 //	go run ./internal/dev/bench send
+//	go run ./internal/dev/bench -texts lines.txt -save /tmp/results all
 //	go run ./internal/dev/bench -only chat -n 256 -cpuprofile /tmp/cpu send
 //
 // RESULTS.md has the published figures with their commands. DESIGN.md describes

@@ -3,11 +3,13 @@
 package main
 
 import (
+	"encoding/xml"
 	"errors"
 	"flag"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,6 +75,39 @@ More
 `
 	if got, err := os.ReadFile(document); err != nil || string(got) != want {
 		t.Errorf("got %v\n%swant\n%s", err, got, want)
+	}
+}
+
+func TestChooseTicks(t *testing.T) {
+	for _, tt := range []struct {
+		low, high float64
+		isLog     bool
+		want      []float64
+	}{
+		{800, 34_000, false, []float64{0, 10_000, 20_000, 30_000, 40_000}},
+		{5, 5, false, []float64{0, 1, 2, 3, 4, 5}},
+		{1.2, 110, true, []float64{1, 10, 100, 1000}},
+		{1, 1, true, []float64{1, 10}},
+	} {
+		if got := chooseTicks(tt.low, tt.high, tt.isLog); !slices.Equal(got, tt.want) {
+			t.Errorf("%+v: got %v", tt, got)
+		}
+	}
+}
+
+// TestChart_FewResults expects valid XML without NaN while a run has only its
+// first figure.
+func TestChart_FewResults(t *testing.T) {
+	for name, chart := range charts {
+		p, err := harness.FindProfile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		svg := chart.draw(p, results{{series: series{name, 1, "chat", chart.panels[0].figure}, value: 1}})
+		err = xml.Unmarshal([]byte(svg), new(struct{}))
+		if err != nil || strings.Contains(svg, "NaN") || !strings.Contains(svg, "<circle") {
+			t.Errorf("got %v, want a chart with a point:\n%s", err, svg)
+		}
 	}
 }
 

@@ -28,7 +28,7 @@ func (c *comparison) loadResults() (err error) {
 }
 
 // saveResults writes all results to the directory of -save, and updates the
-// tables in its document.
+// tables in its document, and the charts.
 func (c *comparison) saveResults() error {
 	if c.save == "" {
 		return nil
@@ -44,6 +44,12 @@ func (c *comparison) saveResults() error {
 	document := replaceTable(string(data), "targets", formatTargets(c.results))
 	for _, p := range harness.Profiles {
 		document = replaceTable(document, p.Name, formatProfile(p, c.results))
+		if chart, ok := charts[p.Name]; ok && len(c.results.of(p.Name)) > 0 {
+			svg := chart.draw(p, c.results.of(p.Name))
+			if err := os.WriteFile(filepath.Join(c.save, p.Name+".svg"), []byte(svg), 0o644); err != nil {
+				return err
+			}
+		}
 	}
 	return os.WriteFile(name, []byte(document), 0o644)
 }
