@@ -85,7 +85,7 @@ var _ chatpb.EventServiceServer = eventService{}
 // A node has many streams that wait, and Go shrinks the stack of a goroutine
 // only if less than a quarter of the stack is in use. Therefore Subscribe and
 // the functions down to sendLive keep their stack frames small, and leave most
-// work to other functions. The profile idle of internal/dev/bench shows the
+// work to other functions. The profile fanout of internal/dev/bench shows the
 // effect.
 func (s eventService) Subscribe(
 	r *chatpb.SubscribeRequest, stream grpc.ServerStreamingServer[chatpb.SubscribeResponse],

@@ -79,21 +79,25 @@ func (g *gateway) Subscribe(ctx context.Context, user int, _ string) (func() ([]
 	return next, err
 }
 
-// subscribeAt opens a connection to a node, which lasts until ctx ends. It
-// returns after the first frame, which confirms the subscription.
+// subscribeAt opens a connection to a node, which lasts until ctx ends.
 func (g *gateway) subscribeAt(
 	ctx context.Context, node, user int, cursor string,
 ) (next frameReader, first []byte, err error) {
+	conn, err := g.dial(ctx, node, user)
+	if err != nil {
+		return nil, nil, err
+	}
+	return g.subscribeOn(conn, user, cursor)
+}
+
+// subscribeOn returns after the first frame, which confirms the subscription.
+func (g *gateway) subscribeOn(conn userConn, user int, cursor string) (next frameReader, first []byte, err error) {
 	request := &chatpb.SubscribeRequest{Cursor: cursor}
 	if g.HasPresence() {
 		request.RoomSignals = true
 		for _, member := range harness.Users(user-user%harness.RoomSize, harness.RoomSize) {
 			request.PresenceUsers = append(request.PresenceUsers, harness.UserName(member))
 		}
-	}
-	conn, err := g.dial(ctx, node, user)
-	if err != nil {
-		return nil, nil, err
 	}
 	if next, err = conn.subscribe(request); err != nil {
 		return nil, nil, err

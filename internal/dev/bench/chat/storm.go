@@ -19,11 +19,13 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// These are the times of client.js, from endpoints.ts, subscription.ts and
-// transport.ts. The Go client has nearly the same.
+// These are the times of client.js, from endpoints.ts, socket.ts,
+// subscription.ts and transport.ts. The users of all protocols have them.
 const (
 	minRetryDelay, maxRetryDelay    = 20 * time.Millisecond, 5 * time.Second
 	answerTimeout, maxAnswerTimeout = 2 * time.Second, 10 * time.Second
+	reconnectSpread                 = 500 * time.Millisecond
+	handshakeTimeout                = 10 * time.Second // of a WebSocket
 )
 
 // stormTimeout is the time after which the clients of a storm give up.
@@ -156,6 +158,9 @@ func (s *storm) resume(ctx context.Context, user int, cursor string) (next frame
 		}
 		endpoints = append(endpoints, e)
 	}
+	if err := harness.Sleep(ctx, rand.N(reconnectSpread)); err != nil {
+		return nil, err
+	}
 	for timeout := answerTimeout; time.Since(*s.killed.Load()) < stormTimeout; {
 		e := slices.MinFunc(endpoints, func(a, b *endpoint) int { return a.retryAt.Compare(b.retryAt) })
 		if err := harness.Sleep(ctx, max(time.Until(e.retryAt), minRetryDelay)); err != nil {
@@ -179,12 +184,23 @@ func (s *storm) resume(ctx context.Context, user int, cursor string) (next frame
 }
 
 // attempt fails with errNoAnswer if the first frame takes longer than timeout.
+// For a WebSocket, that time begins after the handshake.
 func (s *storm) attempt(
 	ctx context.Context, node, user int, cursor string, timeout time.Duration,
-) (frameReader, error) {
+) (next frameReader, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(timeout, func() { cancel(errNoAnswer) })
-	next, _, err := s.subscribeAt(ctx, node, user, cursor)
+	isSocket := s.System.Protocol == harness.WebSocket
+	if isSocket {
+		timer.Reset(handshakeTimeout)
+	}
+	conn, err := s.dial(ctx, node, user)
+	if err == nil {
+		if isSocket && timer.Stop() {
+			timer.Reset(timeout)
+		}
+		next, _, err = s.subscribeOn(conn, user, cursor)
+	}
 	if !timer.Stop() {
 		return nil, errNoAnswer
 	}
