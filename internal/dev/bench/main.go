@@ -66,7 +66,7 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 	warm := set.Duration("warm", 0, "time before a measurement")
 	duration := set.Duration("for", 0, "duration of a measurement")
 	repetitions := set.Int("reps", 0, "number of repetitions; the table has their medians")
-	only := set.String("only", "", "`drivers` to run, with commas: chat, nats, etcd, centrifuge")
+	only := set.String("only", "", "`drivers` or columns to run, with commas, such as chat,nats or WebSocket")
 	skip := set.String("skip", "", "`profiles` that all leaves out, with commas")
 	set.StringVar(&c.texts, "texts", "", "`file` with one real message in each line")
 	set.StringVar(&c.save, "save", "", "`directory` whose results.csv, RESULTS.md and charts get the results")
@@ -117,7 +117,8 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 		p.Warm, p.For = cmp.Or(*warm, p.Warm), cmp.Or(*duration, p.For)
 		p.Repetitions = cmp.Or(*repetitions, p.Repetitions)
 		p.Systems = slices.DeleteFunc(slices.Clone(p.Systems), func(s harness.System) bool {
-			return *only != "" && !slices.Contains(strings.Split(*only, ","), s.Driver)
+			wanted := strings.Split(*only, ",")
+			return *only != "" && !slices.Contains(wanted, s.Driver) && !slices.Contains(wanted, s.Title)
 		})
 		if len(p.Systems) == 0 {
 			return nil, fmt.Errorf("-only %s: the profile %s has no such driver", *only, name)

@@ -73,11 +73,13 @@ func (a *archive) loseFollower(ctx context.Context) error {
 }
 
 func (a *archive) measureFill(ctx context.Context) error {
-	start, messages := time.Now(), a.N-a.messages
-	if err := a.fill(ctx); err != nil {
+	messages := a.N - a.messages
+	g, err := a.MeasureGrowth(0, func() error { return a.fill(ctx) })
+	if err != nil {
 		return err
 	}
-	a.AddFigure("fill of two nodes, per second", float64(messages)/time.Since(start).Seconds())
+	a.AddFigure("fill of two nodes, per second", float64(messages)/g.Elapsed.Seconds())
+	a.AddCost("fill of two nodes", g, messages)
 	return a.AwaitRest(ctx, maxRest)
 }
 

@@ -71,32 +71,38 @@ type Calls struct {
 	Growth
 }
 
-// RunCallers calls f in concurrent loops, and measures the calls that begin and
-// end within [Job.For] after the warm-up. If calls fail, it reports their
-// number. It returns an error only if no call succeeds.
+// RunCallers calls f in concurrent loops, and measures the calls that end
+// within [Job.For] after the warm-up. If calls fail, it reports their number.
+// It returns an error only if no call succeeds.
 func (c *Cluster) RunCallers(ctx context.Context, callers int, f func(caller, i int) error) (Calls, error) {
-	from := time.Now().Add(c.Warm)
-	to := from.Add(c.For)
 	latencies, lastErrors := make([][]time.Duration, callers), make([]error, callers)
 	var failed atomic.Int64
+	var isMeasuring, isOver atomic.Bool
 	var group sync.WaitGroup
 	for caller := range callers {
 		group.Go(func() {
-			for i := 0; ctx.Err() == nil && time.Now().Before(to); i++ {
+			for i := 0; ctx.Err() == nil && !isOver.Load(); i++ {
 				start := time.Now()
 				if err := f(caller, i); err != nil {
 					lastErrors[caller] = err
 					failed.Add(1)
-				} else if end := time.Now(); start.After(from) && end.Before(to) {
-					latencies[caller] = append(latencies[caller], end.Sub(start))
+				} else if isMeasuring.Load() {
+					latencies[caller] = append(latencies[caller], time.Since(start))
 				}
 			}
 		})
 	}
 	c.ShowProgress("warming up for %v", c.Warm)
-	_ = Sleep(ctx, time.Until(from)) // the next Sleep returns the same error
+	_ = Sleep(ctx, c.Warm) // the next Sleep returns the same error
 	c.ShowProgress("measuring for %v", c.For)
-	usage, err := c.MeasureGrowth(0, func() error { return Sleep(ctx, time.Until(to)) })
+	// A sample takes time under load, so the calls count from the end of the
+	// first sample to the end of the second one, as Growth.Elapsed does.
+	usage, err := c.MeasureGrowth(0, func() error {
+		isMeasuring.Store(true)
+		return Sleep(ctx, c.For)
+	})
+	isMeasuring.Store(false)
+	isOver.Store(true)
 	group.Wait()
 	if err != nil {
 		return Calls{}, err
@@ -108,7 +114,7 @@ func (c *Cluster) RunCallers(ctx context.Context, callers int, f func(caller, i 
 		}
 		c.AddFigure("failed calls", float64(failed.Load()))
 	}
-	return Calls{all, float64(len(all)) / c.For.Seconds(), usage}, nil
+	return Calls{all, float64(len(all)) / usage.Elapsed.Seconds(), usage}, nil
 }
 
 // AddCalls reports the rate, the latency and the cost of calls. operation is
