@@ -12,13 +12,11 @@ import (
 // startHostUsers runs testdata/hostusers.go, and returns its URL.
 func startHostUsers(t *testing.T) (url string) {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "hostusers")
-	build := exec.Command("go", "build", "-o", file, "internal/dev/browsertest/testdata/hostusers.go")
-	build.Dir = "../../.."
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	file := filepath.Join(filepath.Dir(binary), "hostusers")
+	if err := build(file, "internal/dev/browsertest/testdata/hostusers.go"); err != nil {
+		t.Fatal(err)
 	}
-	cmd := exec.Command(file, file+"-data")
+	cmd := exec.Command(file, filepath.Join(t.TempDir(), "data"))
 	cmd.Stderr = os.Stderr
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
