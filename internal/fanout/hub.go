@@ -37,6 +37,8 @@ var ErrClosed = errors.New("closed")
 // Hub holds the subscriptions and watches of a node. It is safe for concurrent
 // use.
 type Hub struct {
+	resumed runQueue // see [Subscription.Park]
+
 	// mu guards the fields below. It also guards the fields from rooms to
 	// watched of every Subscription.
 	mu       sync.Mutex
@@ -375,14 +377,14 @@ func (s *Subscription) Wake() {
 	s.resume = nil
 	s.mu.Unlock()
 	if resume != nil {
-		go resume()
+		s.hub.resumed.add(resume)
 	}
 }
 
 // Park lets a subscriber wait without a goroutine. It returns false if
 // [Subscription.Next] would return at once. Otherwise it returns true, and
-// resume will run once, on a new goroutine, as soon as Next would return. Park
-// ends the validity of the last result of Next, and must not be called
+// resume will run once, on another goroutine, as soon as Next would return.
+// Park ends the validity of the last result of Next, and must not be called
 // concurrently with Next.
 func (s *Subscription) Park(resume func()) bool {
 	clear(s.returned) // release the batches

@@ -382,3 +382,26 @@ func BenchmarkPublish(b *testing.B) {
 		})
 	}
 }
+
+// A parked subscriber resumes once for each Park, and misses no event.
+func TestSubscription_Park(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, log := NewHub(), &testLog{}
+		s := subscribe(t, h, state.Actor{Account: 1, Session: 1}, 7)
+		received := 0
+		var resume func()
+		resume = func() {
+			for !s.Park(resume) {
+				events, _ := joinEvents(s.Next()) // an error loses events
+				received += len(events)
+			}
+		}
+		resume()
+		for range 1000 {
+			h.Publish([]state.Event{log.messageSent(7, "hello")})
+		}
+		if synctest.Wait(); received != 1000 {
+			t.Errorf("got %d events, want 1000", received)
+		}
+	})
+}
