@@ -1,6 +1,7 @@
 package web
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/tls"
@@ -14,8 +15,11 @@ import (
 	"slices"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"connectrpc.com/connect"
+	"github.com/gobwas/ws"
+	"github.com/gobwas/ws/wsutil"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -34,6 +38,51 @@ type scriptedConn struct {
 
 func (c *scriptedConn) Read(p []byte) (int, error)  { return c.reader.Read(p) }
 func (c *scriptedConn) Write(p []byte) (int, error) { return c.written.Write(p) }
+
+func (c *scriptedConn) SetReadDeadline(time.Time) error  { return nil }
+func (c *scriptedConn) SetWriteDeadline(time.Time) error { return nil }
+
+// FuzzSocket: a socket reads the same messages as the reader of package wsutil,
+// unless a limit ends it earlier. It accepts only requests that are valid.
+func FuzzSocket(f *testing.F) {
+	request, _ := proto.Marshal(&chatpb.SocketRequest{Id: 1, Method: "/m", Request: []byte("r"), Token: new("t")})
+	for _, frames := range [][]ws.Frame{
+		{ws.NewBinaryFrame(request), ws.NewBinaryFrame(make([]byte, 9000)), ws.NewCloseFrame(nil)},
+		{ws.NewFrame(ws.OpBinary, false, request[:3]), ws.NewPingFrame([]byte("p")), ws.NewFrame(ws.OpContinuation, true, request[3:])},
+		{ws.NewPongFrame(nil), ws.NewTextFrame(request)},
+	} {
+		var sent []byte
+		for _, frame := range frames {
+			sent = append(sent, ws.MustCompileFrame(ws.MaskFrameWith(frame, [4]byte{1, 2, 3, 4}))...)
+		}
+		f.Add(sent)
+	}
+	f.Fuzz(func(t *testing.T, sent []byte) {
+		conn := &scriptedConn{reader: iotest.OneByteReader(bytes.NewReader(sent))}
+		c := &socketConn{conn: conn, reader: bufio.NewReader(conn), slowCalls: guard.NewSlowCalls(), from: address(""), writeSlot: make(chan struct{}, 1)}
+		reference := &scriptedConn{reader: bytes.NewReader(sent)}
+		for {
+			got, err := c.read()
+			if errors.Is(err, errText) || errors.Is(err, errFlood) || errors.Is(err, errTooLarge) {
+				return
+			}
+			want, _, wantErr := wsutil.ReadClientData(reference)
+			if err != nil {
+				if _, hasCode := errors.AsType[*closeError](err); hasCode && wantErr == nil {
+					t.Fatalf("got %v, want the message %q", err, want)
+				}
+				return
+			}
+			if wantErr != nil || !bytes.Equal(got, want) {
+				t.Fatalf("got the message %q, want %q, %v", got, want, wantErr)
+			}
+			r, err := decodeSocketRequest(got)
+			if err == nil && (proto.Unmarshal(got, &chatpb.SocketRequest{}) != nil || r.Id == 0) {
+				t.Fatalf("%q was accepted as %v", got, r)
+			}
+		}
+	})
+}
 
 // FuzzReadProtocol: Split recognizes what a TLS server would see, however the
 // bytes arrive. It writes nothing, and the chosen server receives every byte.

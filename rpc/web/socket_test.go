@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/gobwas/ws"
 	"google.golang.org/grpc"
@@ -138,7 +140,7 @@ func (s testSocket) nextText() string {
 }
 
 // closeCode skips all messages, and returns the code with which the socket
-// closes, or 0 if the node drops the connection.
+// closes, or 0 if it ends without a code.
 func (s testSocket) closeCode() ws.StatusCode {
 	for {
 		if _, err := s.Receive(); err != nil {
@@ -408,7 +410,7 @@ func TestSocket_BadInput(t *testing.T) {
 			"silence":          {nil, 0, 1000, 10 * time.Second},
 			"public call":      {[]ws.Frame{request(&chatpb.SocketRequest{Id: 1, Method: getStatus})}, 0, 1000, 10 * time.Second},
 			"endless call":     {[]ws.Frame{slowCall}, 0, 1000, 10 * time.Second},
-			"close":            {[]ws.Frame{ws.NewCloseFrame(nil)}, 0, 1000, 0},
+			"close":            {[]ws.Frame{ws.NewCloseFrame(nil)}, 0, 0, 0},
 			"reserved opcode":  {[]ws.Frame{ws.NewFrame(3, true, nil)}, 0, 1002, 0},
 			"stray fragment":   {[]ws.Frame{more}, 0, 1002, 0},
 			"text":             {[]ws.Frame{ws.NewTextFrame([]byte("{}"))}, 0, 1003, 0},
@@ -513,5 +515,63 @@ func TestSocket_Unread(t *testing.T) {
 		if got := h.openSocket().closeCode(); got != ws.StatusGoingAway {
 			t.Errorf("a socket to the drained node closed with %d", got)
 		}
+	})
+}
+
+// A socket that has ended leaves neither memory nor a stream behind.
+func TestSocket_FreesMemory(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		type marker struct{ _ *int } // lives as long as the state of a socket
+		markers := make(chan weak.Pointer[marker], connCount)
+		h, _ := blockingHost(t, testOptions{middleware: func(next http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				m := new(marker)
+				markers <- weak.Make(m)
+				next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), marker{}, m)))
+			})
+		}})
+		for range connCount { // more streams than a session may have at once
+			s := h.openSocket()
+			s.subscribe(withToken("alice"))
+			s.start("ClusterService/GetStatus", &chatpb.GetStatusRequest{}, withToken("slow"))
+			synctest.Wait()
+			_ = s.Close() // cannot fail
+			synctest.Wait()
+		}
+		time.Sleep(time.Second)
+		runtime.GC()
+		runtime.GC() // the content of a sync.Pool survives one collection
+		kept := 0
+		for range connCount {
+			if (<-markers).Value() != nil {
+				kept++
+			}
+		}
+		if kept > connCount/2 {
+			t.Errorf("%d of %d sockets are still in memory", kept, connCount)
+		}
+	})
+}
+
+// Behind a load balancer, only a new socket reaches another node. So a stalled
+// node ends the subscription, and closes the socket after its next call.
+func TestSocket_Stalled(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := blockingHost(t, testOptions{nodes: 3})
+		s := h.openSocket()
+		id := s.subscribe(withToken("alice"))
+		for _, other := range h.nodes[1:] {
+			h.network.Cut(h.nodes[0].addr, other.addr)
+		}
+		if got := s.answer(id); got != "NO_LEADER" {
+			t.Errorf("the subscription ended with %s", got)
+		}
+		s.checkCall(nil, "OK")
+		if got := s.closeCode(); got != ws.StatusGoingAway {
+			t.Errorf("the socket closed with %d", got)
+		}
+		h.network.HealAll()
 	})
 }

@@ -184,7 +184,12 @@ var errStreamEnded = status.Error(codes.Unavailable, "the stream has ended; subs
 func (c *socketCall) runSubscription() error {
 	// Frames have no ID, so they must follow the end of the previous frames.
 	if c.previous != nil {
-		<-c.previous.answered.Done()
+		select {
+		case <-c.previous.answered.Done():
+		case <-c.ctx.Done():
+			c.request.data = nil // the limit for slow calls may need its memory
+			<-c.previous.answered.Done()
+		}
 		c.previous = nil
 	}
 	if err := c.ctx.Err(); err != nil {

@@ -41,12 +41,15 @@ type closeError struct {
 func (e *closeError) Error() string { return e.text }
 
 var (
-	errClosedByClient = &closeError{ws.StatusNormalClosure, "closed by the client"}
-	errIdle           = &closeError{ws.StatusNormalClosure, "no subscription and no authenticated call"}
-	errGoingAway      = &closeError{ws.StatusGoingAway, "continue on another node"}
-	errText           = &closeError{ws.StatusUnsupportedData, "send binary messages of the type SocketRequest"}
-	errFlood          = &closeError{ws.StatusPolicyViolation, "too many frames that start no call"}
-	errTooLarge       = &closeError{ws.StatusMessageTooBig, "a message has at most 256 KiB"}
+	// errClosedByClient has no code, because the code 1000 would promise that
+	// the calls without an answer have had no effect.
+	errClosedByClient = &closeError{0, "closed by the client"}
+
+	errIdle      = &closeError{ws.StatusNormalClosure, "no subscription and no authenticated call"}
+	errGoingAway = &closeError{ws.StatusGoingAway, "continue on another node"}
+	errText      = &closeError{ws.StatusUnsupportedData, "send binary messages of the type SocketRequest"}
+	errFlood     = &closeError{ws.StatusPolicyViolation, "too many frames that start no call"}
+	errTooLarge  = &closeError{ws.StatusMessageTooBig, "a message has at most 256 KiB"}
 )
 
 // socketConn reads and writes the messages of a WebSocket (RFC 6455). Only one
@@ -258,7 +261,10 @@ func (c *socketConn) close(reason *closeError) {
 	if !c.closeTimer.CompareAndSwap(nil, timer) {
 		timer.Stop()
 	}
-	body := ws.NewCloseFrameBody(reason.code, reason.text)
+	var body []byte
+	if reason.code != 0 {
+		body = ws.NewCloseFrameBody(reason.code, reason.text)
+	}
 	c.writeSlot <- struct{}{}
 	defer func() { <-c.writeSlot }()
 	_ = c.writeLocked(append(newMessage(ws.OpClose, len(body)), body...)) // the socket ends in any case
