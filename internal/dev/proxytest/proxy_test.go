@@ -21,12 +21,14 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gobwas/ws"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"example.com/chat/internal/dev/testsocket"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -54,7 +56,7 @@ var proxies = []proxy{
 
 // TestProxy kills each node in turn and reloads the proxy, while a Go client
 // and the JavaScript client send and subscribe. They know only the proxy. No
-// send may fail, and each message must arrive once at both subscribers.
+// send may fail, and each message must arrive once at each subscriber.
 func TestProxy(t *testing.T) {
 	if os.Getenv("CHAT_DEPLOY") != "required" {
 		t.Skip("needs nginx, haproxy and Node.js; set CHAT_DEPLOY=required")
@@ -82,6 +84,8 @@ func TestProxy(t *testing.T) {
 			traffic.finish()
 			checkClientAddress(t, "alice", d.loginWithHTTP)
 			checkClientAddress(t, "bob", d.loginWithGRPC)
+			logIn(t, d, "carol")
+			checkClientAddress(t, "carol", d.loginWithSocket)
 			d.checkTerminalClient()
 		})
 	}
@@ -134,6 +138,34 @@ func (d *deployment) loginWithGRPC(user, from, forged string) (limited bool) {
 		d.t.Fatalf("a wrong password: %v", err)
 	}
 	return status.Code(err) == codes.ResourceExhausted
+}
+
+func (d *deployment) loginWithSocket(user, from, forged string) (limited bool) {
+	s, err := d.dialSocket(from, forged)
+	must(d.t, err)
+	defer func() { _ = s.Close() }() // the call has ended
+	_, err = s.Start("AccountService/Login", &chatpb.LoginRequest{Name: user, Password: "wrong password"}, nil)
+	must(d.t, err)
+	r, err := s.Receive()
+	must(d.t, err)
+	code := codes.Code(r.GetFailure().GetCode())
+	if code != codes.Unauthenticated && code != codes.ResourceExhausted {
+		d.t.Fatalf("a wrong password: %v", r)
+	}
+	return code == codes.ResourceExhausted
+}
+
+// dialSocket opens a WebSocket as a page of the proxy does.
+func (d *deployment) dialSocket(from, forged string) (*testsocket.Socket, error) {
+	header := http.Header{"Origin": {"https://" + d.addr}}
+	if forged != "" {
+		header.Set("X-Forwarded-For", forged)
+	}
+	config := d.tls.Clone()
+	config.NextProtos = []string{"http/1.1"}
+	return testsocket.Dial(d.t.Context(), ws.Dialer{
+		NetDial: dialerFrom(from).DialContext, TLSConfig: config, Header: ws.HandshakeHeaderHTTP(header), Timeout: waitTimeout,
+	}, "wss://"+d.addr+"/chat/socket")
 }
 
 func dialerFrom(ip string) *net.Dialer {

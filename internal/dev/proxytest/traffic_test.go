@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
 )
 
@@ -24,13 +25,16 @@ const password = "correct horse"
 const (
 	goSent, goReceived = "Go sent", "Go received"
 	jsSent, jsReceived = "JavaScript sent", "JavaScript received"
+
+	// The JavaScript client would hide a proxy that refuses sockets.
+	socketReceived = "socket received"
 )
 
-var flows = []string{goSent, goReceived, jsSent, jsReceived}
+var flows = []string{goSent, goReceived, jsSent, jsReceived, socketReceived}
 
 // traffic is a conversation of alice and bob. alice sends with a Go client. bob
-// sends with the JavaScript client, and subscribes with both clients. Each
-// sender sends ten messages a second.
+// sends with the JavaScript client, and subscribes with both clients and with a
+// plain WebSocket. Each sender sends ten messages a second.
 type traffic struct {
 	t       *testing.T
 	alice   *client.Client
@@ -66,6 +70,13 @@ func startTraffic(t *testing.T, d *deployment) *traffic {
 	subscription, err := bob.Subscribe(ctx, client.SubscribeOptions{})
 	must(t, err)
 	goroutines.Go(func() { tr.receive(ctx, subscription) })
+	subscribed := make(chan struct{})
+	goroutines.Go(func() { tr.receiveOnSockets(ctx, d, bob.Token(), sync.OnceFunc(func() { close(subscribed) })) })
+	select {
+	case <-subscribed:
+	case <-time.After(waitTimeout):
+		t.Fatal("the proxy does not pass on a WebSocket")
+	}
 
 	script, err := os.ReadFile("testdata/bob.mjs")
 	must(t, err)
@@ -124,6 +135,34 @@ func (tr *traffic) receive(ctx context.Context, s *client.Subscription) {
 	}
 }
 
+// receiveOnSockets subscribes on a new socket after each failure. It calls
+// onFrame for each frame.
+func (tr *traffic) receiveOnSockets(ctx context.Context, d *deployment, token string, onFrame func()) {
+	for cursor := ""; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+		s, err := d.dialSocket("127.0.0.1", "")
+		if err != nil {
+			continue
+		}
+		stop := context.AfterFunc(ctx, func() { _ = s.Close() }) // the test has its result
+		_, err = s.Start("EventService/Subscribe", &chatpb.SubscribeRequest{Cursor: cursor}, &chatpb.SocketRequest{Token: &token})
+		for err == nil {
+			var r *chatpb.SocketResponse
+			if r, err = s.Receive(); r.GetFrame() == nil {
+				break
+			}
+			cursor = r.GetFrame().Cursor
+			onFrame()
+			for _, e := range r.GetFrame().Events {
+				if m := e.GetMessage(); m != nil {
+					tr.report(socketReceived, m.Text, nil)
+				}
+			}
+		}
+		stop()
+		_ = s.Close() // it has failed
+	}
+}
+
 func (tr *traffic) readJavaScript(output io.Reader) {
 	for lines := bufio.NewScanner(output); lines.Scan(); {
 		verb, text, _ := strings.Cut(lines.Text(), " ")
@@ -168,7 +207,7 @@ func (tr *traffic) waitForProgress(after string) {
 	clear(tr.pauses)
 }
 
-// finish stops the senders, and checks that both subscribers have each
+// finish stops the senders, and checks that all subscribers have each
 // acknowledged message once, and in the same order.
 func (tr *traffic) finish() {
 	tr.t.Helper()
@@ -178,13 +217,16 @@ func (tr *traffic) finish() {
 	_, err := tr.alice.Send(tr.t.Context(), client.ToUser("bob"), client.Draft{Text: "end"})
 	must(tr.t, err)
 	tr.waitUntil("the last message has arrived", func() bool {
-		return slices.Contains(tr.texts[goReceived], "end") && slices.Contains(tr.texts[jsReceived], "end")
+		return slices.Contains(tr.texts[goReceived], "end") && slices.Contains(tr.texts[jsReceived], "end") &&
+			slices.Contains(tr.texts[socketReceived], "end")
 	})
 	sent := slices.Sorted(slices.Values(slices.Concat(tr.texts[goSent], tr.texts[jsSent], []string{"end"})))
 	if got := slices.Sorted(slices.Values(tr.texts[goReceived])); !slices.Equal(got, sent) {
 		tr.t.Errorf("the Go client has received %v, want %v", got, sent)
 	}
-	if !slices.Equal(tr.texts[jsReceived], tr.texts[goReceived]) {
-		tr.t.Errorf("the JavaScript client has received %v, but the Go client %v", tr.texts[jsReceived], tr.texts[goReceived])
+	for _, flow := range []string{jsReceived, socketReceived} {
+		if !slices.Equal(tr.texts[flow], tr.texts[goReceived]) {
+			tr.t.Errorf("%s %v, but %s %v", flow, tr.texts[flow], goReceived, tr.texts[goReceived])
+		}
 	}
 }
