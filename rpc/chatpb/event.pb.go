@@ -227,7 +227,8 @@ func (*SendOutcome_Receipt) isSendOutcome_Outcome() {}
 
 func (*SendOutcome_Failure) isSendOutcome_Outcome() {}
 
-// Failure is the status with which MessageService.Send would have failed.
+// Failure is the status of a failed send on a Connect stream, or of a failed
+// call on a WebSocket.
 type Failure struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The gRPC status code.

@@ -116,7 +116,8 @@ export const SendOutcomeSchema: GenMessage<SendOutcome> = /*@__PURE__*/
   messageDesc(file_chat_v1_event, 2);
 
 /**
- * Failure is the status with which MessageService.Send would have failed.
+ * Failure is the status of a failed send on a Connect stream, or of a failed
+ * call on a WebSocket.
  *
  * @generated from message chat.v1.Failure
  */
