@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"example.com/chat/internal/limit"
@@ -71,7 +72,8 @@ func MarkAsNode(config *tls.Config) *tls.Config {
 	return config
 }
 
-// handshake follows a connection until the server writes to it.
+// handshake follows a connection until the client has replied to the first
+// answer of the server.
 type handshake struct {
 	turns   *handshakeTurns
 	conn    net.Conn
@@ -83,6 +85,8 @@ type handshake struct {
 	start           []byte // up to maxHelloStart bytes
 	received, reads int
 	needsTurn       bool
+
+	isAnswered atomic.Bool // the server has written
 
 	mu                          sync.Mutex // guards the fields below
 	readDeadline, writeDeadline time.Time
@@ -135,7 +139,8 @@ func (h *handshake) waitTurn() error {
 	if !h.needsTurn {
 		return nil
 	}
-	turns, start := h.turns.clients, time.Now()
+	defer h.postponeDeadlines(time.Now())
+	turns := h.turns.clients
 	if bytes.Contains(h.start, []byte(nodeProtocol)) {
 		turns = h.turns.nodes
 	}
@@ -154,10 +159,17 @@ func (h *handshake) waitTurn() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.release = func() { timer.Stop(); end() }
+	return nil
+}
+
+// postponeDeadlines adds the time since start to the deadlines of the
+// connection.
+func (h *handshake) postponeDeadlines(start time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	waited := time.Since(start)
 	postpone(&h.readDeadline, waited, h.conn.SetReadDeadline)
 	postpone(&h.writeDeadline, waited, h.conn.SetWriteDeadline)
-	return nil
 }
 
 func postpone(deadline *time.Time, d time.Duration, set func(time.Time) error) {

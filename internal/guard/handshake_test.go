@@ -63,6 +63,7 @@ func (s *stormServer) answerHello(c net.Conn) {
 	if _, err := c.Read(buf); err == nil {
 		s.answers.Add(1)
 		_, _ = c.Write([]byte{2}) // the client notices a failure
+		_, _ = c.Read(buf)        // until the client has read that, and closes
 	}
 }
 
@@ -133,6 +134,27 @@ func TestHandshake_BlockedServer(t *testing.T) {
 		_ = s.listener.Close() // cannot fail
 		if storm.Wait(); s.answers.Load() != 10 {
 			t.Errorf("%d handshakes are complete, want 10", s.answers.Load())
+		}
+	})
+}
+
+// TestHandshake_Overload: a handshake also keeps its time while the reply of
+// the client waits for its turn to be read.
+func TestHandshake_Overload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStormServer(t, 0, 0, (*stormServer).answerHello)
+		turns := s.listener.(listener).turns
+		turns.probing, turns.yield = true, func() { time.Sleep(time.Minute) } // a probe that never returns
+		c := s.dial("10.0.0.1:1", helloRecord)
+		_, firstErr := c.Read(make([]byte, 1))
+		_, writeErr := c.Write([]byte{1})
+		time.Sleep(time.Second)
+		turns.mu.Lock()
+		turns.probeTime, turns.overloadedUntil = time.Now().Add(time.Hour), time.Time{}
+		turns.mu.Unlock()
+		_, secondErr := c.Read(make([]byte, 1))
+		if err := errors.Join(firstErr, writeErr, secondErr, c.Close()); err != nil {
+			t.Error(err)
 		}
 	})
 }

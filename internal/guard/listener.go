@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -56,8 +57,16 @@ func (l listener) Close() error {
 	return l.Listener.Close()
 }
 
+// acceptsPerYield is the average number of connections that a listener accepts
+// before it yields the processor. Without yielding, the heartbeats of raft
+// would wait behind the goroutines of hundreds of new connections.
+const acceptsPerYield = 8
+
 func (l listener) Accept() (net.Conn, error) {
 	for {
+		if rand.N(acceptsPerYield) == 0 {
+			runtime.Gosched()
+		}
 		c, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
@@ -114,8 +123,8 @@ type countedConn struct {
 	stopCounting func()
 	uncounted    chan struct{} // closed by stopCounting
 
-	// handshake is nil after the first write, and as soon as the first bytes
-	// show that the connection has no TLS.
+	// handshake is nil after the client's reply to the first write, and as soon
+	// as the first bytes show that the connection has no TLS.
 	handshake atomic.Pointer[handshake]
 }
 
@@ -140,15 +149,26 @@ func (c *countedConn) Read(p []byte) (int, error) {
 	}
 	n, err := c.Conn.Read(p)
 	if n == 0 {
+		// Thousands of clients can leave at once, and each end causes work.
+		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			c.waitTurn()
+		}
 		return 0, err
 	}
 	c.received.Add(int64(n))
 	c.waitForMemory()
-	if h == nil || !h.record(p[:n]) {
-		c.endHandshake()
+	switch {
+	case h == nil:
 		c.waitTurn()
-	} else if err := h.waitTurn(); err != nil {
-		return 0, err
+	case h.isAnswered.Load() || !h.record(p[:n]):
+		start := time.Now()
+		c.waitTurn()
+		h.postponeDeadlines(start)
+		c.endHandshake()
+	default:
+		if err := h.waitTurn(); err != nil {
+			return 0, err
+		}
 	}
 	return n, err
 }
@@ -184,8 +204,8 @@ func (c *countedConn) SetWriteDeadline(t time.Time) error {
 const writesPerTurn = 8
 
 func (c *countedConn) Write(p []byte) (int, error) {
-	if c.handshake.Load() != nil {
-		c.endHandshake()
+	if h := c.handshake.Load(); h != nil && !h.isAnswered.Swap(true) {
+		h.endTurn()
 	} else if rand.N(writesPerTurn) == 0 {
 		c.waitTurn()
 	}
