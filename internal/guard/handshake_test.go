@@ -11,6 +11,7 @@ import (
 	"math"
 	"net"
 	"net/netip"
+	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -153,6 +154,10 @@ func TestHandshake_Overload(t *testing.T) {
 		turns.probeTime, turns.overloadedUntil = time.Now().Add(time.Hour), time.Time{}
 		turns.mu.Unlock()
 		_, secondErr := c.Read(make([]byte, 1))
+		_ = c.SetReadDeadline(time.Now().Add(time.Second / 2)) // cannot fail
+		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("the server has no time left: %v", err)
+		}
 		if err := errors.Join(firstErr, writeErr, secondErr, c.Close()); err != nil {
 			t.Error(err)
 		}
