@@ -38,12 +38,13 @@ type archive struct {
 
 	users     []*user
 	roomsEach int // rooms of a user
+	burst     int // consecutive messages of fill in one room
 	messages  int // that fill has sent
 }
 
 // openArchive creates users with their rooms. A small run has fewer rooms.
 func openArchive(ctx context.Context, c *harness.Cluster, users int) (a *archive, err error) {
-	a = &archive{Cluster: c, roomsEach: min(roomsOfUser, c.N/users/100+1)}
+	a = &archive{Cluster: c, burst: 1, roomsEach: min(roomsOfUser, c.N/users/100+1)}
 	if a.lines, err = c.ReadLines(); err != nil {
 		return nil, err
 	}
@@ -109,8 +110,9 @@ func (a *archive) fill(ctx context.Context) error {
 // newSend returns message i of a user. The rooms begin at lines that are far
 // apart, and each room gets consecutive lines, as in a conversation.
 func (a *archive) newSend(user, i int) *chatpb.SendRequest {
-	room := user*a.roomsEach + i%a.roomsEach
-	text := a.lines[(room*7919+i/a.roomsEach)%len(a.lines)]
+	room := user*a.roomsEach + i/a.burst%a.roomsEach
+	position := i/a.burst/a.roomsEach*a.burst + i%a.burst
+	text := a.lines[(room*7919+position)%len(a.lines)]
 	return newSend(a.users[user].roomIDs[room], text)
 }
 

@@ -23,7 +23,11 @@ const (
 	largeReaders = 4
 	historyPage  = 50 // messages
 
-	// maxRest limits the wait for the compactions after a stage was filled.
+	// fillBurst is the number of messages that a room gets at a time. The fill
+	// takes less time than with single messages, and yields the same records.
+	fillBurst = 25
+
+	// maxRest limits each wait for background work, such as compactions.
 	maxRest = 10 * time.Second
 )
 
@@ -43,6 +47,7 @@ func runLarge(ctx context.Context, c *harness.Cluster) error {
 	if err != nil {
 		return err
 	}
+	a.burst = fillBurst
 	for _, stage := range stages {
 		c.N = final * stage / 20
 		for _, step := range []func(context.Context) error{
@@ -138,6 +143,9 @@ func (a *archive) awaitVoters(ctx context.Context) (err error) {
 }
 
 func (a *archive) measureSends(ctx context.Context) error {
+	if err := a.AwaitRest(ctx, maxRest); err != nil {
+		return err
+	}
 	sends, err := a.RunCallers(ctx, largeSenders, func(sender, _ int) error { return a.sendAnywhere(ctx, sender) })
 	if err != nil {
 		return err
@@ -149,6 +157,9 @@ func (a *archive) measureSends(ctx context.Context) error {
 // measureHistory reads pages at random positions in random rooms. Then the
 // caches are as full as they get, so it also reports the memory.
 func (a *archive) measureHistory(ctx context.Context) error {
+	if err := a.AwaitRest(ctx, maxRest); err != nil {
+		return err
+	}
 	messagesOfRoom := a.N / (len(a.users) * a.roomsEach)
 	pages, err := a.RunCallers(ctx, largeReaders, func(int, int) error {
 		room := rand.IntN(len(a.users) * a.roomsEach)
