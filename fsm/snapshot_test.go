@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"sync"
 	"sync/atomic"
@@ -349,6 +350,39 @@ func TestRestore_Views(t *testing.T) {
 	if v, err := fsm.View(); err != nil || v.Applied() != 100 {
 		t.Errorf("a new view: %v", err)
 	} else if err := v.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+// The views before and after the installation of a snapshot share no cached
+// records.
+func TestRestore_CachedRecords(t *testing.T) {
+	logs := makeLog(t, 100)
+	leader, fsm := newTestFSM(t), newTestFSM(t)
+	leader.applyAll(logs, 10)
+	fsm.applyAll(logs[:30], 10)
+	newView := func(f *testFSM) *state.View {
+		v, err := f.View()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+	describe := func(v *state.View) (text string) {
+		rooms, _ := v.RoomsOf(actors[0].Account) // LastSeq returns the error
+		for _, room := range rooms {
+			text += fmt.Sprintln(v.LastSeq(actors[0].Account, room))
+		}
+		return text
+	}
+	old, ofLeader := newView(fsm), newView(leader)
+	before, want := describe(old), describe(ofLeader)
+	fsm.installStream(leader.readStream(leader.takeSnapshot(logs[99])))
+	current := newView(fsm)
+	if got := describe(current); got != want || got == before || describe(old) != before {
+		t.Errorf("got %q and in the old view %q, want %q and %q", got, describe(old), want, before)
+	}
+	if err := errors.Join(old.Close(), ofLeader.Close(), current.Close()); err != nil {
 		t.Error(err)
 	}
 }
