@@ -1,6 +1,7 @@
 package state
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -154,6 +155,39 @@ func TestArchive_ManyMissed(t *testing.T) {
 	}
 	if counts[MessageSent] != len(rooms) || counts[MemberChanged] != len(rooms) {
 		t.Errorf("the events by kind are %v, want %d messages and joins", counts, len(rooms))
+	}
+}
+
+// TestArchive_OldCursor: a page examines a limited number of archived rooms. No
+// message is lost or doubled if rooms are restored and archived between pages.
+func TestArchive_OldCursor(t *testing.T) {
+	limitActiveRooms(t, 2)
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	rooms, from := h.createRooms(alice, 10*archiveStepsPerEvent), cursor.EndOf(h.index)
+	send := func(room uint64) { h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "x"}) }
+	for _, room := range rooms {
+		send(room)
+	}
+	var b Backlog
+	var events []Event
+	const changes = 30
+	for i, more := 0, true; more; i++ {
+		if i < changes {
+			send(rooms[i*7%len(rooms)])
+		}
+		v, reads := h.newView(), 0
+		v.StopWhen(func() error { reads++; return nil })
+		page, to, hasMore, err := v.EventsSince(alice.Account, from, 1, &b)
+		if err != nil || reads > 2*len(rooms) {
+			t.Fatalf("page %d: %d reads, %v", i, reads, err)
+		}
+		events, from, more = append(events, page...), to, hasMore
+	}
+	events = slices.DeleteFunc(events, func(e Event) bool { return e.Kind != MessageSent })
+	checkOrder(t, events)
+	if want := len(rooms) + changes; len(events) != want {
+		t.Errorf("got %d messages, want %d", len(events), want)
 	}
 }
 
@@ -389,7 +423,8 @@ func TestArchive_Reads(t *testing.T) {
 }
 
 // BenchmarkManyRooms measures the reads of a client that starts, for accounts
-// with 1,000 and with 100,000 rooms. Each room has a message.
+// with 1,000 and with 100,000 rooms. Each room has a message. A cold read finds
+// nothing in the cache of views.
 func BenchmarkManyRooms(b *testing.B) {
 	for _, count := range []int{1000, 100_000} {
 		b.Run(fmt.Sprint(count), func(b *testing.B) {
@@ -408,14 +443,22 @@ func BenchmarkManyRooms(b *testing.B) {
 				b.Fatal(err)
 			}
 			for _, name := range []string{"subscribe", "first page", "badge"} {
-				b.Run(name, func(b *testing.B) {
-					v := h.newView()
-					for b.Loop() {
-						if err := roomReads[name](v, seller.Account); err != nil {
-							b.Fatal(err)
+				for _, cache := range []string{"warm", "cold"} {
+					b.Run(name+"/"+cache, func(b *testing.B) {
+						for b.Loop() {
+							if cache == "cold" {
+								h.state.shared = newSharedReads()
+							}
+							v, err := h.state.NewView(func() {})
+							if err == nil {
+								err = errors.Join(roomReads[name](v, seller.Account), v.Close())
+							}
+							if err != nil {
+								b.Fatal(err)
+							}
 						}
-					}
-				})
+					})
+				}
 			}
 		})
 	}
