@@ -197,6 +197,10 @@ func (s adminService) CreateToken(
 	hash, _ := auth.HashToken(token)
 	_, err = s.proposeCommand(ctx, "", &state.AdminCreateToken{Name: name, TokenHash: hash, Label: r.Label})
 	if s.logChange(ctx, r, err); err != nil {
+		//nolint:errorlint // A wrapped error has an explanation already.
+		if err == chaterr.ErrNotAllowed {
+			err = fmt.Errorf("%w: the bot belongs to the host program; use the credentials of the cluster", err)
+		}
 		return nil, explainInvalid(err, "only bots get tokens; create an account of the kind BOT")
 	}
 	return &adminpb.CreateTokenResponse{Token: token}, nil

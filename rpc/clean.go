@@ -39,11 +39,15 @@ func cleanRequest(req any) {
 	case *chatpb.UpdateSessionRequest:
 		cleanLabels(r.Label)
 	case *adminpb.EnsureRoomRequest:
-		cleanLabels(&r.DisplayName)
+		cleanLabels(r.DisplayName)
 	case *adminpb.ImportMessagesRequest: // the handler cleans the messages, because it reports each change
 		cleanLabels(&r.DisplayName, &r.Topic)
 	case *adminpb.PostRequest:
 		cleanRequest(r.Message)
+	case *adminpb.UpdatePostRequest:
+		if r.Update != nil {
+			cleanRequest(r.Update)
+		}
 	case *adminpb.CreateTokenRequest:
 		cleanLabels(&r.Label)
 	case *adminpb.ResolveReportRequest:

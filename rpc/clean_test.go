@@ -28,7 +28,7 @@ func TestCleanRequest(t *testing.T) {
 			&chatpb.CreateGuestRequest{DisplayName: label},
 			&chatpb.UpdateAccountRequest{DisplayName: new(label)},
 			&chatpb.UpdateSessionRequest{Label: new(label)},
-			&adminpb.EnsureRoomRequest{DisplayName: label},
+			&adminpb.EnsureRoomRequest{DisplayName: new(label)},
 			&adminpb.PostRequest{Message: &chatpb.SendRequest{Text: text}},
 			&adminpb.PostRequest{},
 			&adminpb.CreateTokenRequest{Label: label},

@@ -34,7 +34,8 @@ func (s hostService) EnsureRoom(
 	}
 	var err error
 	command.Members, err = s.memberNames(r.Members)
-	err = cmp.Or(checkRoomKey("key", r.Key), checkRoomFields(command.Rules, r.DisplayName, "", "", r.Data), err)
+	err = cmp.Or(checkRoomKey("key", r.Key),
+		checkRoomFields(command.Rules, r.GetDisplayName(), "", "", r.GetData()), err)
 	if err != nil {
 		return nil, err
 	}
@@ -119,8 +120,8 @@ func (s hostService) RemoveMembers(
 }
 
 func (s hostService) Post(ctx context.Context, r *adminpb.PostRequest) (*adminpb.PostResponse, error) {
-	if target := r.Message.GetTarget(); target.GetRoomId() == "" && target.GetRoomKey() == "" {
-		return nil, grpcerr.Invalid("message.target", "has neither a room_id nor a room_key")
+	if target := r.Message.GetTarget(); target.GetTo() == nil || target.GetUser() != "" {
+		return nil, grpcerr.Invalid("message.target", "is neither a room nor a thread")
 	}
 	message, err := s.newSendPayload(r.Message)
 	if err != nil {
@@ -136,9 +137,26 @@ func (s hostService) Post(ctx context.Context, r *adminpb.PostRequest) (*adminpb
 	}
 	result, err := s.proposeWithAccounts(ctx, r.Message.OperationId, command, senders...)
 	if err != nil {
-		return nil, err
+		return nil, explainInvalid(err, "a reply has no thread of its own; name the root of its thread")
 	}
 	return &adminpb.PostResponse{Receipt: toReceipt(result)}, nil
+}
+
+func (s hostService) UpdatePost(
+	ctx context.Context, r *adminpb.UpdatePostRequest,
+) (*adminpb.UpdatePostResponse, error) {
+	u := r.Update
+	room, err := parseRoomID(u.GetRoomId())
+	if err != nil {
+		return nil, err
+	}
+	update := &state.UpdateMessage{
+		Room: room, Seq: u.Seq, Text: u.Text, MentionsEveryone: u.MentionsEveryone, Data: u.Data, Revision: u.Revision,
+	}
+	if update.Mentions, update.Attachments, err = s.convertContent(u); err == nil {
+		_, err = s.proposeCommand(ctx, u.OperationId, &state.UpdatePost{Update: update})
+	}
+	return &adminpb.UpdatePostResponse{}, explainInvalid(err, "a message with a type needs a text")
 }
 
 func (s hostService) ReadMessages(

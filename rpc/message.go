@@ -41,7 +41,7 @@ func (s *Service) draftSendCommand(ctx context.Context, r *chatpb.SendRequest) (
 func explainSendError(r *chatpb.SendRequest, err error) error {
 	//nolint:errorlint // A wrapped error has an explanation already.
 	if err == chaterr.ErrNotAllowed && r.Type != "" {
-		return fmt.Errorf("%w: only the host program and bots that may send here can set type; omit it", err)
+		return fmt.Errorf("%w: only the host program and its bots that may send here can set type; omit it", err)
 	}
 	return err
 }

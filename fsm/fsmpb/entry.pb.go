@@ -92,6 +92,7 @@ const (
 	Kind_KIND_ENSURE_ROOM                  Kind = 75
 	Kind_KIND_REMOVE_MEMBERS               Kind = 76
 	Kind_KIND_POST_MESSAGE                 Kind = 77
+	Kind_KIND_UPDATE_POST                  Kind = 78
 	Kind_KIND_ARCHIVE_ROOM                 Kind = 80
 	Kind_KIND_IMPORT_MESSAGES              Kind = 85
 )
@@ -162,6 +163,7 @@ var (
 		75: "KIND_ENSURE_ROOM",
 		76: "KIND_REMOVE_MEMBERS",
 		77: "KIND_POST_MESSAGE",
+		78: "KIND_UPDATE_POST",
 		80: "KIND_ARCHIVE_ROOM",
 		85: "KIND_IMPORT_MESSAGES",
 	}
@@ -229,6 +231,7 @@ var (
 		"KIND_ENSURE_ROOM":                  75,
 		"KIND_REMOVE_MEMBERS":               76,
 		"KIND_POST_MESSAGE":                 77,
+		"KIND_UPDATE_POST":                  78,
 		"KIND_ARCHIVE_ROOM":                 80,
 		"KIND_IMPORT_MESSAGES":              85,
 	}
@@ -2922,7 +2925,7 @@ type SendMessage struct {
 	// Number of a message in the target room. The new message goes to its thread,
 	// which is created if necessary.
 	ThreadRoot uint64 `protobuf:"varint,10,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
-	// How clients show the data. Only the host program and bots may set it.
+	// How clients show the data. Only the host program and its bots may set it.
 	Type          string `protobuf:"bytes,46,opt,name=type,proto3" json:"type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5029,8 +5032,8 @@ func (x *AdminUpdateSettings) GetSettings() *Settings {
 type EnsureRoom struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Key         string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	DisplayName string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	Data        string                 `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
+	DisplayName *string                `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
+	Data        *string                `protobuf:"bytes,3,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	// Replaces all rules.
 	Rules *Rules `protobuf:"bytes,4,opt,name=rules,proto3" json:"rules,omitempty"`
 	// Canonical names of accounts that become members, unless they are banned.
@@ -5079,15 +5082,15 @@ func (x *EnsureRoom) GetKey() string {
 }
 
 func (x *EnsureRoom) GetDisplayName() string {
-	if x != nil {
-		return x.DisplayName
+	if x != nil && x.DisplayName != nil {
+		return *x.DisplayName
 	}
 	return ""
 }
 
 func (x *EnsureRoom) GetData() string {
-	if x != nil {
-		return x.Data
+	if x != nil && x.Data != nil {
+		return *x.Data
 	}
 	return ""
 }
@@ -5170,7 +5173,7 @@ func (x *RemoveMembers) GetMembers() []string {
 // PostMessage adds a message to any room, whatever its members and rules are.
 type PostMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its target is a room or a key, without thread_root.
+	// Its target is a room or a key.
 	Message *SendMessage `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
 	// Canonical name of the sender, or empty for a message without a sender.
 	Sender        string `protobuf:"bytes,2,opt,name=sender,proto3" json:"sender,omitempty"`
@@ -5222,6 +5225,51 @@ func (x *PostMessage) GetSender() string {
 	return ""
 }
 
+// UpdatePost edits any message, whatever the rules of its room are.
+type UpdatePost struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Update        *UpdateMessage         `protobuf:"bytes,1,opt,name=update,proto3" json:"update,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdatePost) Reset() {
+	*x = UpdatePost{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdatePost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdatePost) ProtoMessage() {}
+
+func (x *UpdatePost) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdatePost.ProtoReflect.Descriptor instead.
+func (*UpdatePost) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *UpdatePost) GetUpdate() *UpdateMessage {
+	if x != nil {
+		return x.Update
+	}
+	return nil
+}
+
 // Settings apply to the whole cluster. A field that is not set has its default,
 // and a time of 0 means no limit.
 type Settings struct {
@@ -5242,7 +5290,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5254,7 +5302,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5267,7 +5315,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -5358,7 +5406,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5370,7 +5418,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5383,7 +5431,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Result) GetReason() Reason {
@@ -5496,7 +5544,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5508,7 +5556,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5572,7 +5620,7 @@ type ImportMessages_Message struct {
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5584,7 +5632,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5709,7 +5757,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5721,7 +5769,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6110,21 +6158,26 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"resolution\x18\x02 \x01(\tR\n" +
 	"resolution\"H\n" +
 	"\x13AdminUpdateSettings\x121\n" +
-	"\bsettings\x18\x01 \x01(\v2\x15.chat.fsm.v1.SettingsR\bsettings\"\xb1\x01\n" +
+	"\bsettings\x18\x01 \x01(\v2\x15.chat.fsm.v1.SettingsR\bsettings\"\xd5\x01\n" +
 	"\n" +
 	"EnsureRoom\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12!\n" +
-	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x12\n" +
-	"\x04data\x18\x03 \x01(\tR\x04data\x12(\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
+	"\fdisplay_name\x18\x02 \x01(\tH\x00R\vdisplayName\x88\x01\x01\x12\x17\n" +
+	"\x04data\x18\x03 \x01(\tH\x01R\x04data\x88\x01\x01\x12(\n" +
 	"\x05rules\x18\x04 \x01(\v2\x12.chat.fsm.v1.RulesR\x05rules\x12\x18\n" +
 	"\amembers\x18\x05 \x03(\tR\amembers\x12\x16\n" +
-	"\x06unread\x18\x06 \x01(\x04R\x06unread\"=\n" +
+	"\x06unread\x18\x06 \x01(\x04R\x06unreadB\x0f\n" +
+	"\r_display_nameB\a\n" +
+	"\x05_data\"=\n" +
 	"\rRemoveMembers\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x18\n" +
 	"\amembers\x18\x02 \x03(\tR\amembers\"Y\n" +
 	"\vPostMessage\x122\n" +
 	"\amessage\x18\x01 \x01(\v2\x18.chat.fsm.v1.SendMessageR\amessage\x12\x16\n" +
-	"\x06sender\x18\x02 \x01(\tR\x06sender\"\xe4\x03\n" +
+	"\x06sender\x18\x02 \x01(\tR\x06sender\"@\n" +
+	"\n" +
+	"UpdatePost\x122\n" +
+	"\x06update\x18\x01 \x01(\v2\x1a.chat.fsm.v1.UpdateMessageR\x06update\"\xe4\x03\n" +
 	"\bSettings\x12)\n" +
 	"\x0eedit_window_ms\x18\x01 \x01(\x03H\x00R\feditWindowMs\x88\x01\x01\x12-\n" +
 	"\x10delete_window_ms\x18\x02 \x01(\x03H\x01R\x0edeleteWindowMs\x88\x01\x01\x12&\n" +
@@ -6159,7 +6212,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
 	"over_quota\x18\r \x01(\bR\toverQuota\x12C\n" +
-	"\x0fimport_outcomes\x187 \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xd4\f\n" +
+	"\x0fimport_outcomes\x187 \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xea\f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -6225,7 +6278,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x15KIND_SET_HOST_PROFILE\x10F\x12\x14\n" +
 	"\x10KIND_ENSURE_ROOM\x10K\x12\x17\n" +
 	"\x13KIND_REMOVE_MEMBERS\x10L\x12\x15\n" +
-	"\x11KIND_POST_MESSAGE\x10M\x12\x15\n" +
+	"\x11KIND_POST_MESSAGE\x10M\x12\x14\n" +
+	"\x10KIND_UPDATE_POST\x10N\x12\x15\n" +
 	"\x11KIND_ARCHIVE_ROOM\x10P\x12\x18\n" +
 	"\x14KIND_IMPORT_MESSAGES\x10U*\xaa\x02\n" +
 	"\rImportOutcome\x12\x1e\n" +
@@ -6306,7 +6360,7 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: chat.fsm.v1.ImportOutcome
@@ -6384,17 +6438,18 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*EnsureRoom)(nil),                 // 73: chat.fsm.v1.EnsureRoom
 	(*RemoveMembers)(nil),              // 74: chat.fsm.v1.RemoveMembers
 	(*PostMessage)(nil),                // 75: chat.fsm.v1.PostMessage
-	(*Settings)(nil),                   // 76: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 77: chat.fsm.v1.Result
-	(*ImportMessages_User)(nil),        // 78: chat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 79: chat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Reaction)(nil),    // 80: chat.fsm.v1.ImportMessages.Reaction
+	(*UpdatePost)(nil),                 // 76: chat.fsm.v1.UpdatePost
+	(*Settings)(nil),                   // 77: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 78: chat.fsm.v1.Result
+	(*ImportMessages_User)(nil),        // 79: chat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 80: chat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Reaction)(nil),    // 81: chat.fsm.v1.ImportMessages.Reaction
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	8,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
 	0,  // 1: chat.fsm.v1.Command.kind:type_name -> chat.fsm.v1.Kind
-	79, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
-	78, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
+	80, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
+	79, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
 	3,  // 4: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
 	38, // 5: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
 	38, // 6: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
@@ -6412,18 +6467,19 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	40, // 18: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
 	5,  // 19: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
 	4,  // 20: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	76, // 21: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	77, // 21: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
 	38, // 22: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
 	39, // 23: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
-	6,  // 24: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
-	1,  // 25: chat.fsm.v1.Result.import_outcomes:type_name -> chat.fsm.v1.ImportOutcome
-	80, // 26: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
-	40, // 27: chat.fsm.v1.ImportMessages.Message.attachments:type_name -> chat.fsm.v1.Attachment
-	28, // [28:28] is the sub-list for method output_type
-	28, // [28:28] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	41, // 24: chat.fsm.v1.UpdatePost.update:type_name -> chat.fsm.v1.UpdateMessage
+	6,  // 25: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
+	1,  // 26: chat.fsm.v1.Result.import_outcomes:type_name -> chat.fsm.v1.ImportOutcome
+	81, // 27: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
+	40, // 28: chat.fsm.v1.ImportMessages.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	29, // [29:29] is the sub-list for method output_type
+	29, // [29:29] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_chat_fsm_v1_entry_proto_init() }
@@ -6442,14 +6498,15 @@ func file_chat_fsm_v1_entry_proto_init() {
 	}
 	file_chat_fsm_v1_entry_proto_msgTypes[34].OneofWrappers = []any{}
 	file_chat_fsm_v1_entry_proto_msgTypes[57].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[69].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[66].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[70].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   74,
+			NumMessages:   75,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -437,7 +437,10 @@ type Account struct {
 	SkeletonHash uint64 `protobuf:"fixed64,17,opt,name=skeleton_hash,json=skeletonHash,proto3" json:"skeleton_hash,omitempty"`
 	// ID of the session in which the host program lets the account act. That
 	// session has no token and no record. 0 means the ID of the account.
-	HostSession   uint64 `protobuf:"varint,18,opt,name=host_session,json=hostSession,proto3" json:"host_session,omitempty"`
+	HostSession uint64 `protobuf:"varint,18,opt,name=host_session,json=hostSession,proto3" json:"host_session,omitempty"`
+	// Whether the host program, and not an operator, has made the account a bot.
+	// Only such a bot can send messages with a type.
+	HostBot       bool `protobuf:"varint,55,opt,name=host_bot,json=hostBot,proto3" json:"host_bot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -596,6 +599,13 @@ func (x *Account) GetHostSession() uint64 {
 		return x.HostSession
 	}
 	return 0
+}
+
+func (x *Account) GetHostBot() bool {
+	if x != nil {
+		return x.HostBot
+	}
+	return false
 }
 
 // Skeleton says why the names that look like one name are taken. Its key is a
@@ -3541,7 +3551,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"Quarantine\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\rR\acommand\x12%\n" +
-	"\x04kind\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\"\x8a\x05\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\"\xa5\x05\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12)\n" +
@@ -3561,7 +3571,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\bdisabled\x18\x0f \x01(\bR\bdisabled\x12*\n" +
 	"\x11follows_by_others\x18\x10 \x01(\x04R\x0ffollowsByOthers\x12#\n" +
 	"\rskeleton_hash\x18\x11 \x01(\x06R\fskeletonHash\x12!\n" +
-	"\fhost_session\x18\x12 \x01(\x04R\vhostSession\"\x8a\x01\n" +
+	"\fhost_session\x18\x12 \x01(\x04R\vhostSession\x12\x19\n" +
+	"\bhost_bot\x187 \x01(\bR\ahostBot\"\x8a\x01\n" +
 	"\bSkeleton\x12\x14\n" +
 	"\x05names\x18\x01 \x01(\x04R\x05names\x12)\n" +
 	"\x0edelete_time_ms\x18\x02 \x01(\x03H\x00R\fdeleteTimeMs\x88\x01\x01\x12\x14\n" +

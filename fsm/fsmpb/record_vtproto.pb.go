@@ -49,6 +49,18 @@ func (m *Account) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.HostBot {
+		i--
+		if m.HostBot {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x3
+		i--
+		dAtA[i] = 0xb8
+	}
 	if m.HostSession != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.HostSession))
 		i--
@@ -1483,6 +1495,9 @@ func (m *Account) SizeVT() (n int) {
 	if m.HostSession != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.HostSession))
 	}
+	if m.HostBot {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -2386,6 +2401,26 @@ func (m *Account) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 55:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field HostBot", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.HostBot = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

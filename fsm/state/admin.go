@@ -28,10 +28,13 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 		kind == Person && a.Kind == Guest && !hasPassword: // it could not log in
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
 	}
-	// The kind determines whether sessions expire.
-	if c.EndSessions || c.GetDisabled() || c.PasswordHash != "" || kind != kindOf(a) {
+	// The kind determines whether sessions expire. An operator may have the
+	// tokens of a bot that the host program takes over.
+	hostBot := kind == Bot && (a.HostBot || c.Kind == Bot && t.account == 0)
+	if c.EndSessions || c.GetDisabled() || c.PasswordHash != "" || kind != kindOf(a) || hostBot != a.HostBot {
 		t.endSessions(account, a)
 	}
+	a.HostBot = hostBot
 	if kind != kindOf(a) {
 		t.unlistGuest(account, a)
 		t.leavePool(account)
@@ -71,6 +74,8 @@ func (t *tx) adminCreateToken(c *AdminCreateToken) *Result {
 		return r
 	case a.Kind != Bot:
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	case a.HostBot && t.account != 0: // see mayUseType
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	t.emitToSinks(Event{Kind: AccountChanged, Account: account})
 	return t.addSession(account, a, c.TokenHash, &fsmpb.Session{Label: c.Label})

@@ -99,3 +99,26 @@ func TestResolveReport_Erased(t *testing.T) {
 		h.mustApply(Actor{}, &CleanAccount{Account: olga.Account})
 	}
 }
+
+// TestBot_OfOperator checks that an operator gets no account that can send a
+// message with a type.
+func TestBot_OfOperator(t *testing.T) {
+	h := newHarness(t)
+	olga := h.addUser("olga")
+	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "olga", Operator: new(true)})
+	h.mustApply(olga, &AdminUpdateAccount{Name: "bot", Create: true, Kind: Bot})
+	card := &SendMessage{Target: ToUser("olga"), Text: "paid", Type: "order"}
+	r := h.mustApply(olga, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot1")})
+	h.checkRefused(Actor{r.Account, r.Session}, nil, card, chaterr.ErrNotAllowed)
+
+	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "bot", Kind: Bot})
+	h.checkRefused(Actor{r.Account, r.Session}, nil, card, chaterr.ErrUnauthenticated)
+	h.checkRefused(olga, nil, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot2")}, chaterr.ErrNotAllowed)
+	r = h.mustApply(Actor{}, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot3")})
+	h.mustApply(Actor{r.Account, r.Session}, card)
+
+	h.mustApply(olga, &AdminUpdateAccount{Name: "bot", Kind: Person, PasswordHash: "hash"})
+	h.mustApply(olga, &AdminUpdateAccount{Name: "bot", Kind: Bot})
+	r = h.mustApply(olga, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot4")})
+	h.checkRefused(Actor{r.Account, r.Session}, nil, card, chaterr.ErrNotAllowed)
+}

@@ -66,6 +66,7 @@ func (t *tx) restoreAll(a *access) {
 		}
 		if m != nil && !t.blocks(account, a.account) {
 			t.restore(room, rec, account, m)
+			t.restored++
 		}
 	}
 	t.put(key(keyRoom, room), rec)

@@ -463,3 +463,19 @@ func BenchmarkManyRooms(b *testing.B) {
 		})
 	}
 }
+
+// TestArchive_RestoreCounts checks that the rate of a sender includes the work
+// to restore the members of a room.
+func TestArchive_RestoreCounts(t *testing.T) {
+	h := newHarness(t)
+	alice, names := h.addUser("alice"), []string{"alice", "bob", "carol", "dave"}
+	others := []Actor{h.addUser("bob"), h.addUser("carol"), h.addUser("dave")}
+	room := h.mustApply(Actor{}, &EnsureRoom{Key: "k", Members: names}).Room
+	for _, a := range others {
+		h.mustApply(a, &ArchiveRoom{Room: room})
+	}
+	send := &SendMessage{Target: ToRoom(room), Text: "x"}
+	if first, second := h.mustApply(alice, send), h.mustApply(alice, send); first.ExtraBytes < 2<<10 || second.ExtraBytes > 0 {
+		t.Errorf("got %d and %d extra bytes, want some only for the first message", first.ExtraBytes, second.ExtraBytes)
+	}
+}

@@ -34,9 +34,11 @@ const scanCost = 4
 // unless it changes a long message or mentions many users.
 const usualExtraBytes = 1 << 10
 
-// extraBytes returns Result.ExtraBytes for the current command.
+// extraBytes returns Result.ExtraBytes for the current command. Cost cannot
+// know that a message restores archived memberships. Each of them causes an
+// event and as much work as a message, so it counts here.
 func (t *tx) extraBytes(c *Command) uint32 {
-	written := 0
+	written := t.restored * usualExtraBytes
 	for i := range t.changes {
 		written += len(t.changes[i].key) + len(t.changes[i].value)
 	}

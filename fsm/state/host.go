@@ -21,7 +21,7 @@ const Host = math.MaxUint64
 // everything is as the command says, it writes nothing.
 func (t *tx) ensureRoom(c *EnsureRoom) *Result {
 	if c.Key == "" || len(c.Key) > MaxRoomKey || len(c.Members) > MaxNamedMembers ||
-		len(c.DisplayName) > MaxDisplayName || len(c.Data) > MaxData || !ValidRules(c.Rules) {
+		len(c.GetDisplayName()) > MaxDisplayName || len(c.GetData()) > MaxData || !ValidRules(c.Rules) {
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
 	}
 	room := t.roomByKey(Host, c.Key)
@@ -50,7 +50,7 @@ func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
 	rules := proto.CloneOf(cmp.Or(c.Rules, rec.Rules, &Rules{}))
 	rules.Invite = cmp.Or(rules.Invite, fsmpb.Role_ROLE_NOBODY)
 	details := t.details(room)
-	displayName, data := cmp.Or(c.DisplayName, details.DisplayName), cmp.Or(c.Data, details.Data)
+	displayName, data := *cmp.Or(c.DisplayName, &details.DisplayName), *cmp.Or(c.Data, &details.Data)
 	if displayName != details.DisplayName || data != details.Data {
 		details.DisplayName, details.Data, details.Payer = displayName, data, 0
 	} else if proto.Equal(rules, rec.Rules) {
@@ -98,24 +98,71 @@ func (t *tx) removeMembers(c *RemoveMembers) *Result {
 // postMessage adds a message to any room, with or without a sender.
 func (t *tx) postMessage(c *PostMessage) *Result {
 	send := c.Message
-	if !validMessage(send, send.GetType()) || send.ThreadRoot != 0 {
+	if !validMessage(send, send.GetType()) {
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
 	}
 	sender := t.accountID(c.Sender)
 	if sender == 0 && c.Sender != "" {
 		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
 	}
-	a, r := t.hostAccess(sender, cmp.Or(send.GetRoom(), t.roomByKey(Host, send.GetRoomKey())))
+	t.account = sender
+	defer func() { t.account = 0 }()
+	room := cmp.Or(send.GetRoom(), t.roomByKey(Host, send.GetRoomKey()))
+	if send.ThreadRoot != 0 {
+		var r *Result
+		if room, r = t.findOrCreateAnyThread(room, send.ThreadRoot); r != nil {
+			return r
+		}
+	}
+	a, r := t.hostAccess(sender, room)
 	if r != nil {
 		return r
 	}
 	if sender != 0 && a.parentMember.Left {
 		t.recordAuthor(&a)
 	}
-	t.account = sender
-	r = t.addMessage(&a, send)
-	t.account = 0
-	return r
+	return t.addMessage(&a, send)
+}
+
+// findOrCreateAnyThread is findOrCreateThread for the host program.
+func (t *tx) findOrCreateAnyThread(room, seq uint64) (thread uint64, refusal *Result) {
+	root, refusal := t.openAnyMessage(room, seq)
+	if refusal != nil {
+		return t.threadOf(Host, room, seq) // the root may have expired
+	}
+	return t.ensureThread(root)
+}
+
+// updatePost replaces the content of any message, as its sender would.
+func (t *tx) updatePost(c *UpdatePost) *Result {
+	m, r := t.openAnyMessage(c.Update.GetRoom(), c.Update.GetSeq())
+	switch {
+	case r != nil:
+		return r
+	case m.DeleteTimeMs != 0:
+		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+	case !validMessage(c.Update, m.Type):
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	t.account = m.Sender
+	defer func() { t.account = 0 }()
+	return t.editMessage(m, c.Update)
+}
+
+// openAnyMessage is openMessage for the host program. The result has the access
+// of the sender.
+func (t *tx) openAnyMessage(room, seq uint64) (*openedMessage, *Result) {
+	m := t.loadMessage(room, seq)
+	var sender uint64
+	if m != nil {
+		sender = m.Sender
+	}
+	a, r := t.hostAccess(sender, room)
+	if r != nil || m == nil {
+		return nil, cmp.Or(r, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE))
+	}
+	m.access = a
+	return m, nil
 }
 
 // hostAccess returns the access to any room that is not deleted. It has the

@@ -14,7 +14,7 @@ import (
 func TestEnsureRoom(t *testing.T) {
 	h := newHarness(t)
 	alice, bob := h.addUser("alice"), h.addUser("bob")
-	ensure := &EnsureRoom{Key: "order:1", DisplayName: "Order", Members: []string{"alice", "bob", "bob"}}
+	ensure := &EnsureRoom{Key: "order:1", DisplayName: new("Order"), Members: []string{"alice", "bob", "bob"}}
 	room := h.mustApply(Actor{}, ensure).Room
 	h.mustApply(Actor{}, &AdminSetRole{Room: room, Name: "bob", Role: RoleBanned})
 

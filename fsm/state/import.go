@@ -114,7 +114,7 @@ func (im *importer) openRoom() (r *Result) {
 		id = im.openDirectRoom(id, c.Direct[0], c.Direct[1])
 	case !isNew:
 	case c.RoomKey != "":
-		if r := im.ensureRoom(&EnsureRoom{Key: c.RoomKey, DisplayName: c.DisplayName}); r.Room == 0 {
+		if r := im.ensureRoom(&EnsureRoom{Key: c.RoomKey, DisplayName: &c.DisplayName}); r.Room == 0 {
 			return r
 		}
 		id = im.roomByKey(Host, c.RoomKey)

@@ -51,6 +51,7 @@ type modelAccount struct {
 	reports         int // the test ends on its first day
 	blocks          map[uint64]bool
 	kind            AccountKind
+	hostBot         bool
 	operator        bool
 	hasPassword     bool
 	disabled        bool
@@ -271,7 +272,7 @@ func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *R
 
 func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmpb.Reason {
 	if isAdminPayload(payload) {
-		return m.applyAdmin(payload, r)
+		return m.applyAdmin(actor, payload, r)
 	}
 	switch p := payload.(type) {
 	case *EnsureRoom:
@@ -282,6 +283,8 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return m.importMessages(p, r)
 	case *PostMessage:
 		return m.postMessage(p, r)
+	case *UpdatePost:
+		return m.updatePost(p.Update, r)
 	case *CreateGuest:
 		return m.createGuest(p, r)
 	case *RegisterAccount:
@@ -707,7 +710,7 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		if m.isBlockedByPeer(room, account) {
 			return fsmpb.Reason_REASON_NOT_ACCEPTED
 		}
-		if p.MentionsEveryone && role < RoleModerator || p.Type != "" && m.accounts[account].kind != Bot {
+		if p.MentionsEveryone && role < RoleModerator || p.Type != "" && !m.accounts[account].hostBot {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		if p.ReplyTo > last || p.ReplyTo != 0 && p.ReplyTo < room.first {
@@ -789,23 +792,13 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 	switch p := payload.(type) {
 	case *UpdateMessage:
 		switch {
-		case msg.sender != account || role < room.sendRule(), msg.typ != "" && m.accounts[account].kind != Bot,
+		case msg.sender != account || role < room.sendRule(), msg.typ != "" && !m.accounts[account].hostBot,
 			p.MentionsEveryone && !msg.everyone && role < RoleModerator:
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		case m.isOlder(msg, m.settings.GetEditWindowMs()):
 			return fsmpb.Reason_REASON_TOO_LATE
 		}
-		before, everBefore := msg.mentions, msg.everMentioned
-		m.setContent(room, msg, p)
-		if !slices.Equal(before, msg.mentions) { // there is at most one
-			room.addFollowers(seq-1, msg.mentions...)
-		}
-		for a, member := range room.members {
-			if msg.notifies(a) && !slices.Contains(everBefore, a) && !slices.Contains(everBefore, 0) {
-				member.added = append(member.added, seq)
-			}
-		}
-		msg.revision++
+		m.edit(room, seq, p)
 	case *React:
 		if !p.Remove && m.sender(msg).blocks[account] {
 			return fsmpb.Reason_REASON_NOT_ACCEPTED
@@ -829,6 +822,21 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 		m.reports = append(m.reports, m.newID())
 	}
 	return 0
+}
+
+func (m *model) edit(room *modelRoom, seq uint64, p *UpdateMessage) {
+	msg := &room.messages[seq-1]
+	before, everBefore := msg.mentions, msg.everMentioned
+	m.setContent(room, msg, p)
+	if !slices.Equal(before, msg.mentions) { // there is at most one
+		room.addFollowers(seq-1, msg.mentions...)
+	}
+	for a, member := range room.members {
+		if msg.notifies(a) && !slices.Contains(everBefore, a) && !slices.Contains(everBefore, 0) {
+			member.added = append(member.added, seq)
+		}
+	}
+	msg.revision++
 }
 
 // setRole applies a SetRole by a member of a room.
@@ -1043,7 +1051,7 @@ func (m *model) checkMessages(h *harness, v *View, account, id uint64, last *Mes
 // TestModel applies random commands of all kinds, with retries, and compares
 // results and views with the model.
 func TestModel(t *testing.T) {
-	for seed := range heavy.Choose[uint64](5, 20) {
+	for seed := range heavy.Choose[uint64](5, 300) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			limitActiveRooms(t, int(seed%3))
 			limitMemberEvents(t, seed%2*2)
@@ -1092,7 +1100,7 @@ func (m *model) applyBoth(h *harness, seed uint64) func(Actor, proto.Message) *R
 // reactions change all the time. The commands of TestModel seldom form such
 // long chains.
 func TestModel_Rights(t *testing.T) {
-	for seed := range heavy.Choose[uint64](4, 20) {
+	for seed := range heavy.Choose[uint64](4, 100) {
 		h, m, g := newHarness(t), newModel(), statetest.NewGenerator(seed)
 		apply := m.applyBoth(h, seed)
 		users := make([]Actor, 6)
@@ -1140,7 +1148,7 @@ func TestModel_Rights(t *testing.T) {
 // TestModel_Unread is TestModel for one room and its threads, with only the
 // commands that change unread counts.
 func TestModel_Unread(t *testing.T) {
-	for seed := range heavy.Choose[uint64](2, 20) {
+	for seed := range heavy.Choose[uint64](2, 100) {
 		h, m, g := newHarness(t), newModel(), statetest.NewGenerator(seed)
 		apply := m.applyBoth(h, seed)
 		users := make([]Actor, 4)

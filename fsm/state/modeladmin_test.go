@@ -30,7 +30,7 @@ func (m *model) createGuest(p *CreateGuest, r *Result) fsmpb.Reason {
 }
 
 // applyAdmin applies a command of an operator.
-func (m *model) applyAdmin(payload proto.Message, r *Result) fsmpb.Reason {
+func (m *model) applyAdmin(actor Actor, payload proto.Message, r *Result) fsmpb.Reason {
 	switch p := payload.(type) {
 	case *AdminUpdateSettings:
 		m.settings = p.Settings // the generator always sets the same fields
@@ -55,12 +55,12 @@ func (m *model) applyAdmin(payload proto.Message, r *Result) fsmpb.Reason {
 		r.Room = p.GetRoom()
 		return m.manageRoom(m.rooms[r.Room], payload)
 	case interface{ GetName() string }:
-		return m.manageAccount(p.GetName(), payload, r)
+		return m.manageAccount(actor, p.GetName(), payload, r)
 	}
 	return 0
 }
 
-func (m *model) manageAccount(name string, payload proto.Message, r *Result) fsmpb.Reason {
+func (m *model) manageAccount(actor Actor, name string, payload proto.Message, r *Result) fsmpb.Reason {
 	if p, ok := payload.(*AdminUpdateAccount); ok && p.Create {
 		if p.Kind == Guest && !m.isNameTaken(name) {
 			return fsmpb.Reason_REASON_INVALID
@@ -77,6 +77,9 @@ func (m *model) manageAccount(name string, payload proto.Message, r *Result) fsm
 		if a.kind != Bot {
 			return fsmpb.Reason_REASON_INVALID
 		}
+		if a.hostBot && actor.Account != 0 {
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		}
 		return m.createSession(&CreateSession{Account: r.Account, PasswordVersion: a.passwordVersion}, r)
 	case *AdminUpdateAccount:
 		if p.Kind == Guest || a.kind == Guest && (p.GetOperator() || p.Kind == Person) {
@@ -85,6 +88,7 @@ func (m *model) manageAccount(name string, payload proto.Message, r *Result) fsm
 		if a.kind, a.disabled = cmp.Or(p.Kind, a.kind), *p.Disabled; p.EndSessions {
 			a.sessions, a.hostSession = nil, m.newID()
 		}
+		a.hostBot = a.kind == Bot && (a.hostBot || p.Kind == Bot && actor.Account == 0)
 		if a.kind == Bot && a.hasPassword {
 			a.hasPassword = false
 			a.passwordVersion++

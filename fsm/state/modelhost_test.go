@@ -11,7 +11,7 @@ import (
 
 func isHostPayload(p proto.Message) bool {
 	switch p.(type) {
-	case *EnsureRoom, *RemoveMembers, *PostMessage, *ImportMessages:
+	case *EnsureRoom, *RemoveMembers, *PostMessage, *UpdatePost, *ImportMessages:
 		return true
 	default:
 		return false
@@ -51,7 +51,11 @@ func (m *model) ensureRoom(p *EnsureRoom, r *Result) fsmpb.Reason {
 			role = RoleReader
 		}
 		room.setRole(account, role)
-		room.members[account].markRead(uint64(max(0, len(room.messages)-int(p.Unread))))
+		read := max(0, len(room.messages)-int(p.Unread))
+		for read < len(room.messages) && room.messages[read].importKey != 0 {
+			read++ // imported messages are never unread
+		}
+		room.members[account].markRead(uint64(read))
 		for _, thread := range m.rooms {
 			if thread.parent == room && thread.member(account).role != RoleNone {
 				thread.member(account).markRead(uint64(len(thread.messages)))
@@ -86,6 +90,12 @@ func (m *model) postMessage(p *PostMessage, r *Result) fsmpb.Reason {
 	case room == nil || room.deleted || room.top().deleted:
 		return fsmpb.Reason_REASON_NO_SUCH_ROOM
 	}
+	if seq := p.Message.ThreadRoot; seq != 0 {
+		if reason := m.openAnyThread(room, seq, sender, r); reason != 0 {
+			return reason
+		}
+		room = m.rooms[r.Room]
+	}
 	msg := modelMessage{sender: sender, typ: p.Message.Type, sentMS: m.nowMS, reactions: map[string][]uint64{}}
 	m.setContent(room, &msg, p.Message)
 	room.messages = append(room.messages, msg)
@@ -100,5 +110,42 @@ func (m *model) postMessage(p *PostMessage, r *Result) fsmpb.Reason {
 	member := room.member(sender)
 	member.markRead(r.Seq)
 	member.marked = member.marked && room.role(sender) < RoleReader
+	return 0
+}
+
+// openAnyThread sets r.Room to the thread of a message, which may be new.
+func (m *model) openAnyThread(room *modelRoom, seq, sender uint64, r *Result) fsmpb.Reason {
+	if seq > uint64(len(room.messages)) {
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	}
+	root := &room.messages[seq-1]
+	switch {
+	case root.thread != 0 && !m.rooms[root.thread].deleted:
+	case seq < room.first:
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	case room.parent != nil:
+		return fsmpb.Reason_REASON_INVALID
+	case root.deleted:
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	default:
+		root.thread = m.newRoom(Thread)
+		thread := m.rooms[root.thread]
+		if thread.parent, thread.rootSeq = room, seq; !m.sender(root).blocks[sender] {
+			thread.addFollowers(0, root.sender)
+		}
+	}
+	r.Room = root.thread
+	return 0
+}
+
+func (m *model) updatePost(p *UpdateMessage, r *Result) fsmpb.Reason {
+	room := m.rooms[p.Room]
+	switch r.Room, r.Seq = p.Room, p.Seq; {
+	case room == nil || room.deleted || room.top().deleted:
+		return fsmpb.Reason_REASON_NO_SUCH_ROOM
+	case p.Seq < room.first || p.Seq > uint64(len(room.messages)) || room.messages[p.Seq-1].deleted:
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	}
+	m.edit(room, p.Seq, p)
 	return 0
 }

@@ -59,7 +59,7 @@ func TestHostRoom(t *testing.T) {
 		if !errors.Is(err, client.ErrNotAllowed) || !strings.Contains(err.Error(), "type; omit it") {
 			t.Errorf("a forged card: got %v", err)
 		}
-		own := mustGet(host.PostAs(ctx, "buyer", room.ID, card))
+		own := mustGet(host.PostAs(ctx, "buyer", order, card))
 		expectError(t, errorOf(buyer.Edit(ctx, room.ID, own.Seq, client.Draft{Text: "paid"})), client.ErrNotAllowed)
 		mustGet(buyer.Send(ctx, order, client.Draft{Text: "thanks"}))
 
@@ -67,7 +67,7 @@ func TestHostRoom(t *testing.T) {
 		expectError(t, errorOf(eve.RoomByKey(ctx, "Order:1")), client.ErrNoSuchRoom)
 		expectError(t, errorOf(eve.Send(ctx, order, client.Draft{Text: "x"})), client.ErrNoSuchRoom)
 
-		mustGet(host.PostAs(ctx, "courier", room.ID, client.Draft{Text: "late"}))
+		mustGet(host.PostAs(ctx, "courier", order, client.Draft{Text: "late"}))
 		mustGet(host.EnsureRoom(ctx, admin.Room{Key: "Order:1", Members: []string{"eve"}, Unread: 2}))
 		if r := mustGet(eve.RoomByKey(ctx, "Order:1")); r.Unread != 2 || r.DisplayName != "Order" || r.Members != 2 {
 			t.Errorf("got %+v, want two unread messages and two members", r)
@@ -189,6 +189,38 @@ func TestHostRoom_NotForOperators(t *testing.T) {
 			if status.Code(err) != codes.Unimplemented {
 				t.Errorf("%s: got %v", m.MethodName, err)
 			}
+		}
+	})
+}
+
+// TestHostRoom_Card changes the status of an order: the host program edits the
+// card, answers in its thread, and clears the title.
+func TestHostRoom_Card(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newHostCluster(t, 1)
+		ctx, host := t.Context(), c.Nodes[0].Admin()
+		room := mustGet(host.EnsureRoom(ctx, admin.Room{Key: "k", Title: "Order", Data: "d", Members: []string{"buyer"}})).ID
+		seq := mustGet(host.Post(ctx, room, client.Draft{Type: "order", Text: "placed"})).Seq
+		events := mustGet(c.Client("buyer").Subscribe(ctx, client.SubscribeOptions{}))
+		paid := client.Draft{Text: "paid", Data: "{}", Revision: new(uint32(0))}
+		must(host.Edit(ctx, room, seq, paid))
+		if m := mustGet(events.Next(ctx)).Message; !m.System || m.Type != "order" || m.Text != "paid" || m.Data != "{}" {
+			t.Errorf("got %+v, want the changed card", m)
+		}
+		expectError(t, host.Edit(ctx, room, seq, paid), client.ErrRevisionChanged)
+		expectError(t, host.Edit(ctx, room, seq, client.Draft{Data: "{}"}), client.ErrInvalid)
+		expectError(t, host.Edit(ctx, room, seq+1, paid), client.ErrNoSuchMessage)
+
+		thread := client.ToThread(room, seq)
+		mustGet(host.PostAs(ctx, "", thread, client.Draft{Text: "packed"}))
+		mustGet(host.PostAs(ctx, "courier", thread, client.Draft{Text: "late"}))
+		if got, want := hostHistory(t, host, thread), "/true//packed courier/false//late"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		expectError(t, errorOf(host.PostAs(ctx, "", client.ToThread(room, 9), paid)), client.ErrNoSuchMessage)
+		expectError(t, errorOf(host.PostAs(ctx, "", client.ToUser("buyer"), paid)), client.ErrInvalid)
+		if r := mustGet(host.EnsureRoom(ctx, admin.Room{Key: "k", ClearTitle: true})); r.DisplayName != "" || r.Data != "d" {
+			t.Errorf("got %+v, want the data and no title", r)
 		}
 	})
 }

@@ -26,6 +26,10 @@ type Room struct {
 	// Data is custom data of up to 4,096 bytes, which members can read.
 	Data string
 
+	// ClearTitle and ClearData make an empty Title or Data replace what the
+	// room has.
+	ClearTitle, ClearData bool
+
 	// Rules replaces all rules. Here, the default of [client.Rules.Invite] is
 	// RoleNobody, so that only the host program adds members.
 	Rules *client.Rules
@@ -52,9 +56,18 @@ type Room struct {
 // authenticates the users, a member needs no account yet.
 func (c *Client) EnsureRoom(ctx context.Context, r Room) (client.Room, error) {
 	resp, err := c.host.EnsureRoom(ctx, &adminpb.EnsureRoomRequest{
-		Key: r.Key, DisplayName: r.Title, Data: r.Data, Rules: r.Rules.Proto(), Members: r.Members, Unread: r.Unread,
+		Key: r.Key, DisplayName: optional(r.Title, r.ClearTitle), Data: optional(r.Data, r.ClearData),
+		Rules: r.Rules.Proto(), Members: r.Members, Unread: r.Unread,
 	})
 	return client.RoomFromProto(resp.GetRoom()), describe("ensure room", err)
+}
+
+// optional returns nil for an empty text, unless it is meant to be empty.
+func optional(text string, isMeant bool) *string {
+	if text == "" && !isMeant {
+		return nil
+	}
+	return &text
 }
 
 // RoomByKey returns the room with a key, without the fields that belong to a
@@ -86,17 +99,20 @@ func (c *Client) RemoveMembers(ctx context.Context, roomID string, users ...stri
 //
 // Other errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] for ReplyTo.
 func (c *Client) Post(ctx context.Context, roomID string, d client.Draft) (client.Receipt, error) {
-	return c.PostAs(ctx, "", roomID, d)
+	return c.PostAs(ctx, "", client.ToRoom(roomID), d)
 }
 
 // PostAs is [Client.Post] in the name of a user, who has then read the room.
 // The user need not be a member, and does not become one. The message counts
 // towards the user's quota, and belongs to the user's export and erasure.
 //
+// An empty sender posts without one. The target can be any room, and with
+// [client.ToThread] the thread of any message, but not a user.
+//
 // Errors: those of Post, and [client.ErrNoSuchUser].
-func (c *Client) PostAs(ctx context.Context, sender, roomID string, d client.Draft) (client.Receipt, error) {
+func (c *Client) PostAs(ctx context.Context, sender string, to client.Target, d client.Draft) (client.Receipt, error) {
 	d.OperationID = cmp.Or(d.OperationID, ulid.Make().String())
-	resp, err := c.host.Post(ctx, &adminpb.PostRequest{Message: d.Proto(client.ToRoom(roomID)), Sender: sender})
+	resp, err := c.host.Post(ctx, &adminpb.PostRequest{Message: d.Proto(to), Sender: sender})
 	if err != nil {
 		return client.Receipt{OperationID: d.OperationID}, describe("post", err)
 	}
@@ -104,6 +120,23 @@ func (c *Client) PostAs(ctx context.Context, sender, roomID string, d client.Dra
 	return client.Receipt{
 		RoomID: r.RoomId, Seq: r.Seq, Time: r.CreateTime.AsTime(), Duplicate: r.Duplicate, OperationID: d.OperationID,
 	}, nil
+}
+
+// Edit replaces the text, mentions, attachments and data of any message, for
+// example of a card whose order has a new status. The sender and the type stay.
+// Rules, the time limit for edits and the hooks of the host program do not
+// apply. After [client.ErrUnknownOutcome], call Edit again.
+//
+// Errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] also for a deleted
+// message, [client.ErrRevisionChanged] if [client.Draft.Revision] is set.
+func (c *Client) Edit(ctx context.Context, roomID string, seq uint64, d client.Draft) error {
+	content := d.Proto(client.ToRoom(roomID))
+	_, err := c.host.UpdatePost(ctx, &adminpb.UpdatePostRequest{Update: &chatpb.UpdateMessageRequest{
+		OperationId: cmp.Or(d.OperationID, ulid.Make().String()), RoomId: roomID, Seq: seq, Revision: d.Revision,
+		Text: d.Text, Mentions: d.Mentions, MentionsEveryone: d.MentionsEveryone, Attachments: content.Attachments,
+		Data: d.Data,
+	}})
+	return describe("edit", err)
 }
 
 // History lists the messages of any room or thread, as

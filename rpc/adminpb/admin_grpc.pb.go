@@ -81,7 +81,9 @@ type AdminServiceClient interface {
 	// It reads a small record of every account, and has no further pages.
 	ListLargestAccounts(ctx context.Context, in *ListLargestAccountsRequest, opts ...grpc.CallOption) (*ListLargestAccountsResponse, error)
 	// CreateAccount creates the account of a person or a bot, even if the
-	// registration is closed.
+	// registration is closed. A bot can send messages with a type only if a
+	// caller without an account has created it or has set its kind, so that an
+	// operator cannot forge such messages.
 	//
 	// Reasons:
 	//
@@ -121,6 +123,8 @@ type AdminServiceClient interface {
 	//
 	//   - NO_SUCH_USER (NOT_FOUND), ACCOUNT_DISABLED (PERMISSION_DENIED).
 	//   - INVALID (INVALID_ARGUMENT) if the account is not a bot.
+	//   - NOT_ALLOWED (PERMISSION_DENIED) for the account of an operator, if the
+	//     bot can send messages with a type; see CreateAccount.
 	//   - HOST_ACCOUNTS and TLS_REQUIRED, as for a password in CreateAccount.
 	//
 	// Retry: possible, but each success creates a session.
@@ -455,7 +459,9 @@ type AdminServiceServer interface {
 	// It reads a small record of every account, and has no further pages.
 	ListLargestAccounts(context.Context, *ListLargestAccountsRequest) (*ListLargestAccountsResponse, error)
 	// CreateAccount creates the account of a person or a bot, even if the
-	// registration is closed.
+	// registration is closed. A bot can send messages with a type only if a
+	// caller without an account has created it or has set its kind, so that an
+	// operator cannot forge such messages.
 	//
 	// Reasons:
 	//
@@ -495,6 +501,8 @@ type AdminServiceServer interface {
 	//
 	//   - NO_SUCH_USER (NOT_FOUND), ACCOUNT_DISABLED (PERMISSION_DENIED).
 	//   - INVALID (INVALID_ARGUMENT) if the account is not a bot.
+	//   - NOT_ALLOWED (PERMISSION_DENIED) for the account of an operator, if the
+	//     bot can send messages with a type; see CreateAccount.
 	//   - HOST_ACCOUNTS and TLS_REQUIRED, as for a password in CreateAccount.
 	//
 	// Retry: possible, but each success creates a session.

@@ -85,10 +85,11 @@ type EnsureRoomRequest struct {
 	// 1 to 255 bytes of UTF-8 without control characters, compared byte for byte.
 	// Members see the key.
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// At most 256 bytes. Empty keeps the display name.
-	DisplayName string `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	// Custom data, at most 4,096 bytes. Empty keeps the data.
-	Data string `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	// At most 256 bytes. If it is not set, the room keeps its display name.
+	DisplayName *string `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
+	// Custom data, at most 4,096 bytes. If it is not set, the room keeps its
+	// data.
+	Data *string `protobuf:"bytes,4,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	// Replaces all rules if it is set. Here, the default of Rules.invite is
 	// NOBODY, so that only the host program adds members.
 	Rules *chatpb.Rules `protobuf:"bytes,5,opt,name=rules,proto3" json:"rules,omitempty"`
@@ -148,15 +149,15 @@ func (x *EnsureRoomRequest) GetKey() string {
 }
 
 func (x *EnsureRoomRequest) GetDisplayName() string {
-	if x != nil {
-		return x.DisplayName
+	if x != nil && x.DisplayName != nil {
+		return *x.DisplayName
 	}
 	return ""
 }
 
 func (x *EnsureRoomRequest) GetData() string {
-	if x != nil {
-		return x.Data
+	if x != nil && x.Data != nil {
+		return *x.Data
 	}
 	return ""
 }
@@ -415,7 +416,7 @@ func (*RemoveMembersResponse) Descriptor() ([]byte, []int) {
 
 type PostRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its target is a room_id or a room_key.
+	// Its target is not a user. A thread_root starts the thread if necessary.
 	Message *chatpb.SendRequest `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
 	// The user in whose name the message is sent, and whose read marker moves to
 	// it. Empty sends a message with chat.v1.Message.system.
@@ -512,6 +513,86 @@ func (x *PostResponse) GetReceipt() *chatpb.Receipt {
 	return nil
 }
 
+type UpdatePostRequest struct {
+	state         protoimpl.MessageState       `protogen:"open.v1"`
+	Update        *chatpb.UpdateMessageRequest `protobuf:"bytes,1,opt,name=update,proto3" json:"update,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdatePostRequest) Reset() {
+	*x = UpdatePostRequest{}
+	mi := &file_chat_admin_v1_host_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdatePostRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdatePostRequest) ProtoMessage() {}
+
+func (x *UpdatePostRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_host_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdatePostRequest.ProtoReflect.Descriptor instead.
+func (*UpdatePostRequest) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *UpdatePostRequest) GetUpdate() *chatpb.UpdateMessageRequest {
+	if x != nil {
+		return x.Update
+	}
+	return nil
+}
+
+type UpdatePostResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdatePostResponse) Reset() {
+	*x = UpdatePostResponse{}
+	mi := &file_chat_admin_v1_host_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdatePostResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdatePostResponse) ProtoMessage() {}
+
+func (x *UpdatePostResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_host_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdatePostResponse.ProtoReflect.Descriptor instead.
+func (*UpdatePostResponse) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{9}
+}
+
 type ReadMessagesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its target is not a user.
@@ -522,7 +603,7 @@ type ReadMessagesRequest struct {
 
 func (x *ReadMessagesRequest) Reset() {
 	*x = ReadMessagesRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[8]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -534,7 +615,7 @@ func (x *ReadMessagesRequest) String() string {
 func (*ReadMessagesRequest) ProtoMessage() {}
 
 func (x *ReadMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[8]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -547,7 +628,7 @@ func (x *ReadMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ReadMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{8}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ReadMessagesRequest) GetQuery() *chatpb.ListMessagesRequest {
@@ -566,7 +647,7 @@ type ReadMessagesResponse struct {
 
 func (x *ReadMessagesResponse) Reset() {
 	*x = ReadMessagesResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[9]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -578,7 +659,7 @@ func (x *ReadMessagesResponse) String() string {
 func (*ReadMessagesResponse) ProtoMessage() {}
 
 func (x *ReadMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[9]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -591,7 +672,7 @@ func (x *ReadMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ReadMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{9}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ReadMessagesResponse) GetPage() *chatpb.ListMessagesResponse {
@@ -638,7 +719,7 @@ type ImportMessagesRequest struct {
 
 func (x *ImportMessagesRequest) Reset() {
 	*x = ImportMessagesRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -650,7 +731,7 @@ func (x *ImportMessagesRequest) String() string {
 func (*ImportMessagesRequest) ProtoMessage() {}
 
 func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -663,7 +744,7 @@ func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ImportMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{10}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ImportMessagesRequest) GetRoomId() string {
@@ -772,7 +853,7 @@ type ImportedMessage struct {
 
 func (x *ImportedMessage) Reset() {
 	*x = ImportedMessage{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -784,7 +865,7 @@ func (x *ImportedMessage) String() string {
 func (*ImportedMessage) ProtoMessage() {}
 
 func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -797,7 +878,7 @@ func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedMessage.ProtoReflect.Descriptor instead.
 func (*ImportedMessage) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{11}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ImportedMessage) GetId() string {
@@ -903,7 +984,7 @@ type ImportedReaction struct {
 
 func (x *ImportedReaction) Reset() {
 	*x = ImportedReaction{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +996,7 @@ func (x *ImportedReaction) String() string {
 func (*ImportedReaction) ProtoMessage() {}
 
 func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1009,7 @@ func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedReaction.ProtoReflect.Descriptor instead.
 func (*ImportedReaction) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{12}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ImportedReaction) GetKey() string {
@@ -962,7 +1043,7 @@ type ImportMessagesResponse struct {
 
 func (x *ImportMessagesResponse) Reset() {
 	*x = ImportMessagesResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -974,7 +1055,7 @@ func (x *ImportMessagesResponse) String() string {
 func (*ImportMessagesResponse) ProtoMessage() {}
 
 func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -987,7 +1068,7 @@ func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ImportMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{13}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ImportMessagesResponse) GetRoomId() string {
@@ -1032,7 +1113,7 @@ type ImportNote struct {
 
 func (x *ImportNote) Reset() {
 	*x = ImportNote{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1044,7 +1125,7 @@ func (x *ImportNote) String() string {
 func (*ImportNote) ProtoMessage() {}
 
 func (x *ImportNote) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1057,7 +1138,7 @@ func (x *ImportNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportNote.ProtoReflect.Descriptor instead.
 func (*ImportNote) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{14}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ImportNote) GetIndex() int32 {
@@ -1085,15 +1166,17 @@ var File_chat_admin_v1_host_proto protoreflect.FileDescriptor
 
 const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x18chat/admin/v1/host.proto\x12\rchat.admin.v1\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd7\x01\n" +
+	"\x18chat/admin/v1/host.proto\x12\rchat.admin.v1\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfb\x01\n" +
 	"\x11EnsureRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\tR\x03key\x12!\n" +
-	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12\x12\n" +
-	"\x04data\x18\x04 \x01(\tR\x04data\x12$\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12&\n" +
+	"\fdisplay_name\x18\x03 \x01(\tH\x00R\vdisplayName\x88\x01\x01\x12\x17\n" +
+	"\x04data\x18\x04 \x01(\tH\x01R\x04data\x88\x01\x01\x12$\n" +
 	"\x05rules\x18\x05 \x01(\v2\x0e.chat.v1.RulesR\x05rules\x12\x18\n" +
 	"\amembers\x18\x06 \x03(\tR\amembers\x12\x16\n" +
-	"\x06unread\x18\a \x01(\x04R\x06unread\"7\n" +
+	"\x06unread\x18\a \x01(\x04R\x06unreadB\x0f\n" +
+	"\r_display_nameB\a\n" +
+	"\x05_data\"7\n" +
 	"\x12EnsureRoomResponse\x12!\n" +
 	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"#\n" +
 	"\x0fFindRoomRequest\x12\x10\n" +
@@ -1109,7 +1192,10 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\amessage\x18\x01 \x01(\v2\x14.chat.v1.SendRequestR\amessage\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\":\n" +
 	"\fPostResponse\x12*\n" +
-	"\areceipt\x18\x01 \x01(\v2\x10.chat.v1.ReceiptR\areceipt\"I\n" +
+	"\areceipt\x18\x01 \x01(\v2\x10.chat.v1.ReceiptR\areceipt\"J\n" +
+	"\x11UpdatePostRequest\x125\n" +
+	"\x06update\x18\x01 \x01(\v2\x1d.chat.v1.UpdateMessageRequestR\x06update\"\x14\n" +
+	"\x12UpdatePostResponse\"I\n" +
 	"\x13ReadMessagesRequest\x122\n" +
 	"\x05query\x18\x01 \x01(\v2\x1c.chat.v1.ListMessagesRequestR\x05query\"I\n" +
 	"\x14ReadMessagesResponse\x121\n" +
@@ -1164,13 +1250,15 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\x1cIMPORT_NOTE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18IMPORT_NOTE_KIND_CLEANED\x10\x01\x12\x1a\n" +
 	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1c\n" +
-	"\x18IMPORT_NOTE_KIND_REFUSED\x10\x032\x82\x04\n" +
+	"\x18IMPORT_NOTE_KIND_REFUSED\x10\x032\xd5\x04\n" +
 	"\vHostService\x12Q\n" +
 	"\n" +
 	"EnsureRoom\x12 .chat.admin.v1.EnsureRoomRequest\x1a!.chat.admin.v1.EnsureRoomResponse\x12K\n" +
 	"\bFindRoom\x12\x1e.chat.admin.v1.FindRoomRequest\x1a\x1f.chat.admin.v1.FindRoomResponse\x12Z\n" +
 	"\rRemoveMembers\x12#.chat.admin.v1.RemoveMembersRequest\x1a$.chat.admin.v1.RemoveMembersResponse\x12?\n" +
-	"\x04Post\x12\x1a.chat.admin.v1.PostRequest\x1a\x1b.chat.admin.v1.PostResponse\x12W\n" +
+	"\x04Post\x12\x1a.chat.admin.v1.PostRequest\x1a\x1b.chat.admin.v1.PostResponse\x12Q\n" +
+	"\n" +
+	"UpdatePost\x12 .chat.admin.v1.UpdatePostRequest\x1a!.chat.admin.v1.UpdatePostResponse\x12W\n" +
 	"\fReadMessages\x12\".chat.admin.v1.ReadMessagesRequest\x1a#.chat.admin.v1.ReadMessagesResponse\x12]\n" +
 	"\x0eImportMessages\x12$.chat.admin.v1.ImportMessagesRequest\x1a%.chat.admin.v1.ImportMessagesResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
@@ -1187,7 +1275,7 @@ func file_chat_admin_v1_host_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_admin_v1_host_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_chat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_chat_admin_v1_host_proto_goTypes = []any{
 	(ImportNoteKind)(0),                 // 0: chat.admin.v1.ImportNoteKind
 	(*EnsureRoomRequest)(nil),           // 1: chat.admin.v1.EnsureRoomRequest
@@ -1198,56 +1286,62 @@ var file_chat_admin_v1_host_proto_goTypes = []any{
 	(*RemoveMembersResponse)(nil),       // 6: chat.admin.v1.RemoveMembersResponse
 	(*PostRequest)(nil),                 // 7: chat.admin.v1.PostRequest
 	(*PostResponse)(nil),                // 8: chat.admin.v1.PostResponse
-	(*ReadMessagesRequest)(nil),         // 9: chat.admin.v1.ReadMessagesRequest
-	(*ReadMessagesResponse)(nil),        // 10: chat.admin.v1.ReadMessagesResponse
-	(*ImportMessagesRequest)(nil),       // 11: chat.admin.v1.ImportMessagesRequest
-	(*ImportedMessage)(nil),             // 12: chat.admin.v1.ImportedMessage
-	(*ImportedReaction)(nil),            // 13: chat.admin.v1.ImportedReaction
-	(*ImportMessagesResponse)(nil),      // 14: chat.admin.v1.ImportMessagesResponse
-	(*ImportNote)(nil),                  // 15: chat.admin.v1.ImportNote
-	nil,                                 // 16: chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	(*chatpb.Rules)(nil),                // 17: chat.v1.Rules
-	(*chatpb.Room)(nil),                 // 18: chat.v1.Room
-	(*chatpb.SendRequest)(nil),          // 19: chat.v1.SendRequest
-	(*chatpb.Receipt)(nil),              // 20: chat.v1.Receipt
-	(*chatpb.ListMessagesRequest)(nil),  // 21: chat.v1.ListMessagesRequest
-	(*chatpb.ListMessagesResponse)(nil), // 22: chat.v1.ListMessagesResponse
-	(*timestamppb.Timestamp)(nil),       // 23: google.protobuf.Timestamp
-	(*chatpb.Attachment)(nil),           // 24: chat.v1.Attachment
+	(*UpdatePostRequest)(nil),           // 9: chat.admin.v1.UpdatePostRequest
+	(*UpdatePostResponse)(nil),          // 10: chat.admin.v1.UpdatePostResponse
+	(*ReadMessagesRequest)(nil),         // 11: chat.admin.v1.ReadMessagesRequest
+	(*ReadMessagesResponse)(nil),        // 12: chat.admin.v1.ReadMessagesResponse
+	(*ImportMessagesRequest)(nil),       // 13: chat.admin.v1.ImportMessagesRequest
+	(*ImportedMessage)(nil),             // 14: chat.admin.v1.ImportedMessage
+	(*ImportedReaction)(nil),            // 15: chat.admin.v1.ImportedReaction
+	(*ImportMessagesResponse)(nil),      // 16: chat.admin.v1.ImportMessagesResponse
+	(*ImportNote)(nil),                  // 17: chat.admin.v1.ImportNote
+	nil,                                 // 18: chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	(*chatpb.Rules)(nil),                // 19: chat.v1.Rules
+	(*chatpb.Room)(nil),                 // 20: chat.v1.Room
+	(*chatpb.SendRequest)(nil),          // 21: chat.v1.SendRequest
+	(*chatpb.Receipt)(nil),              // 22: chat.v1.Receipt
+	(*chatpb.UpdateMessageRequest)(nil), // 23: chat.v1.UpdateMessageRequest
+	(*chatpb.ListMessagesRequest)(nil),  // 24: chat.v1.ListMessagesRequest
+	(*chatpb.ListMessagesResponse)(nil), // 25: chat.v1.ListMessagesResponse
+	(*timestamppb.Timestamp)(nil),       // 26: google.protobuf.Timestamp
+	(*chatpb.Attachment)(nil),           // 27: chat.v1.Attachment
 }
 var file_chat_admin_v1_host_proto_depIdxs = []int32{
-	17, // 0: chat.admin.v1.EnsureRoomRequest.rules:type_name -> chat.v1.Rules
-	18, // 1: chat.admin.v1.EnsureRoomResponse.room:type_name -> chat.v1.Room
-	18, // 2: chat.admin.v1.FindRoomResponse.room:type_name -> chat.v1.Room
-	19, // 3: chat.admin.v1.PostRequest.message:type_name -> chat.v1.SendRequest
-	20, // 4: chat.admin.v1.PostResponse.receipt:type_name -> chat.v1.Receipt
-	21, // 5: chat.admin.v1.ReadMessagesRequest.query:type_name -> chat.v1.ListMessagesRequest
-	22, // 6: chat.admin.v1.ReadMessagesResponse.page:type_name -> chat.v1.ListMessagesResponse
-	12, // 7: chat.admin.v1.ImportMessagesRequest.messages:type_name -> chat.admin.v1.ImportedMessage
-	16, // 8: chat.admin.v1.ImportMessagesRequest.display_names:type_name -> chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	23, // 9: chat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
-	23, // 10: chat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
-	13, // 11: chat.admin.v1.ImportedMessage.reactions:type_name -> chat.admin.v1.ImportedReaction
-	24, // 12: chat.admin.v1.ImportedMessage.attachments:type_name -> chat.v1.Attachment
-	15, // 13: chat.admin.v1.ImportMessagesResponse.notes:type_name -> chat.admin.v1.ImportNote
-	0,  // 14: chat.admin.v1.ImportNote.kind:type_name -> chat.admin.v1.ImportNoteKind
-	1,  // 15: chat.admin.v1.HostService.EnsureRoom:input_type -> chat.admin.v1.EnsureRoomRequest
-	3,  // 16: chat.admin.v1.HostService.FindRoom:input_type -> chat.admin.v1.FindRoomRequest
-	5,  // 17: chat.admin.v1.HostService.RemoveMembers:input_type -> chat.admin.v1.RemoveMembersRequest
-	7,  // 18: chat.admin.v1.HostService.Post:input_type -> chat.admin.v1.PostRequest
-	9,  // 19: chat.admin.v1.HostService.ReadMessages:input_type -> chat.admin.v1.ReadMessagesRequest
-	11, // 20: chat.admin.v1.HostService.ImportMessages:input_type -> chat.admin.v1.ImportMessagesRequest
-	2,  // 21: chat.admin.v1.HostService.EnsureRoom:output_type -> chat.admin.v1.EnsureRoomResponse
-	4,  // 22: chat.admin.v1.HostService.FindRoom:output_type -> chat.admin.v1.FindRoomResponse
-	6,  // 23: chat.admin.v1.HostService.RemoveMembers:output_type -> chat.admin.v1.RemoveMembersResponse
-	8,  // 24: chat.admin.v1.HostService.Post:output_type -> chat.admin.v1.PostResponse
-	10, // 25: chat.admin.v1.HostService.ReadMessages:output_type -> chat.admin.v1.ReadMessagesResponse
-	14, // 26: chat.admin.v1.HostService.ImportMessages:output_type -> chat.admin.v1.ImportMessagesResponse
-	21, // [21:27] is the sub-list for method output_type
-	15, // [15:21] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	19, // 0: chat.admin.v1.EnsureRoomRequest.rules:type_name -> chat.v1.Rules
+	20, // 1: chat.admin.v1.EnsureRoomResponse.room:type_name -> chat.v1.Room
+	20, // 2: chat.admin.v1.FindRoomResponse.room:type_name -> chat.v1.Room
+	21, // 3: chat.admin.v1.PostRequest.message:type_name -> chat.v1.SendRequest
+	22, // 4: chat.admin.v1.PostResponse.receipt:type_name -> chat.v1.Receipt
+	23, // 5: chat.admin.v1.UpdatePostRequest.update:type_name -> chat.v1.UpdateMessageRequest
+	24, // 6: chat.admin.v1.ReadMessagesRequest.query:type_name -> chat.v1.ListMessagesRequest
+	25, // 7: chat.admin.v1.ReadMessagesResponse.page:type_name -> chat.v1.ListMessagesResponse
+	14, // 8: chat.admin.v1.ImportMessagesRequest.messages:type_name -> chat.admin.v1.ImportedMessage
+	18, // 9: chat.admin.v1.ImportMessagesRequest.display_names:type_name -> chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	26, // 10: chat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
+	26, // 11: chat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
+	15, // 12: chat.admin.v1.ImportedMessage.reactions:type_name -> chat.admin.v1.ImportedReaction
+	27, // 13: chat.admin.v1.ImportedMessage.attachments:type_name -> chat.v1.Attachment
+	17, // 14: chat.admin.v1.ImportMessagesResponse.notes:type_name -> chat.admin.v1.ImportNote
+	0,  // 15: chat.admin.v1.ImportNote.kind:type_name -> chat.admin.v1.ImportNoteKind
+	1,  // 16: chat.admin.v1.HostService.EnsureRoom:input_type -> chat.admin.v1.EnsureRoomRequest
+	3,  // 17: chat.admin.v1.HostService.FindRoom:input_type -> chat.admin.v1.FindRoomRequest
+	5,  // 18: chat.admin.v1.HostService.RemoveMembers:input_type -> chat.admin.v1.RemoveMembersRequest
+	7,  // 19: chat.admin.v1.HostService.Post:input_type -> chat.admin.v1.PostRequest
+	9,  // 20: chat.admin.v1.HostService.UpdatePost:input_type -> chat.admin.v1.UpdatePostRequest
+	11, // 21: chat.admin.v1.HostService.ReadMessages:input_type -> chat.admin.v1.ReadMessagesRequest
+	13, // 22: chat.admin.v1.HostService.ImportMessages:input_type -> chat.admin.v1.ImportMessagesRequest
+	2,  // 23: chat.admin.v1.HostService.EnsureRoom:output_type -> chat.admin.v1.EnsureRoomResponse
+	4,  // 24: chat.admin.v1.HostService.FindRoom:output_type -> chat.admin.v1.FindRoomResponse
+	6,  // 25: chat.admin.v1.HostService.RemoveMembers:output_type -> chat.admin.v1.RemoveMembersResponse
+	8,  // 26: chat.admin.v1.HostService.Post:output_type -> chat.admin.v1.PostResponse
+	10, // 27: chat.admin.v1.HostService.UpdatePost:output_type -> chat.admin.v1.UpdatePostResponse
+	12, // 28: chat.admin.v1.HostService.ReadMessages:output_type -> chat.admin.v1.ReadMessagesResponse
+	16, // 29: chat.admin.v1.HostService.ImportMessages:output_type -> chat.admin.v1.ImportMessagesResponse
+	23, // [23:30] is the sub-list for method output_type
+	16, // [16:23] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_chat_admin_v1_host_proto_init() }
@@ -1255,13 +1349,14 @@ func file_chat_admin_v1_host_proto_init() {
 	if File_chat_admin_v1_host_proto != nil {
 		return
 	}
+	file_chat_admin_v1_host_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_host_proto_rawDesc), len(file_chat_admin_v1_host_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   16,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

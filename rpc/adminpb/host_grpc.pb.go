@@ -23,6 +23,7 @@ const (
 	HostService_FindRoom_FullMethodName       = "/chat.admin.v1.HostService/FindRoom"
 	HostService_RemoveMembers_FullMethodName  = "/chat.admin.v1.HostService/RemoveMembers"
 	HostService_Post_FullMethodName           = "/chat.admin.v1.HostService/Post"
+	HostService_UpdatePost_FullMethodName     = "/chat.admin.v1.HostService/UpdatePost"
 	HostService_ReadMessages_FullMethodName   = "/chat.admin.v1.HostService/ReadMessages"
 	HostService_ImportMessages_FullMethodName = "/chat.admin.v1.HostService/ImportMessages"
 )
@@ -75,11 +76,20 @@ type HostServiceClient interface {
 	// the host program do not apply. A sender does not become a member, but the
 	// export and the erasure of its account include the message.
 	//
-	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to
-	// (NOT_FOUND).
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to or the
+	// root of a thread (NOT_FOUND).
 	//
 	// Retry: safe.
 	Post(ctx context.Context, in *PostRequest, opts ...grpc.CallOption) (*PostResponse, error)
+	// UpdatePost edits any message as chat.v1.MessageService.UpdateMessage does,
+	// for example a card whose order has a new status. The sender and the type
+	// stay. Rules, the time limit for edits and the hooks do not apply.
+	//
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
+	// (NOT_FOUND), REVISION_CHANGED (ABORTED).
+	//
+	// Retry: safe.
+	UpdatePost(ctx context.Context, in *UpdatePostRequest, opts ...grpc.CallOption) (*UpdatePostResponse, error)
 	// ReadMessages lists the messages of any room or thread, also those that a
 	// member has hidden. It moves no read marker.
 	//
@@ -168,6 +178,16 @@ func (c *hostServiceClient) Post(ctx context.Context, in *PostRequest, opts ...g
 	return out, nil
 }
 
+func (c *hostServiceClient) UpdatePost(ctx context.Context, in *UpdatePostRequest, opts ...grpc.CallOption) (*UpdatePostResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpdatePostResponse)
+	err := c.cc.Invoke(ctx, HostService_UpdatePost_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *hostServiceClient) ReadMessages(ctx context.Context, in *ReadMessagesRequest, opts ...grpc.CallOption) (*ReadMessagesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ReadMessagesResponse)
@@ -236,11 +256,20 @@ type HostServiceServer interface {
 	// the host program do not apply. A sender does not become a member, but the
 	// export and the erasure of its account include the message.
 	//
-	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to
-	// (NOT_FOUND).
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to or the
+	// root of a thread (NOT_FOUND).
 	//
 	// Retry: safe.
 	Post(context.Context, *PostRequest) (*PostResponse, error)
+	// UpdatePost edits any message as chat.v1.MessageService.UpdateMessage does,
+	// for example a card whose order has a new status. The sender and the type
+	// stay. Rules, the time limit for edits and the hooks do not apply.
+	//
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
+	// (NOT_FOUND), REVISION_CHANGED (ABORTED).
+	//
+	// Retry: safe.
+	UpdatePost(context.Context, *UpdatePostRequest) (*UpdatePostResponse, error)
 	// ReadMessages lists the messages of any room or thread, also those that a
 	// member has hidden. It moves no read marker.
 	//
@@ -300,6 +329,9 @@ func (UnimplementedHostServiceServer) RemoveMembers(context.Context, *RemoveMemb
 }
 func (UnimplementedHostServiceServer) Post(context.Context, *PostRequest) (*PostResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Post not implemented")
+}
+func (UnimplementedHostServiceServer) UpdatePost(context.Context, *UpdatePostRequest) (*UpdatePostResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method UpdatePost not implemented")
 }
 func (UnimplementedHostServiceServer) ReadMessages(context.Context, *ReadMessagesRequest) (*ReadMessagesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReadMessages not implemented")
@@ -400,6 +432,24 @@ func _HostService_Post_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _HostService_UpdatePost_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpdatePostRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServiceServer).UpdatePost(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HostService_UpdatePost_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServiceServer).UpdatePost(ctx, req.(*UpdatePostRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _HostService_ReadMessages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ReadMessagesRequest)
 	if err := dec(in); err != nil {
@@ -458,6 +508,10 @@ var HostService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Post",
 			Handler:    _HostService_Post_Handler,
+		},
+		{
+			MethodName: "UpdatePost",
+			Handler:    _HostService_UpdatePost_Handler,
 		},
 		{
 			MethodName: "ReadMessages",

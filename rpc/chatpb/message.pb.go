@@ -174,7 +174,7 @@ type Message struct {
 	ThreadReplies uint64 `protobuf:"varint,19,opt,name=thread_replies,json=threadReplies,proto3" json:"thread_replies,omitempty"`
 	// The time of the last message in the thread.
 	ThreadReplyTime *timestamppb.Timestamp `protobuf:"bytes,20,opt,name=thread_reply_time,json=threadReplyTime,proto3" json:"thread_reply_time,omitempty"`
-	// How to show data, such as "order". Only the host program and bots can send
+	// How to show data, such as "order". Only the host program and its bots send
 	// or edit a message with a type, so users cannot forge it. A client that does
 	// not know the type shows the text.
 	Type string `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`

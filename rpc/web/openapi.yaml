@@ -2765,7 +2765,7 @@ definitions:
       type:
         type: string
         description: |-
-          How to show data, such as "order". Only the host program and bots can send
+          How to show data, such as "order". Only the host program and its bots send
           or edit a message with a type, so users cannot forge it. A client that does
           not know the type shows the text.
       system:

@@ -44,7 +44,7 @@ func post(ctx context.Context, c *call) error {
 		return err
 	}
 	draft := client.Draft{Text: c.arguments[1], Type: c.messageType, Data: c.data}
-	r, err := c.cluster.PostAs(ctx, c.sender, room, draft)
+	r, err := c.cluster.PostAs(ctx, c.sender, client.ToRoom(room), draft)
 	if err != nil {
 		return err
 	}

@@ -173,20 +173,27 @@ func (g *Generator) adminPayload() proto.Message {
 func (g *Generator) hostPayload() proto.Message {
 	room := pick(g, [][]uint64{g.rooms[pick(g, g.Accounts)], g.publicRooms, g.threads}[g.IntN(3)])
 	members, text := []string{g.userName(), g.userName()}[:g.IntN(3)], fmt.Sprint(g.Uint32())
-	switch n := g.IntN(10); {
+	switch n := g.IntN(14); {
 	case n < 4:
 		c := &fsmpb.EnsureRoom{Key: g.roomKey(), Members: members, Unread: g.Uint64N(3)}
 		if n == 0 {
-			c.DisplayName, c.Rules = text, &fsmpb.Rules{Invite: fsmpb.Role_ROLE_MEMBER * fsmpb.Role(g.IntN(2))}
+			c.DisplayName, c.Rules = &text, &fsmpb.Rules{Invite: fsmpb.Role_ROLE_MEMBER * fsmpb.Role(g.IntN(2))}
 		}
 		return c
 	case n < 5:
 		return &fsmpb.RemoveMembers{Room: room, Members: members}
+	case n > 11:
+		seq := 1 + g.Uint64N(g.messages[room]+1)
+		return &fsmpb.UpdatePost{
+			Update: &fsmpb.UpdateMessage{Room: room, Seq: seq, Text: text, Mentions: members[len(members)/2:]},
+		}
 	default:
 		m := &fsmpb.SendMessage{Target: &fsmpb.SendMessage_Room{Room: room}, Text: text}
 		m.Mentions = members[len(members)/2:] // at most one
 		if n < 7 {
 			m.Target, m.Type = &fsmpb.SendMessage_RoomKey{RoomKey: g.roomKey()}, "card"
+		} else if n > 9 {
+			m.ThreadRoot = 1 + g.Uint64N(g.messages[room]+1)
 		}
 		return &fsmpb.PostMessage{Message: m, Sender: pick(g, []string{"", g.userName()})}
 	}

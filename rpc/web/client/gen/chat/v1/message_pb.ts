@@ -157,7 +157,7 @@ export type Message = Message$1<"chat.v1.Message"> & {
   threadReplyTime?: Timestamp | undefined;
 
   /**
-   * How to show data, such as "order". Only the host program and bots can send
+   * How to show data, such as "order". Only the host program and its bots send
    * or edit a message with a type, so users cannot forge it. A client that does
    * not know the type shows the text.
    *
@@ -1462,8 +1462,10 @@ export const MessageService: GenService<{
    * groups of 2,000, and sorts the results of each group separately.
    *
    * A call does a limited amount of work, so many pages in a row can be empty.
+   * It works for up to a second, and much shorter while other searches wait.
    * For each account, a node runs only one search or export at a time, and
-   * further calls wait.
+   * further calls wait. A page token gives no rights: each page has only what
+   * its caller may read at that time.
    *
    * Callers: users; with a target, members of the room.
    *

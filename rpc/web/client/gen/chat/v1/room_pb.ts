@@ -1667,8 +1667,8 @@ export const RoomService: GenService<{
    * GetUnreadCount returns the number for a badge: the unread messages in the
    * active rooms of the caller and in their followed threads. Only the messages
    * that the NotificationSettings select count, so a muted room adds nothing,
-   * and a large room by default only its mentions. The number includes rooms
-   * that the host program hides from the caller.
+   * and a large room by default only its mentions. Rooms that the host program
+   * hides from the caller do not count.
    *
    * Callers: users.
    *

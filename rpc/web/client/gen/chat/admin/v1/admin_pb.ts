@@ -1106,7 +1106,9 @@ export const AdminService: GenService<{
   },
   /**
    * CreateAccount creates the account of a person or a bot, even if the
-   * registration is closed.
+   * registration is closed. A bot can send messages with a type only if a
+   * caller without an account has created it or has set its kind, so that an
+   * operator cannot forge such messages.
    *
    * Reasons:
    *
@@ -1162,6 +1164,8 @@ export const AdminService: GenService<{
    *
    *   - NO_SUCH_USER (NOT_FOUND), ACCOUNT_DISABLED (PERMISSION_DENIED).
    *   - INVALID (INVALID_ARGUMENT) if the account is not a bot.
+   *   - NOT_ALLOWED (PERMISSION_DENIED) for the account of an operator, if the
+   *     bot can send messages with a type; see CreateAccount.
    *   - HOST_ACCOUNTS and TLS_REQUIRED, as for a password in CreateAccount.
    *
    * Retry: possible, but each success creates a session.

@@ -4,7 +4,7 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { Attachment, ListMessagesRequest, ListMessagesResponse, Receipt, SendRequest } from "../../v1/message_pb.ts";
+import type { Attachment, ListMessagesRequest, ListMessagesResponse, Receipt, SendRequest, UpdateMessageRequest } from "../../v1/message_pb.ts";
 import { file_chat_v1_message } from "../../v1/message_pb.ts";
 import type { Room, Rules } from "../../v1/room_pb.ts";
 import { file_chat_v1_room } from "../../v1/room_pb.ts";
@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/admin/v1/host.proto.
  */
 export const file_chat_admin_v1_host: GenFile = /*@__PURE__*/
-  fileDesc("ChhjaGF0L2FkbWluL3YxL2hvc3QucHJvdG8SDWNoYXQuYWRtaW4udjEimgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSFAoMZGlzcGxheV9uYW1lGAMgASgJEgwKBGRhdGEYBCABKAkSHQoFcnVsZXMYBSABKAsyDi5jaGF0LnYxLlJ1bGVzEg8KB21lbWJlcnMYBiADKAkSDgoGdW5yZWFkGAcgASgEIjEKEkVuc3VyZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiLwoQRmluZFJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIkQKC1Bvc3RSZXF1ZXN0EiUKB21lc3NhZ2UYASABKAsyFC5jaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgCIAEoCSIxCgxQb3N0UmVzcG9uc2USIQoHcmVjZWlwdBgBIAEoCzIQLmNoYXQudjEuUmVjZWlwdCJCChNSZWFkTWVzc2FnZXNSZXF1ZXN0EisKBXF1ZXJ5GAEgASgLMhwuY2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkMKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEisKBHBhZ2UYASABKAsyHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIuYCChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSFAoMZGlyZWN0X3VzZXJzGAMgAygJEhQKDGRpc3BsYXlfbmFtZRgEIAEoCRINCgV0b3BpYxgFIAEoCRIPCgdtZW1iZXJzGAYgAygJEjAKCG1lc3NhZ2VzGAcgAygLMh4uY2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2USTQoNZGlzcGxheV9uYW1lcxgIIAMoCzI2LmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLgAgoPSW1wb3J0ZWRNZXNzYWdlEgoKAmlkGAEgASgJEg4KBnNlbmRlchgCIAEoCRIvCgtjcmVhdGVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLwoLdXBkYXRlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlcGx5X3RvGAUgASgJEhMKC3RocmVhZF9yb290GAYgASgJEjIKCXJlYWN0aW9ucxgHIAMoCzIfLmNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEigKC2F0dGFjaG1lbnRzGAogAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkidAoWSW1wb3J0TWVzc2FnZXNSZXNwb25zZRIPCgdyb29tX2lkGAEgASgJEg0KBWFkZGVkGAIgASgFEhAKCGV4aXN0aW5nGAMgASgFEigKBW5vdGVzGAQgAygLMhkuY2hhdC5hZG1pbi52MS5JbXBvcnROb3RlIlYKCkltcG9ydE5vdGUSDQoFaW5kZXgYASABKAUSKwoEa2luZBgCIAEoDjIdLmNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZUtpbmQSDAoEdGV4dBgDIAEoCSqKAQoOSW1wb3J0Tm90ZUtpbmQSIAocSU1QT1JUX05PVEVfS0lORF9VTlNQRUNJRklFRBAAEhwKGElNUE9SVF9OT1RFX0tJTkRfQ0xFQU5FRBABEhoKFklNUE9SVF9OT1RFX0tJTkRfRU1QVFkQAhIcChhJTVBPUlRfTk9URV9LSU5EX1JFRlVTRUQQAzKCBAoLSG9zdFNlcnZpY2USUQoKRW5zdXJlUm9vbRIgLmNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlcXVlc3QaIS5jaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXNwb25zZRJLCghGaW5kUm9vbRIeLmNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0Gh8uY2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlc3BvbnNlEloKDVJlbW92ZU1lbWJlcnMSIy5jaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USPwoEUG9zdBIaLmNoYXQuYWRtaW4udjEuUG9zdFJlcXVlc3QaGy5jaGF0LmFkbWluLnYxLlBvc3RSZXNwb25zZRJXCgxSZWFkTWVzc2FnZXMSIi5jaGF0LmFkbWluLnYxLlJlYWRNZXNzYWdlc1JlcXVlc3QaIy5jaGF0LmFkbWluLnYxLlJlYWRNZXNzYWdlc1Jlc3BvbnNlEl0KDkltcG9ydE1lc3NhZ2VzEiQuY2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QaJS5jaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_chat_v1_message, file_chat_v1_room, file_google_protobuf_timestamp]);
+  fileDesc("ChhjaGF0L2FkbWluL3YxL2hvc3QucHJvdG8SDWNoYXQuYWRtaW4udjEivgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSGQoMZGlzcGxheV9uYW1lGAMgASgJSACIAQESEQoEZGF0YRgEIAEoCUgBiAEBEh0KBXJ1bGVzGAUgASgLMg4uY2hhdC52MS5SdWxlcxIPCgdtZW1iZXJzGAYgAygJEg4KBnVucmVhZBgHIAEoBEIPCg1fZGlzcGxheV9uYW1lQgcKBV9kYXRhIjEKEkVuc3VyZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiLwoQRmluZFJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIkQKC1Bvc3RSZXF1ZXN0EiUKB21lc3NhZ2UYASABKAsyFC5jaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgCIAEoCSIxCgxQb3N0UmVzcG9uc2USIQoHcmVjZWlwdBgBIAEoCzIQLmNoYXQudjEuUmVjZWlwdCJCChFVcGRhdGVQb3N0UmVxdWVzdBItCgZ1cGRhdGUYASABKAsyHS5jaGF0LnYxLlVwZGF0ZU1lc3NhZ2VSZXF1ZXN0IhQKElVwZGF0ZVBvc3RSZXNwb25zZSJCChNSZWFkTWVzc2FnZXNSZXF1ZXN0EisKBXF1ZXJ5GAEgASgLMhwuY2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkMKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEisKBHBhZ2UYASABKAsyHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIuYCChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSFAoMZGlyZWN0X3VzZXJzGAMgAygJEhQKDGRpc3BsYXlfbmFtZRgEIAEoCRINCgV0b3BpYxgFIAEoCRIPCgdtZW1iZXJzGAYgAygJEjAKCG1lc3NhZ2VzGAcgAygLMh4uY2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2USTQoNZGlzcGxheV9uYW1lcxgIIAMoCzI2LmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLgAgoPSW1wb3J0ZWRNZXNzYWdlEgoKAmlkGAEgASgJEg4KBnNlbmRlchgCIAEoCRIvCgtjcmVhdGVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLwoLdXBkYXRlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlcGx5X3RvGAUgASgJEhMKC3RocmVhZF9yb290GAYgASgJEjIKCXJlYWN0aW9ucxgHIAMoCzIfLmNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEigKC2F0dGFjaG1lbnRzGAogAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkidAoWSW1wb3J0TWVzc2FnZXNSZXNwb25zZRIPCgdyb29tX2lkGAEgASgJEg0KBWFkZGVkGAIgASgFEhAKCGV4aXN0aW5nGAMgASgFEigKBW5vdGVzGAQgAygLMhkuY2hhdC5hZG1pbi52MS5JbXBvcnROb3RlIlYKCkltcG9ydE5vdGUSDQoFaW5kZXgYASABKAUSKwoEa2luZBgCIAEoDjIdLmNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZUtpbmQSDAoEdGV4dBgDIAEoCSqKAQoOSW1wb3J0Tm90ZUtpbmQSIAocSU1QT1JUX05PVEVfS0lORF9VTlNQRUNJRklFRBAAEhwKGElNUE9SVF9OT1RFX0tJTkRfQ0xFQU5FRBABEhoKFklNUE9SVF9OT1RFX0tJTkRfRU1QVFkQAhIcChhJTVBPUlRfTk9URV9LSU5EX1JFRlVTRUQQAzLVBAoLSG9zdFNlcnZpY2USUQoKRW5zdXJlUm9vbRIgLmNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlcXVlc3QaIS5jaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXNwb25zZRJLCghGaW5kUm9vbRIeLmNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0Gh8uY2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlc3BvbnNlEloKDVJlbW92ZU1lbWJlcnMSIy5jaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USPwoEUG9zdBIaLmNoYXQuYWRtaW4udjEuUG9zdFJlcXVlc3QaGy5jaGF0LmFkbWluLnYxLlBvc3RSZXNwb25zZRJRCgpVcGRhdGVQb3N0EiAuY2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVxdWVzdBohLmNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlc3BvbnNlElcKDFJlYWRNZXNzYWdlcxIiLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBojLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVzcG9uc2USXQoOSW1wb3J0TWVzc2FnZXMSJC5jaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdBolLmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXNwb25zZUImWiRleGFtcGxlLmNvbS9jaGF0L3JwYy9hZG1pbnBiO2FkbWlucGJiBnByb3RvMw", [file_chat_v1_message, file_chat_v1_room, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message chat.admin.v1.EnsureRoomRequest
@@ -36,18 +36,19 @@ export type EnsureRoomRequest = Message<"chat.admin.v1.EnsureRoomRequest"> & {
   key: string;
 
   /**
-   * At most 256 bytes. Empty keeps the display name.
+   * At most 256 bytes. If it is not set, the room keeps its display name.
    *
-   * @generated from field: string display_name = 3;
+   * @generated from field: optional string display_name = 3;
    */
-  displayName: string;
+  displayName?: string | undefined;
 
   /**
-   * Custom data, at most 4,096 bytes. Empty keeps the data.
+   * Custom data, at most 4,096 bytes. If it is not set, the room keeps its
+   * data.
    *
-   * @generated from field: string data = 4;
+   * @generated from field: optional string data = 4;
    */
-  data: string;
+  data?: string | undefined;
 
   /**
    * Replaces all rules if it is set. Here, the default of Rules.invite is
@@ -184,7 +185,7 @@ export const RemoveMembersResponseSchema: GenMessage<RemoveMembersResponse> = /*
  */
 export type PostRequest = Message<"chat.admin.v1.PostRequest"> & {
   /**
-   * Its target is a room_id or a room_key.
+   * Its target is not a user. A thread_root starts the thread if necessary.
    *
    * @generated from field: chat.v1.SendRequest message = 1;
    */
@@ -224,6 +225,36 @@ export const PostResponseSchema: GenMessage<PostResponse> = /*@__PURE__*/
   messageDesc(file_chat_admin_v1_host, 7);
 
 /**
+ * @generated from message chat.admin.v1.UpdatePostRequest
+ */
+export type UpdatePostRequest = Message<"chat.admin.v1.UpdatePostRequest"> & {
+  /**
+   * @generated from field: chat.v1.UpdateMessageRequest update = 1;
+   */
+  update?: UpdateMessageRequest | undefined;
+};
+
+/**
+ * Describes the message chat.admin.v1.UpdatePostRequest.
+ * Use `create(UpdatePostRequestSchema)` to create a new message.
+ */
+export const UpdatePostRequestSchema: GenMessage<UpdatePostRequest> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_host, 8);
+
+/**
+ * @generated from message chat.admin.v1.UpdatePostResponse
+ */
+export type UpdatePostResponse = Message<"chat.admin.v1.UpdatePostResponse"> & {
+};
+
+/**
+ * Describes the message chat.admin.v1.UpdatePostResponse.
+ * Use `create(UpdatePostResponseSchema)` to create a new message.
+ */
+export const UpdatePostResponseSchema: GenMessage<UpdatePostResponse> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_host, 9);
+
+/**
  * @generated from message chat.admin.v1.ReadMessagesRequest
  */
 export type ReadMessagesRequest = Message<"chat.admin.v1.ReadMessagesRequest"> & {
@@ -240,7 +271,7 @@ export type ReadMessagesRequest = Message<"chat.admin.v1.ReadMessagesRequest"> &
  * Use `create(ReadMessagesRequestSchema)` to create a new message.
  */
 export const ReadMessagesRequestSchema: GenMessage<ReadMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 8);
+  messageDesc(file_chat_admin_v1_host, 10);
 
 /**
  * @generated from message chat.admin.v1.ReadMessagesResponse
@@ -257,7 +288,7 @@ export type ReadMessagesResponse = Message<"chat.admin.v1.ReadMessagesResponse">
  * Use `create(ReadMessagesResponseSchema)` to create a new message.
  */
 export const ReadMessagesResponseSchema: GenMessage<ReadMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 9);
+  messageDesc(file_chat_admin_v1_host, 11);
 
 /**
  * ImportMessagesRequest may have up to 4 MiB. It needs exactly one of room_id,
@@ -348,7 +379,7 @@ export type ImportMessagesRequest = Message<"chat.admin.v1.ImportMessagesRequest
  * Use `create(ImportMessagesRequestSchema)` to create a new message.
  */
 export const ImportMessagesRequestSchema: GenMessage<ImportMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 10);
+  messageDesc(file_chat_admin_v1_host, 12);
 
 /**
  * ImportedMessage is a message of another chat.
@@ -449,7 +480,7 @@ export type ImportedMessage = Message<"chat.admin.v1.ImportedMessage"> & {
  * Use `create(ImportedMessageSchema)` to create a new message.
  */
 export const ImportedMessageSchema: GenMessage<ImportedMessage> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 11);
+  messageDesc(file_chat_admin_v1_host, 13);
 
 /**
  * ImportedReaction lists the users who have the same reaction to a message.
@@ -475,7 +506,7 @@ export type ImportedReaction = Message<"chat.admin.v1.ImportedReaction"> & {
  * Use `create(ImportedReactionSchema)` to create a new message.
  */
 export const ImportedReactionSchema: GenMessage<ImportedReaction> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 12);
+  messageDesc(file_chat_admin_v1_host, 14);
 
 /**
  * @generated from message chat.admin.v1.ImportMessagesResponse
@@ -516,7 +547,7 @@ export type ImportMessagesResponse = Message<"chat.admin.v1.ImportMessagesRespon
  * Use `create(ImportMessagesResponseSchema)` to create a new message.
  */
 export const ImportMessagesResponseSchema: GenMessage<ImportMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 13);
+  messageDesc(file_chat_admin_v1_host, 15);
 
 /**
  * ImportNote says why a message was not imported as it is.
@@ -549,7 +580,7 @@ export type ImportNote = Message<"chat.admin.v1.ImportNote"> & {
  * Use `create(ImportNoteSchema)` to create a new message.
  */
 export const ImportNoteSchema: GenMessage<ImportNote> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 14);
+  messageDesc(file_chat_admin_v1_host, 16);
 
 /**
  * ImportNoteKind says what has happened to a message with a note.
@@ -663,8 +694,8 @@ export const HostService: GenService<{
    * the host program do not apply. A sender does not become a member, but the
    * export and the erasure of its account include the message.
    *
-   * Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to
-   * (NOT_FOUND).
+   * Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to or the
+   * root of a thread (NOT_FOUND).
    *
    * Retry: safe.
    *
@@ -674,6 +705,23 @@ export const HostService: GenService<{
     methodKind: "unary";
     input: typeof PostRequestSchema;
     output: typeof PostResponseSchema;
+  },
+  /**
+   * UpdatePost edits any message as chat.v1.MessageService.UpdateMessage does,
+   * for example a card whose order has a new status. The sender and the type
+   * stay. Rules, the time limit for edits and the hooks do not apply.
+   *
+   * Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
+   * (NOT_FOUND), REVISION_CHANGED (ABORTED).
+   *
+   * Retry: safe.
+   *
+   * @generated from rpc chat.admin.v1.HostService.UpdatePost
+   */
+  updatePost: {
+    methodKind: "unary";
+    input: typeof UpdatePostRequestSchema;
+    output: typeof UpdatePostResponseSchema;
   },
   /**
    * ReadMessages lists the messages of any room or thread, also those that a
