@@ -8,7 +8,7 @@ func archiveRoom(ctx context.Context, s *session, in arguments) error {
 		return err
 	}
 	if r.ParentID != "" {
-		return usagef("%s is a thread; /notify none %s ends its events", placeName(r), placeName(r))
+		return usagef("%s is a thread; /notify none %s ends its events", s.out.placeName(r), s.out.placeName(r))
 	}
 	change, result := s.client.Archive, "%s is archived until its next message"
 	if in.flag {
@@ -17,7 +17,7 @@ func archiveRoom(ctx context.Context, s *session, in arguments) error {
 	if err := change(ctx, r.ID); err != nil {
 		return err
 	}
-	s.out.print(map[string]any{"conversation": placeName(r), "id": r.ID, "archived": !in.flag}, result, placeName(r))
+	s.out.print(map[string]any{"conversation": placeName(r), "id": r.ID, "archived": !in.flag}, result, s.out.placeName(r))
 	return nil
 }
 
@@ -29,7 +29,7 @@ func listArchived(ctx context.Context, s *session, _ arguments) error {
 		}
 		shown++
 		s.out.print(map[string]any{"conversation": placeName(r), "id": r.ID, "unread": r.Unread},
-			"%-12s ID %s", placeName(r), r.ID)
+			"%-12s ID %s", s.out.placeName(r), r.ID)
 	}
 	if shown == 0 {
 		s.out.hint("no archived conversations")

@@ -19,6 +19,7 @@ import (
 
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/internal/nearest"
+	"example.com/chat/rpc/client"
 )
 
 // Exit codes.
@@ -39,6 +40,7 @@ type flags struct {
 	tls         *tls.Config // nil without TLS
 	program     string      // the name of the program in messages
 	session     string      // the file that stores the session between calls
+	tokenFile   string
 	json        bool
 	noDiscovery bool
 	command     []string
@@ -54,6 +56,8 @@ func parseFlags(program string, args []string, output io.Writer) (flags, error) 
 	s.StringVar(&file, "config", "", "a JSON `file` with more addresses, {\"servers\":{\"ID\":\"host:port\"}}")
 	s.StringVar(&f.session, "session", "", "the `file` that stores the session between calls with a command\n"+
 		"(default chat/session.json in the user's configuration directory)")
+	s.StringVar(&f.tokenFile, "token-file", "",
+		"a `file` with a token of the host program or of a bot, instead of a login")
 	s.BoolVar(&f.noDiscovery, "no-discovery", false,
 		"use only the given addresses, such as that of a proxy, and not those\nthat the cluster reports")
 	err := s.Parse(args)
@@ -63,7 +67,7 @@ func parseFlags(program string, args []string, output io.Writer) (flags, error) 
 		s.SetOutput(output)
 		s.PrintDefaults()
 		_, _ = fmt.Fprintf(output, "\nCHAT_SERVERS, CHAT_TLS_CA, CHAT_TLS_CERT and CHAT_TLS_KEY replace the flags of\n"+
-			"these names.\n\n%s\n%s",
+			"these names. CHAT_TOKEN has a token, as the file of --token-file does.\n\n%s\n%s",
 			wrapText(helpText(true), 80), strings.ReplaceAll(helpExamples, "PROGRAM", program))
 		return f, err
 	}
@@ -158,11 +162,19 @@ func execute(ctx context.Context, f flags, in *os.File, out io.Writer) (err erro
 	if f.isOffline() {
 		return s.execute(ctx, line)
 	}
-	if line == "" {
-		return withClient(ctx, s, f, "", func() error { return runInteractive(ctx, s, in, out) })
+	if line != "" {
+		if _, err := findCommand(f.command[0]); err != nil {
+			return err
+		}
+		lines := bufio.NewReader(in)
+		s.readLine = func() (string, error) { return readLine(lines) }
+		s.readPassword, s.confirmPassword = newPasswordReader(ctx, in, lines, out), isTerminal(in)
 	}
-	if _, err := findCommand(f.command[0]); err != nil {
-		return err
+	switch {
+	case f.hasToken():
+		return executeWithToken(ctx, s, f, in, out)
+	case line == "":
+		return withClient(ctx, s, f, client.WithToken(""), func() error { return runInteractive(ctx, s, in, out) })
 	}
 	saved, err := loadSession(f.session)
 	if err != nil {
@@ -171,11 +183,8 @@ func execute(ctx context.Context, f flags, in *os.File, out io.Writer) (err erro
 	if !saved.belongsTo(f) {
 		saved.User, saved.Token = "", ""
 	}
-	lines := bufio.NewReader(in)
 	s.user = saved.User
-	s.readLine = func() (string, error) { return readLine(lines) }
-	s.readPassword, s.confirmPassword = newPasswordReader(ctx, in, lines, out), isTerminal(in)
-	return withClient(ctx, s, f, saved.Token, func() error {
+	return withClient(ctx, s, f, client.WithToken(saved.Token), func() error {
 		err := s.execute(ctx, line)
 		// The file is written only if this command has changed the session.
 		// Otherwise it could overwrite a session that another call of the

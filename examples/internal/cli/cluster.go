@@ -24,7 +24,7 @@ var errNotConnected = errors.New("no node answers")
 // withClient connects to the cluster, calls do, and closes the connection. It
 // waits up to dialTimeout for slow servers, but returns immediately if all
 // servers refuse the connection.
-func withClient(ctx context.Context, s *session, f flags, token string, do func() error) (err error) {
+func withClient(ctx context.Context, s *session, f flags, token client.Option, do func() error) (err error) {
 	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if err := config.CheckServers(dialCtx, f.servers, f.tls); errors.As(err, new(config.TLSError)) {
@@ -36,7 +36,7 @@ func withClient(ctx context.Context, s *session, f flags, token string, do func(
 	if f.noDiscovery {
 		s.dialOptions = append(s.dialOptions, client.WithoutDiscovery())
 	}
-	options := append([]client.Option{client.WithToken(token)}, s.dialOptions...)
+	options := append([]client.Option{token}, s.dialOptions...)
 	if s.client, err = client.Dial(dialCtx, f.servers, options...); errors.Is(err, client.ErrTLSRequired) {
 		return err
 	} else if err != nil {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -277,7 +278,7 @@ func (s *session) execute(ctx context.Context, line string) error {
 		return err
 	}
 	in, err := c.parse(rest, s.openName())
-	if err != nil {
+	if err = cmp.Or(s.checkToken(c.name), err); err != nil {
 		return err
 	}
 	if in.json && !s.out.json {

@@ -199,7 +199,7 @@ func TestMessageText(t *testing.T) {
 			Text: "yes", ReplyTo: 7, Quoted: &client.Message{Seq: 7, Sender: "bob", Text: "a question that goes on"},
 		},
 	} {
-		if got := messageText(m); got != want {
+		if got := newPrinter(nil, false).messageText(m); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -37,7 +37,11 @@ func openDirect(ctx context.Context, s *session, in arguments) error {
 	if strings.HasPrefix(in.args[0], roomMark) {
 		return joinRoom(ctx, s, in)
 	}
-	r, err := s.client.OpenDirect(ctx, in.args[0])
+	user, err := s.findUser(ctx, in.args[0])
+	if err != nil {
+		return err
+	}
+	r, err := s.client.OpenDirect(ctx, user)
 	if err != nil {
 		return err
 	}
@@ -58,8 +62,8 @@ func (s *session) openConversation(ctx context.Context, r client.Room) error {
 		return nil
 	}
 	s.open.Store(&conversation{room: r, shown: last})
-	s.out.names.add(placeName(r))
-	s.out.hint("each line is sent to %s; /leave goes back", placeName(r))
+	s.out.names.add(s.out.placeName(r))
+	s.out.hint("each line is sent to %s; /leave goes back", s.out.placeName(r))
 	return nil
 }
 
@@ -149,7 +153,7 @@ type listener struct {
 func (l *listener) show(ctx context.Context, e client.Event) {
 	if e.Kind.IsSignal() {
 		if e.Signal.Name == client.Typing && e.RoomID == l.openName() {
-			l.prompt.showTyping(e.User)
+			l.prompt.showTyping(l.out.userName(e.User))
 		}
 		return
 	}
@@ -179,7 +183,7 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 		}
 		l.out.printMessage(e.Message, r, l.user, view, object)
 		if isOpen && e.User != l.user {
-			l.prompt.hideTyping(e.User)
+			l.prompt.hideTyping(l.out.userName(e.User))
 			ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 			defer cancel()
 			// An error does no harm: marking the next message also marks this
@@ -192,7 +196,7 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 		maps.Copy(object, changeObject(e, r))
 		l.out.print(object, "")
 	case isOpen || !l.isInteractive:
-		if text := describeChange(e, r, view); text != "" {
+		if text := l.out.describeChange(e, r, view); text != "" {
 			l.out.print(nil, "* %s", text)
 		}
 	}
@@ -202,7 +206,7 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 	}
 	if isOpen && e.Kind == client.MemberChanged && e.User == l.user && e.Member.Role < client.RoleInvited {
 		l.open.CompareAndSwap(open, nil)
-		l.prompt.setUser(l.user, "")
+		l.prompt.setUser(l.out.userName(l.user), "")
 	}
 }
 
@@ -239,24 +243,24 @@ const maxMembersWithEvents = 1000
 // describeChange returns a sentence about any event except a new message. The
 // sentence is empty for events that are not worth a line, such as those that
 // only synchronize the sessions of this user.
-func describeChange(e client.Event, r client.Room, v view) string {
-	m, id := e.Message, v.messageID(e.Message, r)
+func (p printer) describeChange(e client.Event, r client.Room, v view) string {
+	m, id := e.Message, p.messageID(v, e.Message, r)
 	switch {
 	case e.Kind == client.MemberChanged && r.Kind == client.DirectRoom:
 		return ""
 	case e.Kind == client.MemberChanged:
-		return cmp.Or(e.User, "somebody") + " " + describeRole(e.Member.Role, placeName(r))
+		return cmp.Or(p.userName(e.User), "somebody") + " " + describeRole(e.Member.Role, p.placeName(r))
 	case e.Kind == client.RoomChanged && e.Room.Topic != r.Topic:
-		return "the topic of " + placeName(e.Room) + " is now: " + e.Room.Topic
+		return "the topic of " + p.placeName(e.Room) + " is now: " + e.Room.Topic
 	case e.Kind == client.RoomChanged && e.Room.FirstSeq != r.FirstSeq:
-		return "old messages of " + placeName(r) + " have expired"
+		return "old messages of " + p.placeName(r) + " have expired"
 	case e.Kind == client.RoomChanged && e.Imported:
-		return "old messages were imported into " + placeName(r)
+		return "old messages were imported into " + p.placeName(r)
 	case e.Kind == client.RoomChanged && e.Room.Name == r.Name && e.Room.Rules == r.Rules &&
 		max(e.Room.Members, r.Members) > maxMembersWithEvents:
-		return placeName(r) + " has " + plural(e.Room.Members, "member")
+		return p.placeName(r) + " has " + plural(e.Room.Members, "member")
 	case e.Kind == client.RoomChanged:
-		return "the name or the rules of " + placeName(e.Room) + " have changed"
+		return "the name or the rules of " + p.placeName(e.Room) + " have changed"
 	case e.Kind != client.MessageChanged:
 		return ""
 	case m.ThreadReplyTime.Equal(e.Time):
@@ -265,9 +269,9 @@ func describeChange(e client.Event, r client.Room, v view) string {
 		return id + " was deleted"
 	case e.Reactions.User != "":
 		keys := cmp.Or(strings.Join(e.Reactions.Keys, " "), "nothing any more")
-		return e.Reactions.User + " reacted to " + id + ": " + keys
+		return p.userName(e.Reactions.User) + " reacted to " + id + ": " + keys
 	case m.UpdateTime.Equal(e.Time):
-		return m.Sender + " edited " + id + ": " + m.Text
+		return p.senderName(m) + " edited " + id + ": " + m.Text
 	case m.PinTime.Equal(e.Time):
 		return id + " was pinned: " + m.Text
 	default:

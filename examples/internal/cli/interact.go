@@ -247,9 +247,9 @@ func runInteractive(ctx context.Context, s *session, in *os.File, out io.Writer)
 		input.updateSize()
 		place := ""
 		if open := s.open.Load(); open != nil {
-			place = placeName(open.room)
+			place = s.out.placeName(open.room)
 		}
-		s.prompt.setUser(s.user, place)
+		s.prompt.setUser(s.out.userName(s.user), place)
 		text, err := callWithContext(ctx, input.readLine)
 		if errors.Is(err, io.EOF) || ctx.Err() != nil {
 			// The listener may redraw the prompt, so it must stop before the
@@ -275,7 +275,7 @@ func runInteractive(ctx context.Context, s *session, in *os.File, out io.Writer)
 	}
 	s.stopListening()
 	restore() // so that no prompt follows the output of logout
-	if s.user == "" {
+	if s.user == "" || s.hasToken {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), logoutTimeout)
@@ -325,7 +325,7 @@ func (s *session) executeLine(ctx context.Context, text string) error {
 	if strings.HasPrefix(text, "//") {
 		text = text[1:]
 	}
-	err := s.send(ctx, client.ToRoom(open.room.ID), placeName(open.room), client.Draft{Text: text})
+	err := s.send(ctx, client.ToRoom(open.room.ID), s.out.placeName(open.room), client.Draft{Text: text})
 	if err != nil {
 		s.out.hint("%s", typed)
 	}

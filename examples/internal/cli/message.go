@@ -14,13 +14,19 @@ import (
 )
 
 func sendMessage(ctx context.Context, s *session, in arguments) error {
-	to := client.ToUser(in.args[0])
+	var to client.Target
 	if strings.HasPrefix(in.args[0], roomMark) {
 		r, err := s.findConversation(ctx, in.args[0])
 		if err != nil {
 			return err
 		}
 		to = client.ToRoom(r.ID)
+	} else {
+		user, err := s.findUser(ctx, in.args[0])
+		if err != nil {
+			return err
+		}
+		to = client.ToUser(user)
 	}
 	if in.args[1] != "-" || s.readLine == nil {
 		return s.send(ctx, to, in.args[0], client.Draft{Text: in.args[1]})
@@ -178,7 +184,7 @@ func replyToMessage(ctx context.Context, s *session, in arguments) error {
 	}
 	d := client.Draft{Text: in.args[1]}
 	d.ReplyTo = seq
-	return s.send(ctx, client.ToRoom(room), placeName(s.room(ctx, room)), d)
+	return s.send(ctx, client.ToRoom(room), s.out.placeName(s.room(ctx, room)), d)
 }
 
 func markRead(ctx context.Context, s *session, in arguments) error {

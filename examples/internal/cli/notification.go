@@ -55,7 +55,7 @@ func (s *session) changeNotifications(
 	if end := r.Notifications.MuteEndTime; time.Now().Before(end) {
 		mute = ", muted until " + formatTime(end)
 	}
-	s.out.print(object, "notifications of %s: %s%s", placeName(r), object["level"], mute)
+	s.out.print(object, "notifications of %s: %s%s", s.out.placeName(r), object["level"], mute)
 	return nil
 }
 

@@ -19,7 +19,7 @@ func showPresence(ctx context.Context, s *session, in arguments) error {
 		if !p.LastActivityTime.IsZero() {
 			object["last_activity_time"], text = p.LastActivityTime, text+", last seen "+formatTime(p.LastActivityTime)
 		}
-		s.out.print(object, "%-12s %s", user, text)
+		s.out.print(object, "%-12s %s", s.out.userName(user), text)
 	}
 	return err
 }

@@ -29,6 +29,8 @@ type printer struct {
 type screen struct {
 	colour bool      // print the names of senders in colours
 	names  *nameList // printed names, for completion
+	// directory is nil unless the names of users are IDs.
+	directory *directory
 	// width returns the number of columns, or 0 to print long lines without
 	// breaks.
 	width       func() int
@@ -183,11 +185,11 @@ const (
 )
 
 // messageID returns the ID with which the user refers to a message in commands.
-func (v view) messageID(m client.Message, r client.Room) string {
+func (p printer) messageID(v view, m client.Message, r client.Room) string {
 	if v == viewOne {
 		return fmt.Sprint(m.Seq)
 	}
-	return messageID(placeName(r), m.Seq)
+	return messageID(p.placeName(r), m.Seq)
 }
 
 // printMessage prints a message as the given user sees it. object contains
@@ -198,14 +200,14 @@ func (p printer) printMessage(m client.Message, r client.Room, user string, v vi
 		mark = "*"
 	}
 	if v == viewAll && m.Sender == user && r.Peer != "" {
-		to = " to " + placeName(r)
+		to = " to " + p.placeName(r)
 	}
-	from := trustedText(sanitize(senderName(m)))
-	head := trustedText(sanitize(fmt.Sprintf("%s%2s %s", mark, v.messageID(m, r), formatTime(m.Time))))
+	from := trustedText(sanitize(p.senderName(m)))
+	head := trustedText(sanitize(fmt.Sprintf("%s%2s %s", mark, p.messageID(v, m, r), formatTime(m.Time))))
 	if p.colour {
 		from, head = colourName(string(from)), "\x1b[2m"+head+"\x1b[0m"
 	}
-	text := messageText(m)
+	text := p.messageText(m)
 	if m.ThreadReplies > 0 {
 		text += " [thread: " + plural(m.ThreadReplies, "message") + "]"
 	}
@@ -215,23 +217,23 @@ func (p printer) printMessage(m client.Message, r client.Room, user string, v vi
 }
 
 // senderName returns the name of the sender of a message, or a substitute.
-func senderName(m client.Message) string {
+func (p printer) senderName(m client.Message) string {
 	if m.System {
 		return "(system)"
 	}
-	return cmp.Or(m.Sender, "(deleted user)")
+	return cmp.Or(p.userName(m.Sender), "(deleted user)")
 }
 
 // messageText returns the text of a message, with short forms of its quotation,
 // its attachments and its reactions.
-func messageText(m client.Message) string {
+func (p printer) messageText(m client.Message) string {
 	if !m.DeleteTime.IsZero() {
 		return "(deleted)"
 	}
 	text := m.Text
 	if q := m.Quoted; q != nil {
-		sender := senderName(*q)
-		text = fmt.Sprintf("[re %d %s: %s] %s", q.Seq, sender, shorten(messageText(*q), 20), text)
+		sender := p.senderName(*q)
+		text = fmt.Sprintf("[re %d %s: %s] %s", q.Seq, sender, shorten(p.messageText(*q), 20), text)
 	} else if m.ReplyTo > 0 {
 		text = fmt.Sprintf("[re %d] %s", m.ReplyTo, text)
 	}

@@ -84,8 +84,12 @@ func blockUser(ctx context.Context, s *session, in arguments) error {
 	if err != nil {
 		return err
 	}
+	var names []string
+	for _, user := range users {
+		names = append(names, s.out.userNameWithID(user))
+	}
 	s.out.print(map[string]any{"blocked": append([]string{}, users...)},
-		"you block %s", cmp.Or(strings.Join(users, ", "), "nobody"))
+		"you block %s", cmp.Or(strings.Join(names, ", "), "nobody"))
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -41,7 +42,7 @@ var endsWithNumber = regexp.MustCompile(`.:[1-9]\d*$`)
 // name or ID. It accepts all forms of placeName, and the name of a room without
 // roomMark if no direct room has that name.
 func (s *session) findConversation(ctx context.Context, name string) (client.Room, error) {
-	found, err := findInList(s.client.Rooms(ctx), name)
+	found, err := s.findInList(s.client.Rooms(ctx), name)
 	if err != nil || found.ID != "" {
 		return found, err
 	}
@@ -60,7 +61,7 @@ func (s *session) findConversation(ctx context.Context, name string) (client.Roo
 	if r, err := s.client.Room(ctx, strings.TrimPrefix(name, roomMark)); err == nil {
 		return s.nameThread(ctx, r), nil
 	}
-	if found, err = findInList(s.client.ArchivedRooms(ctx), name); err != nil || found.ID != "" {
+	if found, err = s.findInList(s.client.ArchivedRooms(ctx), name); err != nil || found.ID != "" {
 		return found, err
 	}
 	if strings.HasPrefix(name, roomMark) {
@@ -77,24 +78,44 @@ func (s *session) findConversation(ctx context.Context, name string) (client.Roo
 const maxSearchedRooms = 5000
 
 // findInList returns the room of a list with a name or an ID, or the zero Room.
-func findInList(rooms iter.Seq2[client.Room, error], name string) (found client.Room, err error) {
-	searched := 0
+// Case counts only in the IDs and the keys of the host program.
+func (s *session) findInList(rooms iter.Seq2[client.Room, error], name string) (client.Room, error) {
+	var list []client.Room
 	for r, err := range rooms {
-		if err != nil || r.ID == strings.TrimPrefix(name, roomMark) {
+		if err != nil || r.ID == strings.TrimPrefix(name, roomMark) || r.Peer == name {
 			return r, err
 		}
-		if searched++; searched > maxSearchedRooms {
+		if list = append(list, r); len(list) == maxSearchedRooms {
 			break
 		}
-		if !client.SameName(placeName(r), name) {
-			continue
-		}
-		if found.ID != "" {
-			return found, usagef("two rooms have the name %s; use their IDs %s and %s", name, found.ID, r.ID)
-		}
-		found = r
 	}
-	return found, nil
+	directory := s.out.directory
+	if directory != nil && !strings.HasPrefix(name, roomMark) {
+		var peers []string
+		for _, r := range list {
+			peers = append(peers, r.Peer)
+		}
+		directory.load(peers...)
+	}
+	list = slices.DeleteFunc(list, func(r client.Room) bool {
+		switch {
+		case r.Key != "":
+			return placeName(r) != name
+		case r.Peer != "" && directory != nil:
+			return strings.HasPrefix(name, roomMark) || directory.placeName(r) != name
+		default:
+			return !client.SameName(placeName(r), name)
+		}
+	})
+	switch len(list) {
+	case 0:
+		return client.Room{}, nil
+	case 1:
+		return list[0], nil
+	default:
+		return client.Room{}, usagef("two rooms have the name %s; use their IDs %s and %s",
+			name, cmp.Or(list[0].Peer, list[0].ID), cmp.Or(list[1].Peer, list[1].ID))
+	}
 }
 
 // findRoom returns the room of this user with a name. The name may lack
@@ -251,7 +272,7 @@ func listRooms(ctx context.Context, s *session, in arguments) error {
 func (p printer) printInvitation(r client.Room) {
 	p.print(map[string]any{"room": r.Name, "id": r.ID, "inviter": r.Inviter},
 		"%s invites you to %s; /accept %s or /decline %s",
-		cmp.Or(r.Inviter, "somebody"), placeName(r), placeName(r), placeName(r))
+		cmp.Or(p.userName(r.Inviter), "somebody"), placeName(r), placeName(r), placeName(r))
 }
 
 func listUnread(ctx context.Context, s *session, _ arguments) error {
@@ -274,7 +295,7 @@ func listUnread(ctx context.Context, s *session, _ arguments) error {
 			"unread":          r.Unread,
 			"unread_mentions": r.UnreadMentions,
 		}
-		s.out.print(object, "%-12s %s unread%s", placeName(r), formatUnread(r.Unread), mentions)
+		s.out.print(object, "%-12s %s unread%s", s.out.placeName(r), formatUnread(r.Unread), mentions)
 	}
 	if shown == 0 {
 		s.out.hint("no unread messages")
@@ -302,7 +323,7 @@ func listMembers(ctx context.Context, s *session, in arguments) error {
 				read = fmt.Sprint("has read up to ", m.ReadSeq)
 			}
 			s.out.print(map[string]any{"room": r.Name, "user": m.Name, "role": m.Role.String(), "read": m.ReadSeq},
-				"%-12s %-10s %s", cmp.Or(m.Name, "(deleted)"), m.Role.String(), read)
+				"%-12s %-10s %s", cmp.Or(s.out.userNameWithID(m.Name), "(deleted)"), m.Role.String(), read)
 		}
 	}
 	return nil
@@ -331,7 +352,7 @@ func roleSetter(role client.Role) func(context.Context, *session, arguments) err
 			return err
 		}
 		s.confirm(r.ID, map[string]any{"room": r.Name, "user": in.args[1], "role": role.String()},
-			"%s %s", in.args[1], describeRole(role, placeName(r)))
+			"%s %s", s.out.userName(in.args[1]), describeRole(role, placeName(r)))
 		return nil
 	}
 }
@@ -360,7 +381,7 @@ func endBan(ctx context.Context, s *session, in arguments) error {
 		return err
 	}
 	object := map[string]any{"room": r.Name, "user": user, "role": client.RoleNone.String()}
-	s.out.print(object, "%s is no longer banned from %s", user, placeName(r))
+	s.out.print(object, "%s is no longer banned from %s", s.out.userName(user), placeName(r))
 	return nil
 }
 
@@ -372,7 +393,7 @@ func (s *session) findBan(ctx context.Context, room, user string) (r client.Room
 		return r, false, err
 	}
 	for m, err := range s.client.MembersWithRole(ctx, r.ID, client.RoleBanned) {
-		if err != nil || client.SameName(m.Name, user) {
+		if err != nil || m.Name == user || s.out.directory == nil && client.SameName(m.Name, user) {
 			return r, err == nil, err
 		}
 	}

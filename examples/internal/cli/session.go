@@ -36,6 +36,7 @@ type session struct {
 	confirmPassword bool
 
 	user        string // empty if no user is logged in
+	hasToken    bool   // the user is given by a token, and stays logged in
 	interactive bool   // the client reads commands and shows new messages
 	exited      bool   // the user has given the command exit
 	isStale     bool   // the current command reads the state of one node

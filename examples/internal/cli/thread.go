@@ -12,7 +12,7 @@ import (
 // #lobby:5. It does not change other rooms.
 func (s *session) nameThread(ctx context.Context, r client.Room) client.Room {
 	if r.Kind == client.Thread {
-		r.Name = messageID(placeName(s.room(ctx, r.ParentID)), r.RootSeq)
+		r.Name = messageID(s.out.placeName(s.room(ctx, r.ParentID)), r.RootSeq)
 	}
 	return r
 }
@@ -57,7 +57,7 @@ func openThread(ctx context.Context, s *session, in arguments) error {
 		if parent.Kind == client.Thread {
 			return usagef("a thread cannot contain threads; /reply ID TEXT quotes a message")
 		}
-		return s.send(ctx, client.ToThread(room, seq), messageID(placeName(parent), seq), client.Draft{Text: text})
+		return s.send(ctx, client.ToThread(room, seq), messageID(s.out.placeName(parent), seq), client.Draft{Text: text})
 	}
 	thread, err := s.findThread(ctx, in.args[0])
 	if err == nil && s.interactive && thread.Notifications.Level == client.NotifyNone {
@@ -87,7 +87,7 @@ func listThreads(ctx context.Context, s *session, in arguments) error {
 		}
 		name, last := s.nameThread(ctx, r).Name, ""
 		if m := r.LastMessage; m != nil {
-			last = strings.TrimPrefix(m.Sender+": ", ": ") + shorten(messageText(*m), 40)
+			last = strings.TrimPrefix(s.out.userName(m.Sender)+": ", ": ") + shorten(s.out.messageText(*m), 40)
 		}
 		s.out.print(map[string]any{"conversation": name, "id": r.ID, "unread": r.Unread},
 			"%-12s %s unread  %s", name, formatUnread(r.Unread), last)

@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"example.com/chat/rpc/client"
+)
+
+const (
+	// directoryTime is how long display names are kept. No event reports that
+	// another user has a new one.
+	directoryTime = 5 * time.Minute
+	// maxAccountsPerCall is the limit of [client.Client.Accounts].
+	maxAccountsPerCall = 100
+	// unnamedUser stands for a user without a display name.
+	unnamedUser = "(unnamed user)"
+)
+
+// directory finds the display names of users whose names are IDs of the host
+// program. It is safe for concurrent use.
+type directory struct {
+	read func(ids []string) ([]client.Account, error)
+
+	mu      sync.Mutex        // guards the fields below
+	names   map[string]string // by ID
+	expires time.Time
+}
+
+// newDirectory returns a directory that makes calls until ctx ends.
+func newDirectory(ctx context.Context, c *client.Client) *directory {
+	return &directory{read: func(ids []string) ([]client.Account, error) {
+		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+		defer cancel()
+		return c.Accounts(ctx, ids...)
+	}}
+}
+
+// displayName returns "" if a user has none, or if it cannot be read.
+func (d *directory) displayName(id string) string {
+	d.load(id)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.names[id]
+}
+
+// load reads the display names that the directory lacks.
+func (d *directory) load(ids ...string) {
+	d.mu.Lock()
+	if time.Now().After(d.expires) {
+		d.names, d.expires = map[string]string{}, time.Now().Add(directoryTime)
+	}
+	missing := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
+		_, ok := d.names[id]
+		return ok || id == ""
+	})
+	d.mu.Unlock()
+	for chunk := range slices.Chunk(missing, maxAccountsPerCall) {
+		accounts, err := d.read(chunk)
+		if err != nil {
+			return // a text without the name is still useful
+		}
+		d.mu.Lock()
+		for _, id := range chunk {
+			d.names[id] = ""
+		}
+		for _, a := range accounts {
+			d.names[a.Name] = a.DisplayName
+		}
+		d.mu.Unlock()
+	}
+}
+
+// userName returns the name under which a user is shown. Scripts need IDs, so
+// JSON keeps them.
+func (p printer) userName(name string) string {
+	if p.directory == nil || p.json || name == "" {
+		return name
+	}
+	return cmp.Or(p.directory.displayName(name), unnamedUser)
+}
+
+// userNameWithID is userName for the lists from which the user takes the
+// argument of a command such as ban.
+func (p printer) userNameWithID(name string) string {
+	if shown := p.userName(name); shown != name {
+		return shown + " <" + name + ">"
+	}
+	return name
+}
+
+// placeName is the function placeName for texts.
+func (p printer) placeName(r client.Room) string {
+	if p.directory == nil || p.json || r.Peer == "" {
+		return placeName(r)
+	}
+	return p.directory.placeName(r)
+}
+
+// placeName returns the display name of the peer in a direct room as one word,
+// so that commands accept it.
+func (d *directory) placeName(r client.Room) string {
+	word := strings.Join(strings.Fields(d.displayName(r.Peer)), "_")
+	return cmp.Or(strings.TrimLeft(word, roomMark), r.Peer)
+}
+
+// findUser returns the name of the account that a command means. The user may
+// have typed the name of a direct room, which a display name is part of.
+func (s *session) findUser(ctx context.Context, name string) (string, error) {
+	if s.out.directory == nil {
+		return name, nil
+	}
+	// Nobody must receive the messages for an ID by using it as a display name.
+	if accounts, err := s.client.Accounts(ctx, name); err != nil || len(accounts) > 0 {
+		return name, err
+	}
+	r, err := s.findInList(s.client.Rooms(ctx), name)
+	return cmp.Or(r.Peer, name), err
+}

@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"google.golang.org/grpc/metadata"
+
+	"example.com/chat"
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// withHostUsers makes the IDs of four users their tokens.
+func withHostUsers(_ int, o *chat.Options) {
+	names := map[string]string{"id|me": "Mia May", "id|aB": "Ada Byron", "id|Ab": "Abe", "id|x": "Abe"}
+	o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
+		id := strings.TrimPrefix(strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), ""), "Bearer ")
+		if names[id] == "" {
+			return chat.Identity{}, errors.New("unknown token")
+		}
+		return chat.Identity{ID: id, DisplayName: names[id]}, nil
+	}
+}
+
+// TestCommands_HostUsers shows display names, and keeps IDs and keys apart that
+// differ only in case.
+func TestCommands_HostUsers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.WithOptions(withHostUsers), chattest.WithLogin(client.WithToken))
+		newUser := func(id string) *testUser {
+			u := newTestUser(t, c)
+			u.client = c.Client(id)
+			if err := errors.Join(u.useToken(t.Context()), u.startListening(t.Context())); err != nil {
+				t.Fatal(err)
+			}
+			return u
+		}
+		me, ada, abe, other := newUser("id|me"), newUser("id|aB"), newUser("id|Ab"), newUser("id|x")
+		ada.enter("send id|me one", "sent")
+		me.enter("", "Ada_Byron:1 ")
+		abe.enter("send id|me two", "sent")
+		me.enter("", " Abe: two")
+		me.enter("messages id|aB", "Ada Byron: one")
+		me.enter("messages id|Ab", "Abe: two")
+		me.enter("messages id|ab", "no such room")
+		me.enter("messages Ada_Byron --json", `"sender":"id|aB"`)
+		me.enter("send Ada_Byron three", "sent Ada_Byron:2")
+		ada.enter("react Mia_May:2 👍", "")
+		me.enter("messages Ada_Byron", "Mia May: three 👍")
+		other.enter("send id|me four", "sent")
+		me.enter("send Abe five", "two rooms have the name Abe; use their IDs id|")
+		me.enter("login bob", "the token determines the user")
+		for key, member := range map[string]string{"k": "id|aB", "K": "id|Ab"} {
+			room := admin.Room{Key: key, Members: []string{"id|me", member}}
+			if _, err := c.Nodes[0].Admin().EnsureRoom(t.Context(), room); err != nil {
+				t.Fatal(err)
+			}
+		}
+		me.enter("members #K", "Abe <id|Ab>")
+	})
+}
+
+// TestRun_Token takes a token from the environment and from a file. The end of
+// the interactive client must not revoke it.
+func TestRun_Token(t *testing.T) {
+	dir := t.TempDir()
+	session, file := filepath.Join(dir, "session"), filepath.Join(dir, "token")
+	args := []string{"--servers", startNode(t), "--session", session}
+	expect := func(in, command, want string) {
+		t.Helper()
+		if _, out, errs := runOnce(t, in, append(args, strings.Fields(command)...)...); !strings.Contains(out+errs, want) {
+			t.Errorf("%s: got %q, %q, want %q", command, out, errs, want)
+		}
+	}
+	expect(chattest.Password, "register alice", "registered")
+	saved, err := loadSession(session)
+	if err := errors.Join(err, os.Remove(session), os.WriteFile(file, []byte(saved.Token+"\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv(tokenVariable, saved.Token)
+	expect("/profile\n", "", "alice")
+	t.Setenv(tokenVariable, "wrong")
+	expect("", "profile", "refused the token in CHAT_TOKEN")
+	expect("", "--token-file "+file+" profile", "alice")
+	expect("", "--token-file "+session+" profile", "--token-file: open")
+}
