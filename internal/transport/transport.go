@@ -54,8 +54,8 @@ type SocketService interface {
 	OpenSocket() (serving context.Context, release func())
 
 	// Identify asks only the Authenticator about a call. It returns nil if the
-	// Authenticator names a user, and otherwise a gRPC status. Its code is not
-	// temporary if the caller is unknown, or if there is no Authenticator.
+	// Authenticator names a user, and otherwise a gRPC status. Its code is
+	// UNAUTHENTICATED for an unknown caller, and without an Authenticator.
 	Identify(ctx context.Context) error
 }
 

@@ -94,6 +94,7 @@
 // socket carries only the events. The calls then use HTTP, so that a logout
 // takes effect at once. To find that out, the handler passes each handshake to
 // the Authenticator without a token, as if it were a call of GetOwnAccount.
+// Calls use the socket only if that fails with UNAUTHENTICATED.
 //
 // To do without sockets, add a route that hides the path:
 //
@@ -221,8 +222,8 @@ type Options struct {
 // The interceptors and the functions in chat.Options, such as Authenticator,
 // receive the context of the HTTP request. This context has the values that the
 // middleware of the host program has stored, and has all request headers as
-// gRPC metadata. For a call on a socket, that request is the handshake, whose
-// handler may have returned already.
+// gRPC metadata. For a call on a socket, that request is the handshake. If its
+// context has such values, the handler returns only when the socket has ended.
 func NewHandler(n Registrar, o Options) http.Handler {
 	turns := newCodingTurns()
 	s := &serviceMux{

@@ -2,7 +2,8 @@ package web
 
 import (
 	"net/http"
-	"strings"
+	"net/netip"
+	"net/url"
 )
 
 // exposedHeaders are the response headers that pages of other origins may read.
@@ -44,15 +45,26 @@ func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 var originProtection = http.NewCrossOriginProtection()
 
 // isOtherOrigin reports whether a page of another origin has made a request.
-// Without the header Sec-Fetch-Site, which Chromium omits for sockets, net/http
-// compares only the hosts. It would accept a page without TLS, which anybody on
-// the network of the user can forge.
 func isOtherOrigin(r *http.Request) bool {
-	if r.URL.Path == socketPath && r.TLS != nil && r.Header.Get("Sec-Fetch-Site") == "" &&
-		strings.HasPrefix(r.Header.Get("Origin"), "http:") {
-		return true
+	return r.URL.Path == socketPath && r.TLS != nil && mayBeForgedPage(r) || originProtection.Check(asPost(r)) != nil
+}
+
+// mayUseCredentials reports whether a socket may use the credentials that the
+// browser has added to its handshake. A request without TLS may have had TLS up
+// to a proxy, and may thus have the cookies that are only for pages with TLS.
+func mayUseCredentials(r *http.Request) bool { return !isOtherOrigin(r) && !mayBeForgedPage(r) }
+
+// mayBeForgedPage reports whether a request comes from a page without TLS,
+// which anybody on the network of the user can forge, and the browser does not
+// say how that page is related to the server. Chromium omits Sec-Fetch-Site for
+// sockets, and net/http then compares only the hosts.
+func mayBeForgedPage(r *http.Request) bool {
+	origin, err := url.Parse(r.Header.Get("Origin"))
+	if err != nil || origin.Scheme != "http" || r.Header.Get("Sec-Fetch-Site") != "" {
+		return false
 	}
-	return originProtection.Check(asPost(r)) != nil
+	addr, _ := netip.ParseAddr(origin.Hostname()) // a name gives the zero Addr
+	return origin.Hostname() != "localhost" && !addr.IsLoopback()
 }
 
 // asPost makes GET /events and GET /socket look like POST requests, because

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -29,6 +30,10 @@ const (
 	// one socket, as on a connection of HTTP/2.
 	maxSocketCalls = 100
 
+	// maxHandshakeHeaders limits the header lines of a handshake, because each
+	// call gets a copy of them for a request of a few bytes.
+	maxHandshakeHeaders = 100
+
 	// authenticationTimeout is the time that a new socket has for its first
 	// authenticated call. After that call, idleTimeout applies.
 	authenticationTimeout = 10 * time.Second
@@ -37,8 +42,8 @@ const (
 // These are the errors with which a socket itself refuses a call.
 var (
 	errHTTPRequired = grpcerr.FromReason(codes.FailedPrecondition, "HTTP_REQUIRED",
-		"the handshake of this socket identifies a user, for example by a cookie, "+
-			"which the node cannot check again; make this call over HTTP", 0)
+		"the handshake of this socket has credentials, such as a cookie, "+
+			"that the node cannot check again; make this call over HTTP", 0)
 	errTooManyCalls = grpcerr.ToStatus(fmt.Errorf("%w: %d calls of this socket have no answer yet",
 		chaterr.ErrOverloaded, maxSocketCalls))
 	errNoSocketMethod = grpcerr.FromReason(codes.Unimplemented, "UNIMPLEMENTED",
@@ -64,7 +69,12 @@ type socket struct {
 	// and maySubscribe is true.
 	hasUser, maySubscribe bool
 
-	authorization []string // the metadata for the current token; only for serve
+	// hasAuthorization is true if the handshake has the header Authorization. A
+	// proxy may have checked or set that header, so no token may replace it.
+	hasAuthorization bool
+
+	authorization []string       // the metadata for the current token; only for serve
+	running       sync.WaitGroup // counts the calls until they have finished
 
 	mu           sync.Mutex // guards the fields below
 	calls        map[uint32]*socketCall
@@ -99,39 +109,64 @@ func refuseSocket(w http.ResponseWriter, _ *http.Request) {
 
 // serveSocket completes the handshake of a socket.
 //
-// It normally returns at once, so that net/http frees its buffers and its large
-// stack. But if the handshake identifies the user, the values in its context
-// must stay valid, and a middleware may end that context at a logout. Such a
-// request therefore lasts as long as its socket, like GET /events.
+// If possible, it returns at once, so that net/http frees its buffers and its
+// large stack. But the values of a middleware are valid only until then: a
+// router may reuse them for the request of another user. A middleware may also
+// end the context of a user at a logout. So a request with such values or with
+// a user lasts as long as its socket and its calls, like GET /events.
 func (s *serviceMux) serveSocket(w http.ResponseWriter, r *http.Request) {
+	lines := 0
+	for _, values := range r.Header {
+		lines += len(values)
+	}
+	if lines > maxHandshakeHeaders {
+		writeError(w, http.StatusRequestHeaderFieldsTooLarge,
+			"the handshake of a socket has %d headers: send at most %d", lines, maxHandshakeHeaders)
+		return
+	}
 	c := &socket{
-		mux:          s,
-		ctx:          withPeer(context.WithoutCancel(r.Context()), r.RemoteAddr, r.TLS),
-		metadata:     handshakeMetadata(r),
-		maySubscribe: !isOtherOrigin(r),
-		calls:        map[uint32]*socketCall{},
+		mux:              s,
+		ctx:              withPeer(context.WithoutCancel(r.Context()), r.RemoteAddr, r.TLS),
+		metadata:         handshakeMetadata(r),
+		maySubscribe:     mayUseCredentials(r),
+		hasAuthorization: r.Header["Authorization"] != nil,
+		calls:            map[uint32]*socketCall{},
 	}
 	c.hasUser = c.identifiesUser(withPeer(r.Context(), r.RemoteAddr, r.TLS))
 	if c.conn = upgrade(w, r, s.slowCalls); c.conn == nil {
 		return
 	}
-	if !c.hasUser {
+	if c.hasUser {
+		defer context.AfterFunc(r.Context(), c.conn.drop)()
+	} else if !mayHaveHostValues(r.Context()) {
 		go c.serve()
 		return
 	}
-	defer context.AfterFunc(r.Context(), c.conn.drop)()
 	c.serve()
+	c.running.Wait()
+}
+
+// plainContext matches the description of a context as net/http creates it.
+var plainContext = regexp.MustCompile(
+	`^context\.Background(\.WithValue\(net/http context value [^()]*\))*(\.WithCancel)*$`)
+
+// mayHaveHostValues reports whether the host program may have added a value to
+// the context of a request. Only the description of a context lists its values.
+// If Go changes that description, the result is true, which only costs memory.
+func mayHaveHostValues(ctx context.Context) bool {
+	described, ok := ctx.(fmt.Stringer)
+	return !ok || !plainContext.MatchString(fmt.Sprint(described))
 }
 
 // handshakeMetadata returns the headers that all calls of a socket share.
 // Browsers open a socket with the credentials of the user even for a page of
 // another origin, which must not use these credentials.
 func handshakeMetadata(r *http.Request) metadata.MD {
-	header, isOther := http.Header{}, isOtherOrigin(r)
+	header, isTrusted := http.Header{}, mayUseCredentials(r)
 	for name, values := range r.Header {
 		isCredential := name == "Cookie" || name == "Authorization"
 		isHandshake := name == "Connection" || name == "Upgrade" || strings.HasPrefix(name, "Sec-Websocket-")
-		if !isHandshake && (!isCredential || !isOther) {
+		if !isHandshake && (!isCredential || isTrusted) {
 			header[name] = values
 		}
 	}
@@ -139,8 +174,10 @@ func handshakeMetadata(r *http.Request) metadata.MD {
 }
 
 // identifiesUser reports whether the host program names a user for a call that
-// has no token, or cannot say so at the moment. An interceptor may prepare the
-// user for the Authenticator, so the question looks like GetOwnAccount.
+// has no token, or does not rule that out. An interceptor may prepare the user
+// for the Authenticator, so the question looks like GetOwnAccount. Only
+// UNAUTHENTICATED means no, because any other refusal may concern just this
+// method or this moment.
 func (c *socket) identifiesUser(ctx context.Context) bool {
 	const method = chatpb.AccountService_GetOwnAccount_FullMethodName
 	call := &socketCall{socket: c, method: c.mux.socketMethods[method]}
@@ -155,8 +192,7 @@ func (c *socket) identifiesUser(ctx context.Context) bool {
 	} else {
 		_, err = identify(ctx, nil)
 	}
-	isRefused := grpcerr.Reason(grpcerr.NameHostRefusal(err)) == grpcerr.HostRefused
-	return err == nil || ctx.Err() != nil || !isRefused && grpcerr.IsTemporary(toStatus(err).Code())
+	return ctx.Err() != nil || status.Code(err) != codes.Unauthenticated
 }
 
 // serve reads the requests of the client until the connection ends.
@@ -270,7 +306,7 @@ func (c *socket) startCall(r *chatpb.SocketRequest, size int) error {
 		return c.refusal
 	case method == nil:
 		return errNoSocketMethod
-	case c.hasUser && (method.unary != nil || !maySubscribe):
+	case c.hasUser && (method.unary != nil || !maySubscribe), c.hasAuthorization && c.authorization != nil:
 		return errHTTPRequired
 	case len(c.calls) >= maxSocketCalls:
 		return errTooManyCalls
@@ -283,6 +319,7 @@ func (c *socket) startCall(r *chatpb.SocketRequest, size int) error {
 		}
 		c.subscription = call
 	}
+	c.running.Add(1)
 	go call.run()
 	return nil
 }

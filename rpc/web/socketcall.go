@@ -223,6 +223,7 @@ func (c *socketCall) finish(answer []byte) {
 	guard.UntrackCall(c.ctx)
 	c.cancel()
 	c.markAnswered()
+	c.socket.running.Done()
 }
 
 // logPanic handles the panic of an interceptor as net/http does for a request.

@@ -24,6 +24,7 @@ export const file_chat_v1_socket: GenFile = /*@__PURE__*/
  * "chat.v1". Each binary message of the client is one SocketRequest, and each
  * binary message of the node is one SocketResponse. The node sends no greeting.
  * The first request has the token, together with the first call.
+ * The handshake has at most 100 headers.
  *
  * # Calls
  *
@@ -48,7 +49,7 @@ export const file_chat_v1_socket: GenFile = /*@__PURE__*/
  * socket. A token that has expired or was revoked thus fails at once.
  *
  * The middleware and the proxies of the host program see only the handshake.
- * This has two consequences:
+ * This has three consequences:
  *
  *   - If the handshake identifies the user without a token, for example by a
  *     cookie, the node cannot know for how long that remains true. Such a
@@ -56,6 +57,8 @@ export const file_chat_v1_socket: GenFile = /*@__PURE__*/
  *     a page of the same origin. All other calls fail with HTTP_REQUIRED
  *     (FAILED_PRECONDITION) and have no effect. So a client without a token
  *     makes its calls over HTTP, and opens a socket for each subscription.
+ *   - A token cannot replace the header Authorization of the handshake, which a
+ *     proxy may have checked. Such a call fails with HTTP_REQUIRED, too.
  *   - If only a middleware checks the tokens of the host program, valid tokens
  *     fail on a socket. So repeat a call or a subscription over HTTP if it
  *     fails with UNAUTHENTICATED, and stay with HTTP if it succeeds there.
