@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -26,8 +25,8 @@ func (s *Snapshots) Create(
 
 func (s *Snapshots) create(index, term uint64, c raft.Configuration, configIndex uint64) (*sink, error) {
 	s.mu.Lock()
-	s.sinkCount++
-	name := fmt.Sprintf("%016x-%016x-%d-%08d", term, index, time.Now().UnixMilli(), s.sinkCount)
+	s.lastNumber++
+	name := fmt.Sprintf(nameFormat, term, index, s.lastNumber)
 	s.mu.Unlock()
 	k := &sink{snapshots: s, dir: filepath.Join(s.dir, name), manifest: &fsmpb.Snapshot{
 		Format: streamFormat, Index: index, Term: term,

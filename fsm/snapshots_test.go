@@ -3,11 +3,14 @@ package fsm
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 )
 
 // snapshotIndexes returns the indexes of the snapshots that raft sees.
@@ -143,6 +146,25 @@ func TestSnapshots_OlderFromLeader(t *testing.T) {
 	fsm.takeSnapshot(logs[39])
 	if got := fsm.snapshotIndexes(); !slices.Equal(got, []uint64{40}) {
 		t.Errorf("snapshots %v", got)
+	}
+}
+
+// A renewed snapshot replaces the old one, whatever the clock said when that
+// was taken. Otherwise the old one would stay with its deleted text, and a
+// quiet node would renew it every second.
+func TestSnapshots_ClockSetBack(t *testing.T) {
+	dir := copyLiveDir(t, newPurgeFSM(t).dir)
+	name := listDir(t, dir, "snapshots")[0]
+	parts := strings.Split(name, "-")
+	future := fmt.Sprintf("%s-%s-%d", parts[0], parts[1], time.Now().Add(time.Hour).UnixMilli())
+	if err := os.Rename(filepath.Join(dir, "snapshots", name), filepath.Join(dir, "snapshots", future)); err != nil {
+		t.Fatal(err)
+	}
+	if err := openFSM(t, dir).RenewSnapshot(); err != nil {
+		t.Fatal(err)
+	}
+	if got := listDir(t, dir, "snapshots"); len(got) != 1 || got[0] == future {
+		t.Errorf("snapshots on disk %v", got)
 	}
 }
 
