@@ -3,8 +3,6 @@ package replica
 import (
 	"cmp"
 	"fmt"
-	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -24,14 +22,10 @@ const (
 	// snapshot.
 	stateSizeDivisor = 8
 
-	// The entries behind a snapshot are for followers that are away. While the
-	// leader misses no follower, their size is divided by presentDivisor. The
-	// rest bridges the time until the leader notices an absence.
+	// The entries behind a snapshot are for followers that are away or slow.
+	// Their size is divided by presentDivisor while no follower lacks more than
+	// half of the result. The other half bridges the time until the next check.
 	presentDivisor = 8
-
-	// A follower counts as away for returnTime after its return, because raft
-	// waits for some time before it sends entries again.
-	returnTime = time.Minute
 
 	// A follower receives a state faster than it applies the entries that lead
 	// to this state. So a snapshot is too old for followers when the entries
@@ -50,9 +44,6 @@ type logLimit struct {
 	// lastRequest was the last entry of the log when apply last asked for a
 	// snapshot.
 	lastRequest uint64
-
-	// lastAbsence is when apply has last seen that a follower did not answer.
-	lastAbsence time.Time
 }
 
 func newLogLimit(o Options) *logLimit {
@@ -72,14 +63,11 @@ func (l *logLimit) apply(run *raftRun) (snapshotDue bool, err error) {
 	if newest, ok := l.snapshots.Newest(); ok {
 		size, l.lastRequest = uint64(newest.Size), max(l.lastRequest, newest.Index)
 	}
-	if run.missesFollower() {
-		l.lastAbsence = time.Now()
-	}
 	bytes := max(l.trailingBytes, size/stateSizeDivisor)
 	if run.replication.CatchingUp() { // keep the log until another snapshot would be smaller
 		bytes += max(l.snapshotBytes, size)
-	} else if time.Since(l.lastAbsence) > returnTime {
-		bytes /= presentDivisor
+	} else if short := bytes / presentDivisor; l.largestLag(run) <= short/2 {
+		bytes = short
 	}
 	c := run.ReloadableConfig()
 	if keep := min(l.size.TrailingLogs(bytes), run.config.TrailingLogs); keep != c.TrailingLogs {
@@ -92,11 +80,18 @@ func (l *logLimit) apply(run *raftRun) (snapshotDue bool, err error) {
 	return snapshotDue, err
 }
 
-// missesFollower reports whether this node leads, and a follower does not
-// answer its heartbeats.
-func (run *raftRun) missesFollower() bool {
-	return run.State() == raft.Leader &&
-		slices.ContainsFunc(run.servers(), func(s raft.Server) bool { return run.replication.IsSilent(s.ID) })
+// largestLag returns the size of the entries that the slowest follower may
+// lack. It is 0 unless this node leads.
+func (l *logLimit) largestLag(run *raftRun) (bytes uint64) {
+	if run.State() != raft.Leader {
+		return 0
+	}
+	for _, s := range run.servers() {
+		if s.ID != run.config.LocalID {
+			bytes = max(bytes, l.size.BytesAfter(run.replication.Confirmed(s.ID)))
+		}
+	}
+	return bytes
 }
 
 // LogBytesAfterSnapshot returns the size of the log entries after the newest

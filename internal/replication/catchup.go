@@ -104,6 +104,18 @@ func (t *Transport) IsSilent(id raft.ServerID) bool {
 	return silent
 }
 
+// Confirmed returns the index of the last entry that a follower has confirmed.
+// It returns 0 from a failed message or heartbeat until the follower accepts
+// entries again.
+func (t *Transport) Confirmed(id raft.ServerID) uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.followers[id]; p != nil {
+		return p.match.index
+	}
+	return 0
+}
+
 // CatchingUp reports whether any follower is receiving a snapshot, or is behind
 // and receiving entries. The leader should then keep the old entries of its
 // log, because that follower still needs them.
