@@ -106,10 +106,12 @@ type CheckResult struct {
 	Snapshots int // number of readable snapshots
 
 	// Snapshot and SnapshotTerm are the index and the term of the newest
-	// readable snapshot, and Configuration is the raft configuration in that
-	// snapshot. Snapshot is 0 if there is none.
+	// readable snapshot. Snapshot is 0 if there is none.
 	Snapshot, SnapshotTerm uint64
-	Configuration          raft.Configuration
+
+	// Configuration is the raft configuration in the newest readable manifest
+	// of a snapshot, even if the other files of that snapshot are damaged.
+	Configuration raft.Configuration
 }
 
 // Check reads all data in the directory of an FSM that is not open. It changes
@@ -150,6 +152,9 @@ func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult)
 			reportDir(path, err)
 			continue
 		}
+		if result.Configuration, err = DecodeConfiguration(snap.manifest.Configuration); err != nil {
+			report(fmt.Errorf("%s: %w", path, err))
+		}
 		st, _, err := checkRecords(snap.stateDir(), snap.manifest, log)
 		if err != nil {
 			reportDir(path, err)
@@ -159,9 +164,6 @@ func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult)
 		result.Snapshots++
 		result.SnapshotTerm = snap.manifest.Term
 		result.Clusters, result.Snapshot = append(result.Clusters, snap.manifest.ClusterId), snap.manifest.Index
-		if result.Configuration, err = DecodeConfiguration(snap.manifest.Configuration); err != nil {
-			report(fmt.Errorf("%s: %w", path, err))
-		}
 	}
 	return result
 }

@@ -239,7 +239,7 @@ func (r *Recovery) newestConfiguration(d *datadir.Dir, checked fsm.CheckResult) 
 			return fsm.DecodeConfiguration(entry.Data)
 		}
 	}
-	if checked.Snapshots > 0 {
+	if len(checked.Configuration.Servers) > 0 {
 		return checked.Configuration, nil
 	}
 	return d.Founders(), nil

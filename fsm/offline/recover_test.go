@@ -107,6 +107,33 @@ func TestRecover_Refuses(t *testing.T) {
 	}
 }
 
+// TestRecover_DamagedSnapshot: the only snapshot may be the only place that
+// names the other servers. Recover must check them even if a table is damaged,
+// or it would start a second cluster beside a healthy one.
+func TestRecover_DamagedSnapshot(t *testing.T) {
+	addr, _ := listen(t)
+	dir, _ := newStoppedNode(t, false)
+	d, err := datadir.OpenExisting(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, err := openState(d.StateDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(d.ServerID())}, {ID: "b/1", Address: addr}}}
+	f.Apply(&raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration})
+	err = errors.Join(f.ResetForNewCluster(state.NewCluster{ID: "c"}, c, 1, 1), f.Close(),
+		d.Log().StoreLogs([]*raft.Log{{Index: 2, Term: 1, Type: raft.LogNoop}}), d.Log().DeleteRange(1, 1), d.Close())
+	tables, _ := filepath.Glob(filepath.Join(d.StateDir(), "snapshots", "*", "state", "*.sst"))
+	if err != nil || len(tables) == 0 || os.Remove(tables[0]) != nil {
+		t.Fatalf("cannot remove one of the tables %q: %v", tables, err)
+	}
+	if r, err := Recover(t.Context(), dir, "a"); !errors.Is(err, ErrQuorumAlive) {
+		t.Errorf("got %v with the plan %+v", err, r)
+	}
+}
+
 // TestRecover_RemovedServer: a server that an operator has removed from the old
 // cluster can be the only server of the new one, which has no removed servers.
 func TestRecover_RemovedServer(t *testing.T) {
