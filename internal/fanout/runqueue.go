@@ -1,14 +1,25 @@
 package fanout
 
-import "sync"
+import (
+	"runtime"
+	"sync"
+)
+
+// functionsPerGoroutine is the number of functions after which a goroutine of a
+// runQueue leaves the rest to the spare one.
+const functionsPerGoroutine = 32
 
 // runQueue runs the functions of parked subscriptions. With a new goroutine for
 // each function, a fifth of a delivery would go to growing its stack. So a
-// goroutine runs one function after the other, until the queue is empty.
+// goroutine runs several functions, one after the other.
 //
 // A function may block, for example in a write to a client that does not read.
 // So while functions wait, one spare goroutine is always ready to start, and
 // takes over as soon as a processor is free.
+//
+// Go runs a new goroutine ahead of the others, for up to 10 ms. A long queue
+// would thus keep the heartbeats of raft from the processors. So each goroutine
+// first lets the others run, and ends after functionsPerGoroutine functions.
 type runQueue struct {
 	mu       sync.Mutex // guards the fields below
 	waiting  []func()
@@ -31,9 +42,10 @@ func (q *runQueue) ensureSpareLocked() {
 }
 
 func (q *runQueue) run() {
+	runtime.Gosched()
 	q.mu.Lock()
 	q.hasSpare = false
-	for len(q.waiting) > 0 {
+	for n := 0; n < functionsPerGoroutine && len(q.waiting) > 0; n++ {
 		f := q.waiting[0]
 		q.waiting[0], q.waiting = nil, q.waiting[1:]
 		q.ensureSpareLocked()

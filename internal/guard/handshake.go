@@ -9,6 +9,7 @@ import (
 	"math"
 	"net"
 	"net/netip"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -49,6 +50,7 @@ type handshakeTurns struct {
 	// clients. A stranger can pose as a node, and then has only the share of
 	// one network in these turns.
 	clients, nodes *limit.Turns[netip.Prefix]
+	yield          func() // waits for one round of the scheduler
 
 	ctx  context.Context // ends with stop
 	stop func()
@@ -59,6 +61,7 @@ func newHandshakeTurns(processors int) *handshakeTurns {
 	return &handshakeTurns{
 		clients: limit.NewTurns[netip.Prefix](processors, processors, math.MaxInt),
 		nodes:   limit.NewTurns[netip.Prefix](1, 1, math.MaxInt),
+		yield:   runtime.Gosched,
 		ctx:     ctx, stop: cancel,
 	}
 }
@@ -148,6 +151,9 @@ func (h *handshake) waitTurn() error {
 	if err != nil {
 		return net.ErrClosed
 	}
+	// A handshake that never gives up its processor ends before the next one
+	// asks, so all would find a free turn, and none would wait behind raft.
+	h.turns.yield()
 	// A client that has given up is in the queue again with a new connection.
 	// The queue would never become shorter if the server answered both.
 	if hasEnded(h.conn) {

@@ -139,6 +139,24 @@ func TestHandshake_BlockedServer(t *testing.T) {
 	})
 }
 
+// TestHandshake_Yields: a handshake lets other goroutines run before it works,
+// even if its turn was free, and keeps the turn meanwhile.
+func TestHandshake_Yields(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const round = 100 * time.Millisecond
+		s := newStormServer(t, 0, 0, (*stormServer).answerHello)
+		s.listener.(listener).handshakes.yield = func() { time.Sleep(round) }
+		var storm sync.WaitGroup
+		start := time.Now()
+		for range 3 {
+			storm.Go(func() { _, _ = s.shake("10.0.0.1:1", helloRecord) }) // answers counts them
+		}
+		if storm.Wait(); s.answers.Load() != 3 || time.Since(start) != 3*round {
+			t.Errorf("%d of 3 handshakes take %v, want one round each", s.answers.Load(), time.Since(start))
+		}
+	})
+}
+
 // TestHandshake_Overload: a handshake also keeps its time while the reply of
 // the client waits for its turn to be read.
 func TestHandshake_Overload(t *testing.T) {

@@ -156,7 +156,7 @@ func (e *Exchange) Connect(account uint64, p node.Presence) {
 func (e *Exchange) Disconnect(account uint64, p node.Presence, delay time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.local.remove(account, p, delay)
+	e.local.remove(delay, connection{account, p})
 }
 
 func (e *Exchange) handleLocalChangeLocked(account uint64, from, to node.Presence) {

@@ -13,7 +13,7 @@ type presenceTable struct {
 	mu       *sync.Mutex // of the Exchange; guards the fields below
 	onChange func(account uint64, from, to node.Presence)
 	counts   map[connection]int         // 0 during a delayed removal
-	removals map[connection]*time.Timer // delayed removals
+	removals map[connection]*time.Timer // delayed; many can share a timer
 	closed   bool
 }
 
@@ -55,35 +55,44 @@ func (t *presenceTable) get(account uint64) node.Presence {
 // delayed, add cancels that removal, so that the presence does not change.
 func (t *presenceTable) add(account uint64, p node.Presence) {
 	c, before := connection{account, p}, t.get(account)
-	if timer := t.removals[c]; timer != nil {
-		timer.Stop()
-		delete(t.removals, c)
-	}
+	delete(t.removals, c)
 	t.counts[c]++
 	if p > before {
 		t.onChange(account, before, p)
 	}
 }
 
-// remove undoes add after a delay, which may be 0.
-func (t *presenceTable) remove(account uint64, p node.Presence, delay time.Duration) {
-	c := connection{account, p}
-	if t.counts[c]--; t.counts[c] > 0 || t.closed {
-		return
+// remove undoes add for each of the connections after a delay, which may be 0.
+//
+// All of them share one timer. With a timer for each, the thousands of users of
+// a failed node would start as many goroutines at once, and the heartbeats of
+// raft would wait behind them.
+func (t *presenceTable) remove(delay time.Duration, conns ...connection) {
+	var last []connection
+	for _, c := range conns {
+		if t.counts[c]--; t.counts[c] == 0 && !t.closed {
+			last = append(last, c)
+		}
 	}
-	if delay == 0 {
-		t.finishRemoval(c)
+	if delay == 0 || len(last) == 0 {
+		for _, c := range last {
+			t.finishRemoval(c)
+		}
 		return
 	}
 	var timer *time.Timer
 	timer = time.AfterFunc(delay, func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.removals[c] == timer { // otherwise Stop came too late
-			t.finishRemoval(c)
+		for _, c := range last {
+			if t.removals[c] == timer { // otherwise add or close has canceled it
+				t.finishRemoval(c)
+			}
 		}
 	})
-	t.removals[c] = timer
+	for _, c := range last {
+		t.removals[c] = timer
+	}
 }
 
 func (t *presenceTable) finishRemoval(c connection) {
@@ -101,6 +110,6 @@ func (t *presenceTable) replace(account uint64, from, to node.Presence) {
 		t.add(account, to)
 	}
 	if from != node.Offline {
-		t.remove(account, from, 0)
+		t.remove(0, connection{account, from})
 	}
 }

@@ -85,9 +85,11 @@ func (e *Exchange) endInbound(from string, accounts map[uint64]node.Presence) {
 	if e.inbound[from]--; e.inbound[from] == 0 {
 		delete(e.inbound, from)
 	}
+	conns := make([]connection, 0, len(accounts))
 	for account, p := range accounts {
-		e.cluster.remove(account, p, FailoverTime)
+		conns = append(conns, connection{account, p})
 	}
+	e.cluster.remove(FailoverTime, conns...)
 }
 
 // applyPresence records the new presence of an account, both in accounts, which

@@ -14,8 +14,9 @@ const idleTimeout = 2 * time.Minute
 // exhausting its memory, as chat.ServerOptions does for gRPC. The limits apply
 // to all routes of handler:
 //
-//   - The header of a request has at most 16 KiB, and must arrive within 5
-//     seconds.
+//   - The header of a request has at most 16 KiB, and must arrive within 10
+//     seconds. The TLS handshake has that time, too. Our clients wait as long,
+//     so a busy node gives up on none that still waits.
 //   - The client must read a response within 2 minutes. This limit does not end
 //     the event streams of [NewHandler].
 //   - An HTTP/2 connection has at most 100 requests at a time, and frames of at
@@ -36,7 +37,7 @@ func NewServer(handler http.Handler) *http.Server {
 	return &http.Server{
 		Handler:           handler,
 		MaxHeaderBytes:    16 << 10,
-		ReadHeaderTimeout: 5 * time.Second,
+		ReadHeaderTimeout: 10 * time.Second,
 		WriteTimeout:      responseTimeout,
 		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: 100, MaxReadFrameSize: 16 << 10},
 		// Zero would mean the value of ReadTimeout.

@@ -25,7 +25,7 @@ const (
 	minRetryDelay, maxRetryDelay    = 20 * time.Millisecond, 5 * time.Second
 	answerTimeout, maxAnswerTimeout = 2 * time.Second, 10 * time.Second
 	reconnectSpread                 = 500 * time.Millisecond
-	handshakeTimeout                = 10 * time.Second // of a WebSocket
+	handshakeTimeout                = 10 * time.Second
 )
 
 // stormTimeout is the time after which the clients of a storm give up.
@@ -184,19 +184,16 @@ func (s *storm) resume(ctx context.Context, user int, cursor string) (next frame
 }
 
 // attempt fails with errNoAnswer if the first frame takes longer than timeout.
-// For a WebSocket, that time begins after the handshake.
+// That time begins after the handshake, because real clients keep connecting
+// when a call times out.
 func (s *storm) attempt(
 	ctx context.Context, node, user int, cursor string, timeout time.Duration,
 ) (next frameReader, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	timer := time.AfterFunc(timeout, func() { cancel(errNoAnswer) })
-	isSocket := s.System.Protocol == harness.WebSocket
-	if isSocket {
-		timer.Reset(handshakeTimeout)
-	}
+	timer := time.AfterFunc(handshakeTimeout, func() { cancel(errNoAnswer) })
 	conn, err := s.dial(ctx, node, user)
 	if err == nil {
-		if isSocket && timer.Stop() {
+		if timer.Stop() {
 			timer.Reset(timeout)
 		}
 		next, _, err = s.subscribeOn(conn, user, cursor)

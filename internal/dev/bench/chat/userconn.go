@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
@@ -62,6 +63,14 @@ func dialSecureGRPC(ctx context.Context, addr, user string) (userConn, error) {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = conn.Close() }) // fails only the second time
+	// Like the other dialers, wait for the handshake. If it fails, the first
+	// call says why.
+	conn.Connect()
+	for state := conn.GetState(); state <= connectivity.Connecting && conn.WaitForStateChange(ctx, state); {
+		if state = conn.GetState(); state == connectivity.Idle {
+			break
+		}
+	}
 	return grpcConn{withUser(ctx, user), conn}, nil
 }
 
