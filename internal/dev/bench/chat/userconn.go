@@ -57,7 +57,15 @@ type grpcConn struct {
 	conn *grpc.ClientConn
 }
 
+// grpcHandshakes limits the handshakes of gRPC that run at a time. A node gives
+// a client 3 s to reply. A real device needs a millisecond, but this process
+// would need longer than 3 s to reply for 10,000 clients, and none would ever
+// connect.
+var grpcHandshakes = make(chan struct{}, 1000)
+
 func dialSecureGRPC(ctx context.Context, addr, user string) (userConn, error) {
+	grpcHandshakes <- struct{}{}
+	defer func() { <-grpcHandshakes }()
 	conn, err := dialGRPC(addr, grpc.WithTransportCredentials(credentials.NewTLS(harness.ClientTLS())))
 	if err != nil {
 		return nil, err
