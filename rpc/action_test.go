@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -219,14 +220,17 @@ func TestConnect_HostProgram(t *testing.T) {
 				return errors.New("no")
 			case "crash":
 				panic("the host's defect")
+			case "exit":
+				runtime.Goexit() // as t.Fatal does
 			}
 			draft.Text += " by " + a.User
 			return nil
 		}
 		c := h.openConnect(t, alice)
-		c.writeSends(newSendRequest(room, "slow"), newSendRequest(room, "refused"), newSendRequest(room, "crash"), newSendRequest(room, "fast"), nil)
-		outcomes := c.mustReadOutcomes(2, 5)
-		for number, want := range map[uint64]string{2: "NOT_ALLOWED", 3: "INTERNAL", 4: "", 5: "INVALID"} {
+		c.writeSends(newSendRequest(room, "slow"), newSendRequest(room, "refused"), newSendRequest(room, "crash"), newSendRequest(room, "fast"), nil,
+			newSendRequest(room, "exit"))
+		outcomes := c.mustReadOutcomes(2, 6)
+		for number, want := range map[uint64]string{2: "NOT_ALLOWED", 3: "INTERNAL", 4: "", 5: "INVALID", 6: "INTERNAL"} {
 			if got := outcomes[number].GetFailure().GetReason(); got != want {
 				t.Errorf("message %d: got %v, want %q", number, outcomes[number], want)
 			}

@@ -3,6 +3,7 @@ package rpc
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -308,19 +309,31 @@ func (c *connectStream) startSpareLocked() {
 // ready to take over. If the host program is fast, the spare finds no work.
 func (c *connectStream) askHost() {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.hasSpare = false
 	for len(c.hostSends) > 0 {
 		send := c.hostSends[0]
 		c.hostSends = c.hostSends[1:]
 		c.startSpareLocked()
 		c.mu.Unlock()
-		if err := c.runWithRecover(connectMethod, func() error { return c.authorizeAndSubmit(send) }); err != nil {
-			c.addOutcome(send.number, nil, err)
-		}
+		c.handleHostSend(send)
 		c.mu.Lock()
 	}
 	c.hostSends = nil // an idle stream must not keep the requests in memory
+	c.mu.Unlock()     // not deferred, because the host program may end the goroutine
+}
+
+var errGoexit = errors.New("a function of the host program has called runtime.Goexit")
+
+// handleHostSend makes sure that a send gets an outcome, even if a function of
+// the host program panics or ends the goroutine, as t.Fatal does.
+func (c *connectStream) handleHostSend(send hostSend) {
+	err := errGoexit
+	defer func() {
+		if err != nil {
+			c.addOutcome(send.number, nil, err)
+		}
+	}()
+	err = c.runWithRecover(connectMethod, func() error { return c.authorizeAndSubmit(send) })
 }
 
 // authorizeAndSubmit asks the host program about a message and submits it.
