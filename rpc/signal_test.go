@@ -246,3 +246,24 @@ func TestPresence_IdleCost(t *testing.T) {
 		}
 	})
 }
+
+// TestPresence_LargeRoom: a large room has no events for the joins of others,
+// but a presence still begins and ends with the shared room. If it ended only
+// with its next change, the watcher would learn when a stranger disconnects.
+func TestPresence_LargeRoom(t *testing.T) {
+	state.SetTestMemberEventLimit(1)
+	defer state.SetTestMemberEventLimit(0)
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		eve, alice := h.newUser("eve"), h.newUser("alice")
+		room := h.createLobby(eve, h.newUser("bob"))
+		h.subscribeFor(time.Minute, alice, &chatpb.SubscribeRequest{})
+		s := h.subscribeFor(30*time.Second, eve, &chatpb.SubscribeRequest{PresenceUsers: []string{"alice"}})
+		h.mustPropose(alice.Actor, &state.JoinRoom{Room: room})
+		time.Sleep(10 * time.Second)
+		h.mustPropose(alice.Actor, &state.LeaveRoom{Room: room})
+		if got := readToEnd(s).presences; len(got) != 3 || got[1] != chatpb.PresenceState_PRESENCE_STATE_ONLINE {
+			t.Errorf("got %v, want hidden, online and hidden", got)
+		}
+	})
+}

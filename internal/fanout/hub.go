@@ -254,6 +254,8 @@ func (h *Hub) deliverMemberChangeLocked(events []state.Event) {
 	}
 	if first.AccountOnly {
 		h.deliverLocked(own, events)
+		// A shared room reveals the presence, and its watchers get no event.
+		h.queuePresenceLocked(first.Account)
 	} else {
 		h.deliverLocked(h.rooms[first.Room], events)
 	}
