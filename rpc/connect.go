@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/guard"
 	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
@@ -114,7 +116,7 @@ func (s eventService) Connect(stream grpc.BidiStreamingServer[chatpb.ConnectRequ
 	go c.runAndCancel(c.writeFrames)
 	//nolint:errorlint // Only a bare EOF is the regular end of a stream.
 	if err := c.waitForEnd(); err != io.EOF {
-		return err
+		return s.retryIfHostUser(stream.Context(), err)
 	}
 	return nil
 }
@@ -319,7 +321,7 @@ func (c *connectStream) askHost() {
 		c.mu.Lock()
 	}
 	c.hostSends = nil // an idle stream must not keep the requests in memory
-	c.mu.Unlock()     // not deferred, because the host program may end the goroutine
+	c.mu.Unlock()     // not deferred, because a hook may end the goroutine
 }
 
 var errGoexit = errors.New("a function of the host program has called runtime.Goexit")
@@ -436,12 +438,25 @@ func (c *connectStream) writeFrames() error {
 		if len(outcomes) == 0 {
 			continue
 		}
+		c.allowRetries(outcomes)
 		frame := &chatpb.ConnectResponse{Outcomes: outcomes, Index: c.options.Replica.Applied()}
 		if err := c.stream.Send(frame); err != nil {
 			return err
 		}
 		c.markWritten(len(outcomes))
 		signal(c.frameSent)
+	}
+}
+
+// allowRetries applies retryIfHostUser to outcomes. That reads the state, so
+// addOutcome cannot do it, which must not block.
+func (c *connectStream) allowRetries(outcomes []*chatpb.SendOutcome) {
+	for _, o := range outcomes {
+		if codes.Code(o.GetFailure().GetCode()) == codes.Unauthenticated &&
+			errors.Is(c.retryIfHostUser(c.ctx, chaterr.ErrUnauthenticated), errAuthenticateAgain) {
+			failure := transport.ToFailure(grpcerr.NameHostRefusal(errAuthenticateAgain))
+			o.Outcome = &chatpb.SendOutcome_Failure{Failure: failure}
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
 
 	"example.com/chat/fsm/state"
@@ -130,6 +131,31 @@ func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 		err = chaterr.ErrUnauthenticated
 	}
 	return err
+}
+
+// errAuthenticateAgain makes clients repeat a call, or resume a subscription.
+var errAuthenticateAgain = gstatus.Error(codes.Unavailable,
+	"the caller must be authenticated again; repeat the call, or subscribe with the last cursor")
+
+// retryIfHostUser returns the error that the client receives for a call or a
+// stream that has ended with err.
+//
+// All clients of a host user share one session. When that session ends, only
+// the Authenticator knows which client has logged out. So these clients get
+// errAuthenticateAgain, and the Authenticator decides about each new call. The
+// clients of a disabled or deleted account do not retry, because a new call
+// would create a deleted account again.
+func (s *Service) retryIfHostUser(ctx context.Context, err error) error {
+	if !errors.Is(err, chaterr.ErrUnauthenticated) || !s.isIdentifiedByHost(ctx) {
+		return err
+	}
+	caller := callerFromContext(ctx)
+	a, readErr := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.Account(caller.Account) })
+	// If the session is still active, the host program itself has refused.
+	if readErr != nil || a.Name == "" || a.Disabled || a.HostSession == caller.Session {
+		return err
+	}
+	return errAuthenticateAgain
 }
 
 // isRegistered reports whether an account belongs to a user who has registered

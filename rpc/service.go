@@ -502,7 +502,7 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 			markAuthenticated(ctx)
 			if resp, err = s.runUnary(ctx, info.FullMethod, req, handle); err != nil {
 				s.pauseFailedCall(ctx, err)
-				return err
+				return s.retryIfHostUser(ctx, err)
 			}
 			return grpc.SetHeader(ctx, metadata.Pairs(indexKey, strconv.FormatUint(s.options.Replica.Applied(), 10)))
 		})

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	gstatus "google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
@@ -115,34 +113,6 @@ func (s eventService) Subscribe(
 	return events.sendLive(ctx)
 }
 
-// errAuthenticateAgain makes clients resume a subscription with a new stream.
-var errAuthenticateAgain = gstatus.Error(codes.Unavailable,
-	"the stream must be authenticated again; subscribe with the last cursor")
-
-// resumeIfHostUser returns the error that the client receives for a stream that
-// has ended with err.
-//
-// All clients of a host user share one session. When that session ends, only
-// the Authenticator knows which client has logged out. So these clients get
-// errAuthenticateAgain, and the Authenticator decides about each new stream.
-// The streams of a disabled or deleted account do not resume, because a new
-// stream would create a deleted account again.
-func (s *eventStream) resumeIfHostUser(ctx context.Context, err error) error {
-	_, local := localUser(ctx)
-	if local || s.options.Authenticator == nil || !errors.Is(err, chaterr.ErrUnauthenticated) {
-		return err
-	}
-	// If the session is still active, the Authenticator itself has refused.
-	if s.withView(func(v *state.View) error { return requireSession(v, s.caller) }) == nil {
-		return err
-	}
-	a, readErr := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.Account(s.caller.Account) })
-	if readErr != nil || a.Name == "" || a.Disabled {
-		return err
-	}
-	return errAuthenticateAgain
-}
-
 // openEventStream checks a request, counts the stream, and makes the user
 // online or away. The caller must close the returned stream.
 func (s *Service) openEventStream(
@@ -193,7 +163,7 @@ func (s *eventStream) close(ctx context.Context, reason error) error {
 	s.options.Signals.Disconnect(s.caller.Account, s.presence, delay)
 	s.closeStream(s.subscribeStreams, s.caller)
 	s.eventStreams.Add(-1)
-	return s.resumeIfHostUser(ctx, reason)
+	return s.retryIfHostUser(ctx, reason)
 }
 
 // Streams returns the number of open Subscribe and Connect streams.

@@ -282,6 +282,10 @@ type AccountServiceClient interface {
 	// answers from its old state. After an hour without a leader, such a node
 	// accepts no session.
 	//
+	// All clients of a user of the host program share one session. Its end makes
+	// their streams and running changes fail with UNAVAILABLE. They try again,
+	// and the host program accepts or refuses each client.
+	//
 	// Callers: users.
 	//
 	// Retry: safe. If the call has ended the session of the caller, a retry with
@@ -839,6 +843,10 @@ type AccountServiceServer interface {
 	// logout yet. It still accepts reads and signals of these sessions, and
 	// answers from its old state. After an hour without a leader, such a node
 	// accepts no session.
+	//
+	// All clients of a user of the host program share one session. Its end makes
+	// their streams and running changes fail with UNAVAILABLE. They try again,
+	// and the host program accepts or refuses each client.
 	//
 	// Callers: users.
 	//

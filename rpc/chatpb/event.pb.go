@@ -1197,7 +1197,7 @@ func (x *MessageChanged) GetUserReactions() *UserReactions {
 //   - when the room grows above 1,000 members, and when it returns to 1,000;
 //   - when Room.members differs by 1 % from the last such event;
 //   - when a user is banned or becomes the owner, a moderator or a reader, and
-//     when that ends.
+//     when that ends, but not when a reader leaves or returns.
 //
 // So a client knows the number of members within 1 %, and can keep the lists of
 // moderators and bans exact. A list of all members is exact only at the time at

@@ -144,7 +144,7 @@ type EventServiceClient interface {
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the client has continued to send, but
 	//     has not read any outcomes for a minute.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
-	//     stream.
+	//     stream. A user of the host program gets UNAVAILABLE, as for Subscribe.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is
 	//     shutting down or was removed from the cluster. It first returns the
 	//     outcomes of accepted sends. Continue on another node.
@@ -345,7 +345,7 @@ type EventServiceServer interface {
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the client has continued to send, but
 	//     has not read any outcomes for a minute.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
-	//     stream.
+	//     stream. A user of the host program gets UNAVAILABLE, as for Subscribe.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is
 	//     shutting down or was removed from the cluster. It first returns the
 	//     outcomes of accepted sends. Continue on another node.

@@ -1478,6 +1478,10 @@ export const AccountService: GenService<{
    * answers from its old state. After an hour without a leader, such a node
    * accepts no session.
    *
+   * All clients of a user of the host program share one session. Its end makes
+   * their streams and running changes fail with UNAVAILABLE. They try again,
+   * and the host program accepts or refuses each client.
+   *
    * Callers: users.
    *
    * Retry: safe. If the call has ended the session of the caller, a retry with

@@ -629,7 +629,7 @@ export const MessageChangedSchema: GenMessage<MessageChanged> = /*@__PURE__*/
  *   - when the room grows above 1,000 members, and when it returns to 1,000;
  *   - when Room.members differs by 1 % from the last such event;
  *   - when a user is banned or becomes the owner, a moderator or a reader, and
- *     when that ends.
+ *     when that ends, but not when a reader leaves or returns.
  *
  * So a client knows the number of members within 1 %, and can keep the lists of
  * moderators and bans exact. A list of all members is exact only at the time at
@@ -935,7 +935,7 @@ export const EventService: GenService<{
    *   - OVERLOADED (RESOURCE_EXHAUSTED): the client has continued to send, but
    *     has not read any outcomes for a minute.
    *   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
-   *     stream.
+   *     stream. A user of the host program gets UNAVAILABLE, as for Subscribe.
    *   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is
    *     shutting down or was removed from the cluster. It first returns the
    *     outcomes of accepted sends. Continue on another node.
