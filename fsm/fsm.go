@@ -158,6 +158,7 @@ func (f *FSM) openState(dir string) error {
 		s.release()
 		return fmt.Errorf("state in %s: %w", dir, err)
 	}
+	s.beforeClose = st.ShareSnapshots()
 	f.mu.Lock()
 	f.state, f.store = st, s
 	f.stores = append(slices.DeleteFunc(f.stores, (*store).isClosed), s)

@@ -37,6 +37,8 @@ type store struct {
 	dir string
 	db  *pebble.DB
 
+	beforeClose func() error // may be nil; set before the store has a second user
+
 	mu        sync.Mutex    // guards the fields below
 	refs      int           // one for the FSM, and one for each view or snapshot
 	removeDir bool          // the directory is removed or renamed after the last release
@@ -129,7 +131,10 @@ func (s *store) release() {
 	if !last {
 		return
 	}
-	s.closeErr = s.db.Close()
+	if s.beforeClose != nil {
+		s.closeErr = s.beforeClose()
+	}
+	s.closeErr = errors.Join(s.closeErr, s.db.Close())
 	switch {
 	case !removeDir:
 	case renameTo == "":

@@ -21,6 +21,7 @@ func TestSharedReads(t *testing.T) {
 	for seed, cacheBytes := range []int{viewCacheBytes, 20_000} {
 		h, g := newHarness(t), statetest.NewGenerator(uint64(seed))
 		h.state.shared.records = viewcache.New(cacheBytes)
+		stopSharing := h.state.ShareSnapshots()
 		// The readers get all keys that have ever had a record, and those that
 		// the next batch creates.
 		known, work := map[string]bool{}, make(chan []string)
@@ -55,9 +56,15 @@ func TestSharedReads(t *testing.T) {
 			if g.IntN(5) > 0 {
 				g.Learn(commands, h.applyEntry(commands...))
 			}
+			if v := h.newView(); v.Applied() != h.state.Applied() || v.snapshot != h.newView().snapshot && v.Applied() > 0 {
+				t.Errorf("a new view has entry %d of %d, or a snapshot of its own", v.Applied(), h.state.Applied())
+			}
 		}
 		close(work)
 		readers.Wait()
+		if err := stopSharing(); err != nil {
+			t.Error(err)
+		}
 	}
 }
 
