@@ -61,12 +61,15 @@ func (s *eventStream) detach(ctx context.Context) bool {
 	}
 	const method = chatpb.EventService_Subscribe_FullMethodName
 	s.resume = func() {
-		err := s.runWithRecover(method, func() error { return s.sendLive(ctx) })
-		if !errors.Is(err, errParked) {
-			defer s.endCall()
-			end(s.toStatus(method, s.runWithRecover(method, func() error { return s.close(ctx, err) })))
-		}
+		err := errGoexit // the stream ends even if a hook ends the goroutine
+		defer func() {
+			if !errors.Is(err, errParked) {
+				defer s.endCall()
+				end(s.toStatus(method, s.runWithRecover(method, func() error { return s.close(ctx, err) })))
+			}
+		}()
+		err = s.runWithRecover(method, func() error { return s.sendLive(ctx) })
 	}
-	s.resume()
+	go s.resume() // on this goroutine, Goexit would end the stream twice
 	return true
 }

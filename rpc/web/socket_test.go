@@ -575,3 +575,28 @@ func TestSocket_Stalled(t *testing.T) {
 		h.network.HealAll()
 	})
 }
+
+// A subscription on a socket has no handler that would end it. It must end
+// nevertheless if a hook ends its goroutine, as t.Fatal does.
+func TestSocket_Goexit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startHost(t, testOptions{chat: func(o *chat.Options) {
+			o.Authorizer = func(_ context.Context, a chat.Action) error {
+				if a.Method == chatpb.EventService_Subscribe_FullMethodName && a.RoomID != "" {
+					runtime.Goexit()
+				}
+				return nil
+			}
+		}})
+		alice, bob := h.login("alice"), h.login("bob")
+		s := h.openSocket()
+		id := s.subscribe(withToken(bob[1]))
+		h.send(alice, "bob", "hello")
+		if got := s.answer(id); got != "INTERNAL" {
+			t.Errorf("the subscription ended with %s", got)
+		}
+		if lines := h.errors.TakeAll(); len(lines) != 1 {
+			t.Errorf("the log has %v, want one error", lines)
+		}
+	})
+}
