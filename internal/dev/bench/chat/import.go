@@ -15,18 +15,22 @@ import (
 	"example.com/chat/rpc/adminpb"
 )
 
-// These constants describe the load of the profile import.
-const importSenders, importBatch, importMessageBytes = 1000, 1000, 100
+// These constants describe the load of the profile import. The import tool also
+// sends to eight rooms at a time.
+const importRooms, importSenders, importBatch, importMessageBytes = 8, 1000, 1000, 100
 
-// runImport imports N messages into one room. That is the slowest case, because
-// each call has to wait for the previous one.
+// runImport is the profile import.
 func runImport(ctx context.Context, c *harness.Cluster) (err error) {
 	cluster, err := dialAdmin(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, cluster.Close()) }()
-	g, err := c.MeasureGrowth(0, func() error { return importMessages(ctx, c, cluster) })
+	g, err := c.MeasureGrowth(0, func() error {
+		return harness.ForEach(ctx, importRooms, importRooms, func(room int) error {
+			return importMessages(ctx, c, cluster, room)
+		})
+	})
 	if err != nil {
 		return err
 	}
@@ -35,9 +39,11 @@ func runImport(ctx context.Context, c *harness.Cluster) (err error) {
 	return nil
 }
 
-func importMessages(ctx context.Context, c *harness.Cluster, cluster *admin.Client) error {
-	for first := 0; first < c.N; first += importBatch {
-		r := &adminpb.ImportMessagesRequest{RoomName: "history"}
+// importMessages imports the share of one room. Each call has to wait for the
+// previous one.
+func importMessages(ctx context.Context, c *harness.Cluster, cluster *admin.Client, room int) error {
+	for first := room * importBatch; first < c.N; first += importRooms * importBatch {
+		r := &adminpb.ImportMessagesRequest{RoomName: "history" + strconv.Itoa(room)}
 		for i := first; i < min(first+importBatch, c.N); i++ {
 			r.Messages = append(r.Messages, &adminpb.ImportedMessage{
 				Id: strconv.Itoa(i), Sender: "user" + strconv.Itoa(i%importSenders),

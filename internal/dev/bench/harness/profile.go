@@ -162,9 +162,9 @@ var Profiles = []Profile{
 	},
 	{
 		Name:    "import",
-		Help:    `One caller imports n messages of 1,000 senders into one room.`,
+		Help:    `n messages of 1,000 senders are imported into eight rooms at once.`,
 		Systems: []System{chat},
-		N:       []int{200_000}, Repetitions: 1,
+		N:       []int{1_000_000}, Repetitions: 1,
 	},
 	{
 		Name: "large",
