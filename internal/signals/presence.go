@@ -1,6 +1,8 @@
 package signals
 
 import (
+	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -62,6 +64,10 @@ func (t *presenceTable) add(account uint64, p node.Presence) {
 	}
 }
 
+// removalsPerYield is the number of delayed removals after which the streams
+// that they have woken may run. Otherwise all streams would wake at once.
+const removalsPerYield = 16
+
 // remove undoes add for each of the connections after a delay, which may be 0.
 //
 // All of them share one timer. With a timer for each, the thousands of users of
@@ -82,12 +88,15 @@ func (t *presenceTable) remove(delay time.Duration, conns ...connection) {
 	}
 	var timer *time.Timer
 	timer = time.AfterFunc(delay, func() {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		for _, c := range last {
-			if t.removals[c] == timer { // otherwise add or close has canceled it
-				t.finishRemoval(c)
+		for some := range slices.Chunk(last, removalsPerYield) {
+			t.mu.Lock()
+			for _, c := range some {
+				if t.removals[c] == timer { // otherwise add or close has canceled it
+					t.finishRemoval(c)
+				}
 			}
+			t.mu.Unlock()
+			runtime.Gosched()
 		}
 	})
 	for _, c := range last {
