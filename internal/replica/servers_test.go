@@ -106,3 +106,33 @@ func TestPropose_Removed(t *testing.T) {
 		}
 	})
 }
+
+// TestReplica_LeaderDiesDuringRemoval: of four voters, one loses its vote. The
+// leader reaches only that server, and then dies. The other three must elect a
+// leader.
+func TestReplica_LeaderDiesDuringRemoval(t *testing.T) {
+	for name, change := range map[string]func(*Replica, string, uint64) error{
+		"Remove": (*Replica).Remove, "DemoteVoter": (*Replica).DemoteVoter,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := prepareSimulation(t, 4, 0, bugs{})
+				s.run()
+				startLoad(s, 0) // waits for a leader
+				old, followers := s.leader(), s.followers()
+				r := old.node().replica
+				version := serversVersion(t, r)
+				for _, m := range followers[1:] {
+					s.net.Cut(old.addr, m.addr)
+				}
+				go func() { _ = change(r, followers[0].id, version) }() // cannot be committed
+				time.Sleep(100 * time.Millisecond)
+				old.kill()
+				time.Sleep(10 * time.Second)
+				if s.leader() == nil {
+					t.Error("three of four voters have no leader")
+				}
+			})
+		})
+	}
+}

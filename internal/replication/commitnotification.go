@@ -20,6 +20,10 @@ func (t *Transport) notifyFollowers(committed entryID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lastCommitted = committed
+	if t.nextCommit != nil {
+		close(t.nextCommit)
+		t.nextCommit = nil
+	}
 	for id, p := range t.followers {
 		t.notifyCommitLocked(id, p)
 	}

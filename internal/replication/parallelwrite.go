@@ -136,6 +136,9 @@ func (t *Transport) sendNewEntries(logs []*raft.Log) {
 	defer t.mu.Unlock()
 	t.lastStored = logs[len(logs)-1].Index
 	t.releaseEmptyMessagesLocked()
+	if t.noteConfigurationLocked(logs) { // it must pass awaitConfiguration
+		return
+	}
 	for id, p := range t.followers {
 		if p.term != logs[0].Term || p.lastSent()+1 != logs[0].Index ||
 			t.lastStored > p.requested+maxUnrequestedEntries {

@@ -8,6 +8,7 @@
 //   - Messages without news are delayed, so that an idle cluster costs little.
 //   - Messages are limited in bytes, and the size of the log is known in bytes,
 //     so that it can be limited.
+//   - A server learns that it has no vote only after that is committed.
 //
 // DESIGN.md explains why this is safe.
 package replication
@@ -55,6 +56,9 @@ type Transport struct {
 	catchUps      map[raft.ServerID]*catchUp
 	lastStored    uint64  // last index that raft gave to the log store
 	lastCommitted entryID // last entry that this node has applied
+
+	lastConfiguration entryID       // last one that raft gave to the log store
+	nextCommit        chan struct{} // closed when lastCommitted changes; may be nil
 
 	// Closing these channels sends the delayed empty messages and the delayed
 	// heartbeats. heartbeatRelease is nil while no heartbeat waits.
@@ -111,6 +115,9 @@ func (t *Transport) AppendEntries(
 		return t.sendHeartbeat(id, address, req, resp)
 	}
 	t.finishResponse(id, req.Term)
+	if err := t.awaitConfiguration(id, req); err != nil {
+		return err
+	}
 	err := t.replicateInParts(id, address, req, resp)
 	if err == nil && resp.Success {
 		t.recordProgress(id, req)

@@ -1,0 +1,71 @@
+package replication
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A server uses a configuration as soon as its log has it. Suppose that only the
+// server that loses its vote receives that entry, and then the leader fails. The
+// other servers still need its vote, but it refuses, because its log is longer.
+// It could be elected itself (raft thesis, section 4.2.2), but hashicorp/raft
+// lets no server campaign that has no vote. Three of four voters would thus
+// have no leader until the fourth returns.
+//
+// So a server receives a configuration in which it has no vote only after that
+// configuration is committed. The commit does not depend on such a server.
+
+// maxConfigurationWait limits the wait for the commit of a configuration.
+const maxConfigurationWait = time.Second
+
+var errNotCommitted = errors.New("the configuration in which this server has no vote is not committed yet")
+
+// noteConfigurationLocked remembers the last configuration among new entries of
+// the log, and reports whether there is one.
+func (t *Transport) noteConfigurationLocked(logs []*raft.Log) (found bool) {
+	for _, l := range logs {
+		if l.Type == raft.LogConfiguration {
+			t.lastConfiguration, found = entryID{l.Index, l.Term}, true
+		}
+	}
+	return found
+}
+
+// awaitConfiguration waits until a server may receive the entries of req. Only
+// the last configuration of the log counts: the earlier ones are committed, even
+// if a new leader does not know that yet.
+func (t *Transport) awaitConfiguration(id raft.ServerID, req *raft.AppendEntriesRequest) error {
+	t.mu.Lock()
+	last := t.lastConfiguration
+	t.mu.Unlock()
+	if last.index <= req.LeaderCommitIndex {
+		return nil
+	}
+	i := slices.IndexFunc(req.Entries, func(l *raft.Log) bool { return entryID{l.Index, l.Term} == last })
+	if i < 0 || slices.ContainsFunc(raft.DecodeConfiguration(req.Entries[i].Data).Servers,
+		func(s raft.Server) bool { return s.ID == id && s.Suffrage == raft.Voter }) {
+		return nil
+	}
+	timeout := time.After(maxConfigurationWait)
+	for {
+		t.mu.Lock()
+		if t.nextCommit == nil {
+			t.nextCommit = make(chan struct{})
+		}
+		isCommitted, nextCommit := t.lastCommitted.index >= last.index, t.nextCommit
+		t.mu.Unlock()
+		if isCommitted {
+			return nil
+		}
+		select {
+		case <-nextCommit:
+		case <-timeout:
+			return errNotCommitted
+		case <-t.closed:
+			return raft.ErrTransportShutdown
+		}
+	}
+}
