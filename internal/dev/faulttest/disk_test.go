@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -220,8 +221,15 @@ func TestDisk(t *testing.T) {
 }
 
 // longText returns a long message, because the files of raft's log can take
-// several MiB after the volume has become full.
-func longText(i int) string { return fmt.Sprintf("%d%8000s", i, "") }
+// several MiB after the volume has become full. It depends only on i, and is
+// random, because the state is compressed.
+func longText(i int) string {
+	random, text := rand.New(rand.NewPCG(uint64(i), 0)), make([]byte, 8000)
+	for k := range text {
+		text[k] = 'a' + byte(random.IntN(26))
+	}
+	return fmt.Sprint(i, " ", string(text))
+}
 
 // createUserAndRoom registers a user, logs in, and creates a room.
 func createUserAndRoom(ctx context.Context, t *testing.T, c *client.Client) (room string) {
