@@ -19,7 +19,7 @@ type View struct {
 	reader
 	meta     *fsmpb.Meta
 	db       *pebble.DB // only for StoreID
-	snapshot *snapshot
+	snapshot *pebble.Snapshot
 	release  func()
 
 	blocksOwner    uint64 // see cachedBlocks
@@ -33,15 +33,15 @@ type View struct {
 // is applied. release is called when the view is closed, or if NewView fails.
 // The owner of the store then knows when it can close the store.
 func (s *State) NewView(release func()) (*View, error) {
-	snapshot, err := s.shared.useSnapshot(s.db)
+	snapshot, meta, err := s.shared.newSnapshot(s.db)
 	if err != nil {
-		_ = snapshot.release() // err is the cause
+		_ = snapshot.Close() // err is the cause
 		release()
 		return nil, err
 	}
 	return &View{
-		reader: reader{store: snapshot.Snapshot, shared: s.shared.records, applied: snapshot.meta.Index},
-		meta:   snapshot.meta, db: s.db, snapshot: snapshot, release: release,
+		reader: reader{store: snapshot, shared: s.shared.records, applied: meta.Index},
+		meta:   meta, db: s.db, snapshot: snapshot, release: release,
 	}, nil
 }
 
@@ -56,7 +56,7 @@ func (v *View) Close() (err error) {
 	}
 	s := v.snapshot
 	v.snapshot, v.shared, v.idleIterators = nil, nil, nil
-	return errors.Join(err, s.release())
+	return errors.Join(err, s.Close())
 }
 
 // StopWhen sets a function that the view calls before it reads a record. The

@@ -136,3 +136,24 @@ func TestReplica_LeaderDiesDuringRemoval(t *testing.T) {
 		})
 	}
 }
+
+// TestReplica_LearnsOfRemoval: a removed server that is running receives its
+// removal at once, although it must wait for the commit.
+func TestReplica_LearnsOfRemoval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := prepareSimulation(t, 4, 0, bugs{})
+		s.run()
+		startLoad(s, 0) // waits for a leader
+		leader := s.leader().node().replica
+		for i, removed := range s.followers()[:2] {
+			time.Sleep(time.Second) // raft's next message is then delayed, because it has no news
+			if err := leader.Remove(removed.id, serversVersion(t, leader)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(100 * time.Millisecond)
+			if servers, _, err := removed.node().replica.Servers(); err != nil || len(servers) != 3-i {
+				t.Errorf("%s has the servers %v, %v", removed.id, servers, err)
+			}
+		}
+	})
+}

@@ -19,6 +19,7 @@ import "github.com/hashicorp/raft"
 func (t *Transport) notifyFollowers(committed entryID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.sendConfigurationLocked(committed.index)
 	t.lastCommitted = committed
 	if t.nextCommit != nil {
 		close(t.nextCommit)

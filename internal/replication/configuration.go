@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A server uses a configuration as soon as its log has it. Suppose that only the
-// server that loses its vote receives that entry, and then the leader fails. The
+// A server uses a configuration as soon as its log has it. Suppose that only
+// the server that loses its vote receives that entry, and the leader fails. The
 // other servers still need its vote, but it refuses, because its log is longer.
 // It could be elected itself (raft thesis, section 4.2.2), but hashicorp/raft
 // lets no server campaign that has no vote. Three of four voters would thus
@@ -28,23 +28,32 @@ var errNotCommitted = errors.New("the configuration in which this server has no 
 func (t *Transport) noteConfigurationLocked(logs []*raft.Log) (found bool) {
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
-			t.lastConfiguration, found = entryID{l.Index, l.Term}, true
+			t.lastConfiguration, found = l, true
 		}
 	}
 	return found
 }
 
+// sendConfigurationLocked sends the last configuration to the followers that
+// lack only this entry, if the commit up to an index includes it. Raft often
+// stops replicating to a removed server without sending it.
+func (t *Transport) sendConfigurationLocked(committed uint64) {
+	if l := t.lastConfiguration; l != nil && t.lastCommitted.index < l.Index && l.Index <= committed {
+		t.queueEntriesLocked([]*raft.Log{l})
+	}
+}
+
 // awaitConfiguration waits until a server may receive the entries of req. Only
-// the last configuration of the log counts: the earlier ones are committed, even
-// if a new leader does not know that yet.
+// the last configuration of the log counts: the earlier ones are committed,
+// even if a new leader does not know that yet.
 func (t *Transport) awaitConfiguration(id raft.ServerID, req *raft.AppendEntriesRequest) error {
 	t.mu.Lock()
 	last := t.lastConfiguration
 	t.mu.Unlock()
-	if last.index <= req.LeaderCommitIndex {
+	if last == nil || last.Index <= req.LeaderCommitIndex {
 		return nil
 	}
-	i := slices.IndexFunc(req.Entries, func(l *raft.Log) bool { return entryID{l.Index, l.Term} == last })
+	i := slices.IndexFunc(req.Entries, func(l *raft.Log) bool { return l.Index == last.Index && l.Term == last.Term })
 	if i < 0 || slices.ContainsFunc(raft.DecodeConfiguration(req.Entries[i].Data).Servers,
 		func(s raft.Server) bool { return s.ID == id && s.Suffrage == raft.Voter }) {
 		return nil
@@ -55,7 +64,7 @@ func (t *Transport) awaitConfiguration(id raft.ServerID, req *raft.AppendEntries
 		if t.nextCommit == nil {
 			t.nextCommit = make(chan struct{})
 		}
-		isCommitted, nextCommit := t.lastCommitted.index >= last.index, t.nextCommit
+		isCommitted, nextCommit := t.lastCommitted.index >= last.Index, t.nextCommit
 		t.mu.Unlock()
 		if isCommitted {
 			return nil

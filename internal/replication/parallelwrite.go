@@ -136,9 +136,12 @@ func (t *Transport) sendNewEntries(logs []*raft.Log) {
 	defer t.mu.Unlock()
 	t.lastStored = logs[len(logs)-1].Index
 	t.releaseEmptyMessagesLocked()
-	if t.noteConfigurationLocked(logs) { // it must pass awaitConfiguration
-		return
+	if !t.noteConfigurationLocked(logs) { // a configuration waits for its commit
+		t.queueEntriesLocked(logs)
 	}
+}
+
+func (t *Transport) queueEntriesLocked(logs []*raft.Log) {
 	for id, p := range t.followers {
 		if p.term != logs[0].Term || p.lastSent()+1 != logs[0].Index ||
 			t.lastStored > p.requested+maxUnrequestedEntries {
