@@ -51,6 +51,12 @@ func TestPurge(t *testing.T) {
 	for name, store := range map[string]func(fsm *testFSM, remove func()){
 		"in level 0":        func(_ *testFSM, remove func()) { remove() },
 		"in the last level": func(fsm *testFSM, remove func()) { fsm.compactAll(); remove() },
+		"after a view": func(fsm *testFSM, remove func()) { // whose snapshot later views could share
+			if view, err := fsm.View(); err != nil || view.Close() != nil {
+				fsm.t.Fatal("the view has failed:", err)
+			}
+			remove()
+		},
 		"kept for a view": func(fsm *testFSM, remove func()) {
 			view := fsm.store.db.NewSnapshot()
 			remove()

@@ -1,8 +1,6 @@
 package state
 
 import (
-	"sync/atomic"
-
 	"github.com/cockroachdb/pebble/v2"
 
 	"example.com/chat/fsm/fsmpb"
@@ -20,8 +18,7 @@ type sharedReads struct {
 	// pass through cache.dirty, and no command deletes a range of them.
 	records *viewcache.Cache
 
-	// meta is the Meta record in the store. It is nil during a commit.
-	meta atomic.Pointer[fsmpb.Meta]
+	snapshots viewcache.Snapshots[fsmpb.Meta]
 }
 
 func newSharedReads() *sharedReads { return &sharedReads{records: viewcache.New(viewCacheBytes)} }
@@ -30,23 +27,10 @@ func newSharedReads() *sharedReads { return &sharedReads{records: viewcache.New(
 // its Meta record, which must not change afterwards.
 func (s *sharedReads) commit(b *pebble.Batch, dirty *cache, meta *fsmpb.Meta) error {
 	return s.records.Write(dirty.writes, meta.Index, func() error {
-		s.meta.Store(nil)
-		if err := b.Commit(pebble.NoSync); err != nil {
-			return err
-		}
-		s.meta.Store(meta)
-		return nil
+		return s.snapshots.Commit(meta, func() error { return b.Commit(pebble.NoSync) })
 	})
 }
 
-// newSnapshot returns a snapshot and its Meta record. The caller closes the
-// snapshot, also after an error.
-func (s *sharedReads) newSnapshot(db *pebble.DB) (*pebble.Snapshot, *fsmpb.Meta, error) {
-	meta := s.meta.Load()
-	snapshot := db.NewSnapshot()
-	if meta != nil && meta == s.meta.Load() { // no commit has begun meanwhile
-		return snapshot, meta, nil
-	}
-	meta, err := readMeta(snapshot)
-	return snapshot, meta, err
-}
+// ShareSnapshots lets all views between two commits use one Pebble snapshot.
+// Call stop before closing the database.
+func (s *State) ShareSnapshots() (stop func() error) { return s.shared.snapshots.Share() }

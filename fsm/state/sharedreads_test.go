@@ -56,8 +56,8 @@ func TestSharedReads(t *testing.T) {
 			if g.IntN(5) > 0 {
 				g.Learn(commands, h.applyEntry(commands...))
 			}
-			if v := h.newView(); v.Applied() != h.state.Applied() || v.snapshot != h.newView().snapshot && v.Applied() > 0 {
-				t.Errorf("a new view has entry %d of %d, or a snapshot of its own", v.Applied(), h.state.Applied())
+			if v := h.newView(); v.Applied() != h.state.Applied() {
+				t.Errorf("a new view has entry %d, want %d", v.Applied(), h.state.Applied())
 			}
 		}
 		close(work)

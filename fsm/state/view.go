@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"example.com/chat/fsm/fsmpb"
+	"example.com/chat/internal/viewcache"
 )
 
 // View reads the state as it was after one log entry. Later entries do not
@@ -19,7 +20,7 @@ type View struct {
 	reader
 	meta     *fsmpb.Meta
 	db       *pebble.DB // only for StoreID
-	snapshot *pebble.Snapshot
+	snapshot *viewcache.Snapshot[fsmpb.Meta]
 	release  func()
 
 	blocksOwner    uint64 // see cachedBlocks
@@ -32,15 +33,19 @@ type View struct {
 // NewView returns a view of the committed state. It may be called while a batch
 // is applied. release is called when the view is closed, or if NewView fails.
 // The owner of the store then knows when it can close the store.
-func (s *State) NewView(release func()) (*View, error) {
-	snapshot, meta, err := s.shared.newSnapshot(s.db)
+func (s *State) NewView(release func()) (_ *View, err error) {
+	snapshot := s.shared.snapshots.Use(s.db)
+	meta := snapshot.Meta
+	if meta == nil {
+		meta, err = readMeta(snapshot.Snapshot)
+	}
 	if err != nil {
-		_ = snapshot.Close() // err is the cause
+		_ = snapshot.Release() // err is the cause
 		release()
 		return nil, err
 	}
 	return &View{
-		reader: reader{store: snapshot, shared: s.shared.records, applied: meta.Index},
+		reader: reader{store: snapshot.Snapshot, shared: s.shared.records, applied: meta.Index},
 		meta:   meta, db: s.db, snapshot: snapshot, release: release,
 	}, nil
 }
@@ -56,7 +61,7 @@ func (v *View) Close() (err error) {
 	}
 	s := v.snapshot
 	v.snapshot, v.shared, v.idleIterators = nil, nil, nil
-	return errors.Join(err, s.Close())
+	return errors.Join(err, s.Release())
 }
 
 // StopWhen sets a function that the view calls before it reads a record. The

@@ -1,0 +1,48 @@
+package viewcache
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// TestSnapshots: views share a snapshot until a commit begins or some time has
+// passed, and no snapshot stays open.
+func TestSnapshots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, err := pebble.Open("", &pebble.Options{FS: vfs.NewMem()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var s Snapshots[int]
+		stop := s.Share()
+		use := func() *Snapshot[int] {
+			snapshot := s.Use(db)
+			err = errors.Join(err, snapshot.Release())
+			return snapshot
+		}
+		for version := range 2 {
+			failure := s.Commit(&version, func() error {
+				if use().Meta != nil {
+					t.Error("a snapshot during a commit has a version")
+				}
+				return nil
+			})
+			if first := use(); failure != nil || first != use() || *first.Meta != version {
+				t.Errorf("version %d is not shared: %v", version, failure)
+			}
+		}
+		time.Sleep(2 * maxSharingTime)
+		if open := db.Metrics().Snapshots.Count; open != 0 {
+			t.Errorf("%d snapshots are open", open)
+		}
+		use()
+		if err := errors.Join(err, stop(), db.Close()); err != nil { // Close reports open snapshots
+			t.Error(err)
+		}
+	})
+}
