@@ -146,6 +146,9 @@ func (c *socketCall) run() {
 			answer = encodeFailure(c.id, c.logPanic(p))
 		}
 		if !c.isDetached {
+			if answer == nil { // a hook has called runtime.Goexit
+				answer = encodeFailure(c.id, c.logPanic("runtime.Goexit"))
+			}
 			c.finish(answer)
 		}
 	}()
