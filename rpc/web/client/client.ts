@@ -248,6 +248,7 @@ export class Client {
       const cause = err instanceof ChatError ? err.cause : undefined;
       if (reason(err) !== "UNAUTHENTICATED" && reason(cause) !== "UNAUTHENTICATED") throw err;
     }
+    if (this.#session.source) this.#session.source.isLoggedOut = true;
     this.#session.token = "";
   }
 

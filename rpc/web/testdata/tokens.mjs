@@ -162,6 +162,16 @@ async function logOut(path) {
   assert.equal(reason(user.mirror.error), "UNAUTHENTICATED");
 }
 
+// A logout ends the mirror, although the host program still accepts the token.
+async function callLogout(path) {
+  const user = newUser(path);
+  await user.until(() => user.mirror.state === "live");
+  await user.chat.logout();
+  user.cutStreams();
+  await user.until(() => user.mirror.state === "ended");
+  assert.equal(reason(user.mirror.error), "UNAUTHENTICATED");
+}
+
 // A lasting 401 of a middleware does not end a running subscription. This case
 // moves the clock, so it runs alone.
 async function deny() {
@@ -183,7 +193,7 @@ async function deny() {
 const run = async (f, ...args) => console.log(f.name, ...args, (await f(...args)) ?? "");
 const cases = [run(fail), run(misbehave, Number(tokenTime) ? 30_000 : 100)];
 for (const path of ["/chat", "/guarded"]) {
-  cases.push(run(talk, path), run(share, path), run(logOut, path));
+  cases.push(run(talk, path), run(share, path), run(logOut, path), run(callLogout, path));
   if (Number(tokenTime)) cases.push(run(talk, path, Number(tokenTime)));
 }
 await Promise.all(cases);
