@@ -86,7 +86,7 @@ var Profiles = []Profile{
 			waits for its receipt before it sends again.`,
 		Systems: []System{chat, nats, etcd},
 		N:       []int{1, 16, 64, 256, 1024}, Warm: 500 * time.Millisecond, For: 2 * time.Second, Repetitions: 3,
-		run: withStore(storeRun.measureSends),
+		WithBefore: true, run: withStore(storeRun.measureSends),
 	},
 	{
 		Name: "authorizer",
