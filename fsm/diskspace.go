@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 )
 
 // maxCompactedBytes limits the records that Compact reads and rewrites.
@@ -68,14 +69,17 @@ func (f *FSM) CompactionSpace() uint64 {
 	return uint64(levels[0].TablesSize)
 }
 
+// maxViewWait is how long [FSM.Compact] waits for old views to be closed.
+const maxViewWait = 200 * time.Millisecond
+
 // Compact frees the disk space of removed records, and reports whether it has
 // done so. Pebble itself deletes removed ranges from its lower levels, but not
 // from level 0, which holds most of a small state.
 //
 // Compact has to write the remaining records again. It therefore does nothing
 // unless they take less than half of the size of the state, less than space
-// bytes, and less than 256 MiB. It fails while a view that is older than the
-// call is open.
+// bytes, and less than 256 MiB. It fails if a view that is older than the call
+// stays open for maxViewWait.
 func (f *FSM) Compact(ctx context.Context, space uint64) (bool, error) {
 	s, ok := f.acquireStore()
 	if !ok {
@@ -101,9 +105,14 @@ func (f *FSM) Compact(ctx context.Context, space uint64) (bool, error) {
 		return false, err
 	}
 	// A view from before the removal would make Pebble copy the removed records
-	// as well.
-	if now := s.db.Metrics().Snapshots; now.Count > 0 && now.EarliestSeqNum <= m.Snapshots.EarliestSeqNum {
-		return false, errors.New("the state is being read")
+	// as well. Views share their snapshot, which can outlast them for a moment.
+	for start := time.Now(); ; time.Sleep(compactionPollInterval) {
+		if now := s.db.Metrics().Snapshots; now.Count == 0 || now.EarliestSeqNum > m.Snapshots.EarliestSeqNum {
+			break
+		}
+		if time.Since(start) > maxViewWait {
+			return false, errors.New("the state is being read")
+		}
 	}
 	if err := f.flushStore(s, nil); err != nil {
 		return false, err
