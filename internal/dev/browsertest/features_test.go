@@ -37,6 +37,7 @@ func TestPage_Features(t *testing.T) {
 	// A mention counts while bob reads another room.
 	bob.click("#rooms li button", "room-")
 	alice.say("@bob look at https://example.com/plans")
+	bob.sees("#rooms li button:has(.mentions)", room) // other tests leave mentions in their rooms
 	bob.sees("#rooms .mentions", "@1 mentions")
 	bob.click("#rooms li button", room)
 	bob.sees(".messages > .new .own", "@bob")
