@@ -42,6 +42,7 @@ plugins:
       - chat.v1.MessageService
       - chat.v1.ClusterService
       - chat.v1.EventService.SendSignal
+      - chat.v1.FileService.BatchGetFileURLs
     opt:
       - generate_unbound_methods=true
       - allow_merge=true

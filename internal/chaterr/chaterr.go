@@ -189,6 +189,33 @@ var (
 	ErrOtherCluster = errors.New("belongs to another cluster")
 )
 
+// These errors concern files.
+var (
+	// ErrNoBucket means that the node has no bucket, in which it could store
+	// files. The host program must set one.
+	ErrNoBucket = errors.New("files need a bucket; the host program must set Options.Bucket")
+
+	// ErrBucketUnavailable means that the bucket fails or does not answer.
+	// Retry later.
+	ErrBucketUnavailable = errors.New("the bucket is unavailable")
+
+	// ErrNoSuchFile means that the file does not exist, or that the caller may
+	// not read or use it. Upload the file again, or give up.
+	ErrNoSuchFile = errors.New("no such file")
+
+	// ErrFileTooLarge means that a file is larger than the settings of the
+	// cluster allow. Send a smaller file.
+	ErrFileTooLarge = errors.New("the file is too large")
+
+	// ErrFileDamaged means that the bucket has lost or changed the content of a
+	// file. Discard what has arrived, and tell an operator.
+	ErrFileDamaged = errors.New("the bucket has lost or changed the content of the file; tell an operator")
+
+	// ErrTransferStalled means that the client has sent or read a file too
+	// slowly. Retry with a better connection.
+	ErrTransferStalled = errors.New("the client has transferred less than 64 KiB in 30 seconds; try again")
+)
+
 // ErrQuarantined means that applying the command has caused a panic, so all
 // nodes have skipped the command. This is a bug of this library: report it with
 // the log. Give up, because the same call is likely to fail again.

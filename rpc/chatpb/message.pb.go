@@ -421,11 +421,17 @@ func (x *MessageId) GetSeq() uint64 {
 	return 0
 }
 
-// Attachment refers to a file. The cluster stores only this reference, so the
-// client must upload the file elsewhere.
+// Attachment refers to a file: one from FileService.UploadFile, or one that the
+// client has stored elsewhere.
+//
+// For a file of the cluster, media_type, size_bytes and sha256 are those of the
+// upload, whatever the sender sets. If the sender may not use the file, the
+// call fails with NO_SUCH_FILE (NOT_FOUND). For other files, all fields are
+// claims of the sender.
 type Attachment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 2,048 bytes.
+	// "chat-file:ID" for a file of the cluster, or any other URI. 1 to 2,048
+	// bytes.
 	Uri string `protobuf:"bytes,1,opt,name=uri,proto3" json:"uri,omitempty"`
 	// At most 256 bytes.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
@@ -434,8 +440,15 @@ type Attachment struct {
 	SizeBytes uint64 `protobuf:"varint,4,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
 	// The SHA-256 of the file. Empty or 32 bytes.
 	Sha256 []byte `protobuf:"bytes,5,opt,name=sha256,proto3" json:"sha256,omitempty"`
-	// Custom data, such as a thumbnail. At most 1,024 bytes.
-	Data          string `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`
+	// Custom data. At most 1,024 bytes.
+	Data string `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`
+	// A small image that stands for the file, or empty. It has the form and the
+	// limit of uri.
+	ThumbnailUri string `protobuf:"bytes,7,opt,name=thumbnail_uri,json=thumbnailUri,proto3" json:"thumbnail_uri,omitempty"`
+	// The size of an image or a video in pixels, so that clients can reserve its
+	// place before it has loaded. The sender sets them, and 0 means unknown.
+	Width         uint32 `protobuf:"varint,8,opt,name=width,proto3" json:"width,omitempty"`
+	Height        uint32 `protobuf:"varint,9,opt,name=height,proto3" json:"height,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -510,6 +523,27 @@ func (x *Attachment) GetData() string {
 		return x.Data
 	}
 	return ""
+}
+
+func (x *Attachment) GetThumbnailUri() string {
+	if x != nil {
+		return x.ThumbnailUri
+	}
+	return ""
+}
+
+func (x *Attachment) GetWidth() uint32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *Attachment) GetHeight() uint32 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
 }
 
 // Reaction counts the users with the same reaction to a message.
@@ -2667,7 +2701,7 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x06system\x18. \x01(\bR\x06system\"6\n" +
 	"\tMessageId\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\x9c\x01\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xef\x01\n" +
 	"\n" +
 	"Attachment\x12\x10\n" +
 	"\x03uri\x18\x01 \x01(\tR\x03uri\x12\x12\n" +
@@ -2677,7 +2711,10 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x04 \x01(\x04R\tsizeBytes\x12\x16\n" +
 	"\x06sha256\x18\x05 \x01(\fR\x06sha256\x12\x12\n" +
-	"\x04data\x18\x06 \x01(\tR\x04data\"2\n" +
+	"\x04data\x18\x06 \x01(\tR\x04data\x12#\n" +
+	"\rthumbnail_uri\x18\a \x01(\tR\fthumbnailUri\x12\x14\n" +
+	"\x05width\x18\b \x01(\rR\x05width\x12\x16\n" +
+	"\x06height\x18\t \x01(\rR\x06height\"2\n" +
 	"\bReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"7\n" +

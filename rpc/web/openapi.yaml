@@ -204,6 +204,47 @@ tags:
       ask this node for the others. So the trailer metadata "chat-servers" has the
       addresses of the servers of the cluster, as far as the node knows them.
       Continue on one of these servers.
+  - name: FileService
+    description: |-
+      FileService stores the files of attachments and avatars in the bucket of the
+      cluster. AccountService documents the rules for all methods.
+
+      A stored file has the URI "chat-file:ID". A client uploads the file, and then
+      puts this URI into Attachment.uri, Attachment.thumbnail_uri or an avatar_uri.
+      A file that nothing refers to expires a day after its upload.
+
+      Access: A user may download a file if the user may read a message or see an
+      avatar that refers to it. Before its first use, only the uploader may. The
+      access ends on all nodes as soon as the message is deleted, has expired, or
+      is edited so that it no longer has the file. A download that is running then
+      ends within ten seconds.
+
+      HTTP: Browsers and curl cannot send streams, so the HTTP handler has further
+      routes. They have the rules of UploadFile and DownloadFile, and errors have
+      the same JSON form as those of the other methods.
+
+      	POST or PUT /files?name=NAME&room_id=ID
+      	PUT /files/NAME?room_id=ID
+
+      The body is the content of the file, and not a form. Content-Length is
+      required, and Content-Type is the media type. The parameters are optional.
+      The response is the Attachment as JSON. With "Expect: 100-continue", a
+      refusal arrives before the body is sent.
+
+      	GET or HEAD /files/ID
+
+      ID is the URI without "chat-file:". The caller is authenticated as for every
+      method, or by the query of a URL from BatchGetFileURLs. The route supports
+      If-None-Match, If-Range, and a Range with one range. Browsers show raster
+      images, audio and video, and save all other files. With the further parameter
+      "download", they save every file.
+
+      The following reasons are possible for all methods of this service:
+
+        - NO_BUCKET (FAILED_PRECONDITION): the cluster stores no files, because the
+          host program has not set Options.Bucket.
+        - BUCKET_UNAVAILABLE (UNAVAILABLE): the bucket fails or does not answer.
+          Retry later. All other services continue to work.
 consumes:
   - application/json
 produces:
@@ -1876,6 +1917,41 @@ paths:
             $ref: '#/definitions/SendSignalRequest'
       tags:
         - EventService
+  /chat.v1.FileService/BatchGetFileURLs:
+    post:
+      summary: |-
+        BatchGetFileURLs returns short-lived URLs, with which a browser can load
+        files without a header, as <img> and <video> must. It omits the files that
+        do not exist or that the caller may not read.
+      description: |-
+        A URL works on all nodes, and lets everybody who has it download this one
+        file as the caller. It stops working when it expires, when the session of
+        the caller ends, and when the caller loses the access to the file. It
+        cannot be used for anything else.
+
+        The request of an <img> lacks the credentials of the host program. So the
+        host program identifies the caller during this call, and not when the URL
+        is used. If the host program ends a login, it should also call Logout.
+
+        Callers: users.
+      operationId: FileService_BatchGetFileURLs
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/BatchGetFileURLsResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/BatchGetFileURLsRequest'
+      tags:
+        - FileService
 definitions:
   Account:
     type: object
@@ -1967,7 +2043,9 @@ definitions:
     properties:
       uri:
         type: string
-        description: 1 to 2,048 bytes.
+        description: |-
+          "chat-file:ID" for a file of the cluster, or any other URI. 1 to 2,048
+          bytes.
       name:
         type: string
         description: At most 256 bytes.
@@ -1983,10 +2061,29 @@ definitions:
         description: The SHA-256 of the file. Empty or 32 bytes.
       data:
         type: string
-        description: Custom data, such as a thumbnail. At most 1,024 bytes.
+        description: Custom data. At most 1,024 bytes.
+      thumbnailUri:
+        type: string
+        description: |-
+          A small image that stands for the file, or empty. It has the form and the
+          limit of uri.
+      width:
+        type: integer
+        format: int64
+        description: |-
+          The size of an image or a video in pixels, so that clients can reserve its
+          place before it has loaded. The sender sets them, and 0 means unknown.
+      height:
+        type: integer
+        format: int64
     description: |-
-      Attachment refers to a file. The cluster stores only this reference, so the
-      client must upload the file elsewhere.
+      Attachment refers to a file: one from FileService.UploadFile, or one that the
+      client has stored elsewhere.
+
+      For a file of the cluster, media_type, size_bytes and sha256 are those of the
+      upload, whatever the sender sets. If the sender may not use the file, the
+      call fails with NO_SUCH_FILE (NOT_FOUND). For other files, all fields are
+      claims of the sender.
   BatchGetAccountsRequest:
     type: object
     properties:
@@ -2002,6 +2099,22 @@ definitions:
         type: array
         items:
           $ref: '#/definitions/Account'
+  BatchGetFileURLsRequest:
+    type: object
+    properties:
+      uris:
+        type: array
+        items:
+          type: string
+        description: 1 to 100 URIs of the form "chat-file:ID". Other URIs are omitted.
+  BatchGetFileURLsResponse:
+    type: object
+    properties:
+      urls:
+        type: array
+        items:
+          $ref: '#/definitions/FileURL'
+        description: In the order of the request.
   BatchGetMessagesRequest:
     type: object
     properties:
@@ -2231,6 +2344,24 @@ definitions:
     description: |-
       ExportedReport is a complaint that the user has made with
       MessageService.ReportMessage.
+  FileURL:
+    type: object
+    properties:
+      uri:
+        type: string
+        description: '"chat-file:ID".'
+      url:
+        type: string
+        description: |-
+          "files/ID?token=TOKEN", relative to the HTTP handler of any node. For ten
+          minutes, a session gets the same URL, so that browsers can cache the file.
+      expireTime:
+        type: string
+        format: date-time
+        description: |-
+          10 to 20 minutes after the call. The clock of a device may be wrong, so
+          clients should ask again ten minutes after their call.
+    description: FileURL is a short-lived URL of a file.
   GetOwnAccountRequest:
     type: object
   GetOwnAccountResponse:
