@@ -50,7 +50,8 @@ func (r *Replica) startRaft() error {
 		}
 		r.storage.SetRestart(r.requestRestart)
 		snapshots.OnDurable(r.storage.SetSnapshot)
-		logs := wrapped.WrapLogStore(timedLog{r.storage, r.options.ObserveLogWrite, &r.logWriteStart}, &r.logLimit.size)
+		timed := timedLog{r.storage, r.options.ObserveLogWrite, &r.logWriteStart}
+		logs := wrapped.WrapLogStore(timed, &r.logLimit.size, index)
 		recent := recentSnapshots{snapshots, func() {
 			if r.raft.Load() == run { // otherwise raft is starting
 				r.logLimit.refreshSnapshot(run)

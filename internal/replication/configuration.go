@@ -34,6 +34,22 @@ func (t *Transport) noteConfigurationLocked(logs []*raft.Log) (found bool) {
 	return found
 }
 
+// GetLog reads an entry. The last configuration may have been stored before a
+// restart, and still be uncommitted. Raft reads all entries after the snapshot
+// when it starts, so GetLog sees that configuration.
+func (s logStore) GetLog(index uint64, l *raft.Log) error {
+	if err := s.LogStore.GetLog(index, l); err != nil || l.Type != raft.LogConfiguration || index <= s.snapshot {
+		return err
+	}
+	t := s.transport
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.lastConfiguration == nil || t.lastConfiguration.Index < index {
+		t.lastConfiguration = new(*l)
+	}
+	return nil
+}
+
 // sendConfigurationLocked sends the last configuration to the followers that
 // lack only this entry, if the commit up to an index includes it. Raft often
 // stops replicating to a removed server without sending it.

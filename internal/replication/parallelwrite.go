@@ -240,14 +240,17 @@ func lastEntry(req *raft.AppendEntriesRequest) entryID {
 // If logs cannot store an entry, the node must stop. Followers may already have
 // the entry, so the leader must not create another entry with the same index
 // and term.
-func (t *Transport) WrapLogStore(logs raft.LogStore, size *LogSize) raft.LogStore {
-	return logStore{logs, t, size}
+//
+// snapshot is the index of the newest snapshot, or 0.
+func (t *Transport) WrapLogStore(logs raft.LogStore, size *LogSize, snapshot uint64) raft.LogStore {
+	return logStore{logs, t, size, snapshot}
 }
 
 type logStore struct {
 	raft.LogStore
 	transport *Transport
 	size      *LogSize
+	snapshot  uint64 // index of the snapshot with which raft has started
 }
 
 // StoreLog stores one entry.

@@ -57,7 +57,7 @@ type Transport struct {
 	lastStored    uint64  // last index that raft gave to the log store
 	lastCommitted entryID // last entry that this node has applied
 
-	lastConfiguration *raft.Log     // last one that raft gave to the log store, or nil
+	lastConfiguration *raft.Log     // last one after the snapshot at raft's start, or nil
 	nextCommit        chan struct{} // closed when lastCommitted changes; may be nil
 
 	// Closing these channels sends the delayed empty messages and the delayed
