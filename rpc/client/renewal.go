@@ -137,7 +137,7 @@ func (c *Client) runRenewal(r, previous *renewal) {
 	defer c.mu.Unlock()
 	r.err, r.end, r.pause = err, time.Now(), minTokenPause
 	if err == nil && c.token.renewable {
-		c.token = &sessionToken{value: token, renewable: true}
+		c.token = &sessionToken{value: token, renewable: true, login: c.token.login}
 	} else if previous != nil && previous.err != nil {
 		r.pause = min(2*previous.pause, maxTokenPause)
 	}

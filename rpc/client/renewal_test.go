@@ -206,6 +206,40 @@ func TestTokenFunc_LoggedOut(t *testing.T) {
 	}
 }
 
+// A host program with stateless tokens still accepts a token after Logout.
+func TestLogout_EndsSubscriptions(t *testing.T) {
+	for name, option := range map[string]Option{
+		"token":    WithToken("jwt"),
+		"function": WithTokenFunc(func(context.Context) (string, error) { return "jwt", nil }),
+		"no token": WithToken(""),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newFakeCluster(t)
+			n := c.startNode("n1:1")
+			n.logout = func(context.Context) error { return nil }
+			n.subscribe = func(_ int, _ *chatpb.SubscribeRequest, s subscribeServer) error {
+				return errors.Join(s.Send(messageFrame(1, 0)), waitDone(s.Context()))
+			}
+			cl, err := Dial(t.Context(), []string{n.addr}, WithDialer(c.net.Dialer("client")), option)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer cl.Close()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			for range 2 { // the first logout must not end a later subscription
+				s, err := cl.Subscribe(ctx, SubscribeOptions{})
+				if err := errors.Join(err, cl.Logout(ctx)); err != nil {
+					t.Fatal(err)
+				}
+				if _, err := s.Next(ctx); !errors.Is(err, ErrUnauthenticated) {
+					t.Errorf("%s: Next has returned %v", name, err)
+				}
+			}
+		})
+	}
+}
+
 // A proxy denies access for as long as its own authentication service is down.
 // So a denial without a reason never ends a running subscription.
 func TestSubscribe_LastingDenial(t *testing.T) {

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"example.com/chat/internal/chaterr"
 )
@@ -16,11 +17,29 @@ import (
 type sessionToken struct {
 	value     string // empty without a session
 	renewable bool   // the function of WithTokenFunc supplies the next token
+	login     *login // shared with the tokens that replace or renew this one
 
 	// The mu of the Client guards the fields below.
 	successor *sessionToken // nil unless the session was replaced
 	replacing int           // calls in progress that may replace the session
 	settled   chan struct{} // closed when replacing returns to 0
+}
+
+// login lasts until this client logs out. The host program may accept a token
+// even after that, so no node would end the subscriptions for good. The client
+// therefore ends them itself.
+type login struct {
+	ctx context.Context // canceled by end
+	end context.CancelFunc
+}
+
+// errLoginEnded ends the subscriptions of a client that has logged out.
+var errLoginEnded = fmt.Errorf("%w: this client has logged out", chaterr.ErrUnauthenticated)
+
+// newSessionToken returns the first token of a login.
+func newSessionToken(value string, renewable bool) *sessionToken {
+	ctx, cancel := context.WithCancel(context.Background())
+	return &sessionToken{value: value, renewable: renewable, login: &login{ctx, cancel}}
 }
 
 func (c *Client) currentToken() *sessionToken {
@@ -44,7 +63,7 @@ func (c *Client) replaceToken(call func() string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if value != "" {
-		if old.successor = (&sessionToken{value: value}); c.token == old {
+		if old.successor = (&sessionToken{value: value, login: old.login}); c.token == old {
 			c.token = old.successor
 		}
 	}

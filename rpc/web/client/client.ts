@@ -1,5 +1,6 @@
 import { toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
 import { createClient, type CallOptions, type Client as Service, type Transport } from "@connectrpc/connect";
+import { anySignal } from "./abort.ts";
 import { isAfter } from "./cursor.ts";
 import { EndpointList } from "./endpoints.ts";
 import { ChatError, reason } from "./errors.ts";
@@ -230,14 +231,16 @@ export class Client {
   }
 
   #startSession({ token, account, serverTime }: LoginResponse | CreateGuestResponse): Account {
-    this.#session.token = token;
+    this.#session.start(token);
     this.#session.updateClock(serverTime);
     return account!;
   }
 
   /**
    * logout ends the session on all nodes, and in all tabs that use the session.
-   * It also succeeds if the session has already ended.
+   * The subscriptions and mirrors of this client end with UNAUTHENTICATED, even
+   * if the host program still accepts the token. logout also succeeds if the
+   * session has already ended.
    */
   async logout(): Promise<void> {
     try {
@@ -247,9 +250,8 @@ export class Client {
       // UNKNOWN_OUTCOME, and its cause is UNAUTHENTICATED.
       const cause = err instanceof ChatError ? err.cause : undefined;
       if (reason(err) !== "UNAUTHENTICATED" && reason(cause) !== "UNAUTHENTICATED") throw err;
+      this.#session.end();
     }
-    if (this.#session.source) this.#session.source.isLoggedOut = true;
-    this.#session.token = "";
   }
 
   /**
@@ -316,12 +318,14 @@ export class Client {
     );
     request.update({ roomSignals: !!o.onSignal });
     const watchPresence = (users: Iterable<string>) => request.update({ presenceUsers: toPresenceUsers(users) });
-    return Object.assign(this.#readEvents(o, this.#session.source ?? this.token, request), { watchPresence });
+    const { source, loggedOut } = this.#session;
+    return Object.assign(this.#readEvents(o, source ?? this.token, loggedOut, request), { watchPresence });
   }
 
   async *#readEvents(
     o: EventOptions,
     token: string | TokenSource,
+    loggedOut: AbortSignal,
     request: SignalRequest,
   ): AsyncGenerator<Event, void, undefined> {
     const updateAway = () => request.update({ away: !!globalThis.document?.hidden }); // Node.js has no document
@@ -343,7 +347,7 @@ export class Client {
       });
     const options = {
       cursor: o.cursor,
-      signal: o.signal ?? new AbortController().signal,
+      signal: o.signal ? anySignal(o.signal, loggedOut) : loggedOut,
       request,
       onLost: () => setLive(false),
     };
@@ -359,11 +363,12 @@ export class Client {
             for (const event of frame.events) if (event.kind.case) yield event;
             if (!cursor || isAfter(frame.cursor, cursor)) cursor = frame.cursor;
           }
-          return;
+          break;
         } catch (err) {
           if (typeof token !== "string" || !(token = await this.#session.successor(token, err))) throw err;
         }
       }
+      if (loggedOut.aborted && !o.signal?.aborted) throw new ChatError("UNAUTHENTICATED", "this client has logged out");
     } finally {
       globalThis.document?.removeEventListener("visibilitychange", updateAway);
     }

@@ -35,9 +35,6 @@ export class TokenSource {
   /** Whether the client has stopped using the function, as after a logout. */
   closed = false;
 
-  /** Whether a logout has closed it, so that not even its token may be used. */
-  isLoggedOut = false;
-
   #f: TokenFunction;
   #renewal?: Promise<void>; // in progress
   #nextCall = 0; // as in Date.now
@@ -115,8 +112,7 @@ export class AttemptTokens {
   async next(signal: AbortSignal): Promise<string> {
     const mustRenew = this.#isRefused && this.#token === this.#source.token;
     this.#isRefused = false;
-    // The host program may still accept the token of a user who has logged out.
-    if (mustRenew || !this.#source.token || this.#source.isLoggedOut) {
+    if (mustRenew || !this.#source.token) {
       await untilAborted(this.#source.renew(), signal).catch((err) => {
         throw signal.aborted ? noToken("no answer yet") : err;
       });

@@ -13,6 +13,7 @@ export class Session {
   user = "";
 
   #token = "";
+  #login = new AbortController();
 
   /** The results of trackReplacement, by the old token. */
   #successors = new Map<string, Promise<string>>();
@@ -32,6 +33,28 @@ export class Session {
     if (this.source) this.source.closed = true;
     this.source = undefined;
     this.#token = token;
+  }
+
+  /**
+   * This signal aborts when the client logs out. The host program may accept a
+   * token even after that, so the client must end its subscriptions itself.
+   */
+  get loggedOut(): AbortSignal {
+    return this.#login.signal;
+  }
+
+  /** start continues with the token of a login. */
+  start(token: string) {
+    // After a login to the same account, the transport has set the token.
+    if (token !== this.token) this.#login = new AbortController();
+    this.token = token;
+  }
+
+  /** end forgets the token, and aborts loggedOut. */
+  end() {
+    this.#login.abort();
+    this.#login = new AbortController();
+    this.token = "";
   }
 
   /**

@@ -162,12 +162,16 @@ async function logOut(path) {
   assert.equal(reason(user.mirror.error), "UNAUTHENTICATED");
 }
 
-// A logout ends the mirror, although the host program still accepts the token.
+// A logout ends the events, although the host program still accepts the token,
+// whether that is a fixed one or one of a function.
 async function callLogout(path) {
   const user = newUser(path);
+  const chat = new Client({ endpoints: [server + path], token: user.issue(), fetch: baseFetch });
+  const { signal } = new AbortController();
+  const logout = () => chat.accounts.logout({ all: true });
+  await assert.rejects(chat.events({ signal, onLive: (live) => live && logout() }).next(), { reason: "UNAUTHENTICATED" });
   await user.until(() => user.mirror.state === "live");
   await user.chat.logout();
-  user.cutStreams();
   await user.until(() => user.mirror.state === "ended");
   assert.equal(reason(user.mirror.error), "UNAUTHENTICATED");
 }
