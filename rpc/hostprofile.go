@@ -17,7 +17,8 @@ import (
 func (u Identity) profile() (displayName, avatarURI string) {
 	cut := func(s string, size int) string { return strings.ToValidUTF8(s[:min(len(s), size)], "") }
 	displayName = strings.TrimSpace(cut(text.CleanLabel(cut(u.DisplayName, maxRawLabelBytes)), state.MaxDisplayName))
-	if len(u.AvatarURI) > state.MaxTopic || !utf8.ValidString(u.AvatarURI) {
+	_, isStored := state.FileID(u.AvatarURI) // it would be deleted when the profile changes, and could not return
+	if len(u.AvatarURI) > state.MaxTopic || !utf8.ValidString(u.AvatarURI) || isStored {
 		return displayName, ""
 	}
 	return displayName, u.AvatarURI
@@ -57,7 +58,8 @@ func (s *Service) storeHostProfile(a *state.Account, user Identity) {
 }
 
 var (
-	errBadAvatar = fmt.Errorf("the AvatarURI of the Authenticator must be UTF-8 of at most %d bytes", state.MaxTopic)
+	errBadAvatar = fmt.Errorf("the AvatarURI of the Authenticator must be UTF-8 of at most %d bytes, "+
+		"and must not name a file of the cluster", state.MaxTopic)
 
 	errUnstableProfile = fmt.Errorf("the Authenticator has changed it more than %d times in an hour; "+
 		"return the same profile for all tokens and calls of a user", profilesPerHour)

@@ -108,7 +108,8 @@ func importCost(m *adminpb.ImportedMessage) int {
 	for _, r := range m.Reactions {
 		reactors += len(r.Users)
 	}
-	return 1 + min(len(m.Mentions), state.MaxMentions) + min(reactors, maxImportReactors)
+	files := 2 * min(len(m.Attachments), state.MaxAttachments) // with thumbnails
+	return 1 + min(len(m.Mentions), state.MaxMentions) + min(reactors, maxImportReactors) + files
 }
 
 // beginCommand begins a command for the room of the request.

@@ -95,6 +95,11 @@ const (
 	Kind_KIND_UPDATE_POST                  Kind = 78
 	Kind_KIND_ARCHIVE_ROOM                 Kind = 80
 	Kind_KIND_IMPORT_MESSAGES              Kind = 85
+	Kind_KIND_RESERVE_FILE                 Kind = 90
+	Kind_KIND_CONFIRM_FILE                 Kind = 91
+	Kind_KIND_ABANDON_FILES                Kind = 92
+	Kind_KIND_QUEUE_ORPHAN_FILES           Kind = 93
+	Kind_KIND_FORGET_FILES                 Kind = 94
 )
 
 // Enum value maps for Kind.
@@ -166,6 +171,11 @@ var (
 		78: "KIND_UPDATE_POST",
 		80: "KIND_ARCHIVE_ROOM",
 		85: "KIND_IMPORT_MESSAGES",
+		90: "KIND_RESERVE_FILE",
+		91: "KIND_CONFIRM_FILE",
+		92: "KIND_ABANDON_FILES",
+		93: "KIND_QUEUE_ORPHAN_FILES",
+		94: "KIND_FORGET_FILES",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -234,6 +244,11 @@ var (
 		"KIND_UPDATE_POST":                  78,
 		"KIND_ARCHIVE_ROOM":                 80,
 		"KIND_IMPORT_MESSAGES":              85,
+		"KIND_RESERVE_FILE":                 90,
+		"KIND_CONFIRM_FILE":                 91,
+		"KIND_ABANDON_FILES":                92,
+		"KIND_QUEUE_ORPHAN_FILES":           93,
+		"KIND_FORGET_FILES":                 94,
 	}
 )
 
@@ -603,16 +618,23 @@ const (
 	Reason_REASON_NO_SUCH_MESSAGE       Reason = 13
 	Reason_REASON_CLUSTER_FORMED        Reason = 14
 	// The command panicked, and its changes were discarded.
-	Reason_REASON_QUARANTINED         Reason = 15
-	Reason_REASON_NOT_ALLOWED         Reason = 16
-	Reason_REASON_TOO_LATE            Reason = 17
-	Reason_REASON_REVISION_CHANGED    Reason = 18
-	Reason_REASON_SLOW_DOWN           Reason = 19
-	Reason_REASON_NOT_ACCEPTED        Reason = 20
-	Reason_REASON_ACCOUNT_DISABLED    Reason = 21
-	Reason_REASON_REGISTRATION_CLOSED Reason = 22
-	Reason_REASON_NO_SUCH_REPORT      Reason = 23
-	Reason_REASON_QUOTA_EXCEEDED      Reason = 24
+	Reason_REASON_QUARANTINED            Reason = 15
+	Reason_REASON_NOT_ALLOWED            Reason = 16
+	Reason_REASON_TOO_LATE               Reason = 17
+	Reason_REASON_REVISION_CHANGED       Reason = 18
+	Reason_REASON_SLOW_DOWN              Reason = 19
+	Reason_REASON_NOT_ACCEPTED           Reason = 20
+	Reason_REASON_ACCOUNT_DISABLED       Reason = 21
+	Reason_REASON_REGISTRATION_CLOSED    Reason = 22
+	Reason_REASON_NO_SUCH_REPORT         Reason = 23
+	Reason_REASON_QUOTA_EXCEEDED         Reason = 24
+	Reason_REASON_NO_SUCH_FILE           Reason = 25
+	Reason_REASON_FILE_IN_USE            Reason = 26
+	Reason_REASON_FILE_TOO_LARGE         Reason = 27
+	Reason_REASON_FILE_QUOTA_EXCEEDED    Reason = 28
+	Reason_REASON_DAILY_UPLOADS_EXCEEDED Reason = 29
+	Reason_REASON_TOO_MANY_UNUSED_FILES  Reason = 30
+	Reason_REASON_BAD_AVATAR             Reason = 31
 )
 
 // Enum value maps for Reason.
@@ -643,33 +665,47 @@ var (
 		22: "REASON_REGISTRATION_CLOSED",
 		23: "REASON_NO_SUCH_REPORT",
 		24: "REASON_QUOTA_EXCEEDED",
+		25: "REASON_NO_SUCH_FILE",
+		26: "REASON_FILE_IN_USE",
+		27: "REASON_FILE_TOO_LARGE",
+		28: "REASON_FILE_QUOTA_EXCEEDED",
+		29: "REASON_DAILY_UPLOADS_EXCEEDED",
+		30: "REASON_TOO_MANY_UNUSED_FILES",
+		31: "REASON_BAD_AVATAR",
 	}
 	Reason_value = map[string]int32{
-		"REASON_UNSPECIFIED":           0,
-		"REASON_INVALID":               1,
-		"REASON_OPERATION_MISMATCH":    2,
-		"REASON_OPERATION_TOO_OLD":     3,
-		"REASON_OPERATION_FROM_FUTURE": 4,
-		"REASON_UNAUTHENTICATED":       5,
-		"REASON_NAME_TAKEN":            6,
-		"REASON_NO_SUCH_USER":          7,
-		"REASON_PASSWORD_CHANGED":      8,
-		"REASON_NO_SUCH_ROOM":          9,
-		"REASON_NOT_MEMBER":            10,
-		"REASON_DIRECT_ROOM":           11,
-		"REASON_LIMIT":                 12,
-		"REASON_NO_SUCH_MESSAGE":       13,
-		"REASON_CLUSTER_FORMED":        14,
-		"REASON_QUARANTINED":           15,
-		"REASON_NOT_ALLOWED":           16,
-		"REASON_TOO_LATE":              17,
-		"REASON_REVISION_CHANGED":      18,
-		"REASON_SLOW_DOWN":             19,
-		"REASON_NOT_ACCEPTED":          20,
-		"REASON_ACCOUNT_DISABLED":      21,
-		"REASON_REGISTRATION_CLOSED":   22,
-		"REASON_NO_SUCH_REPORT":        23,
-		"REASON_QUOTA_EXCEEDED":        24,
+		"REASON_UNSPECIFIED":            0,
+		"REASON_INVALID":                1,
+		"REASON_OPERATION_MISMATCH":     2,
+		"REASON_OPERATION_TOO_OLD":      3,
+		"REASON_OPERATION_FROM_FUTURE":  4,
+		"REASON_UNAUTHENTICATED":        5,
+		"REASON_NAME_TAKEN":             6,
+		"REASON_NO_SUCH_USER":           7,
+		"REASON_PASSWORD_CHANGED":       8,
+		"REASON_NO_SUCH_ROOM":           9,
+		"REASON_NOT_MEMBER":             10,
+		"REASON_DIRECT_ROOM":            11,
+		"REASON_LIMIT":                  12,
+		"REASON_NO_SUCH_MESSAGE":        13,
+		"REASON_CLUSTER_FORMED":         14,
+		"REASON_QUARANTINED":            15,
+		"REASON_NOT_ALLOWED":            16,
+		"REASON_TOO_LATE":               17,
+		"REASON_REVISION_CHANGED":       18,
+		"REASON_SLOW_DOWN":              19,
+		"REASON_NOT_ACCEPTED":           20,
+		"REASON_ACCOUNT_DISABLED":       21,
+		"REASON_REGISTRATION_CLOSED":    22,
+		"REASON_NO_SUCH_REPORT":         23,
+		"REASON_QUOTA_EXCEEDED":         24,
+		"REASON_NO_SUCH_FILE":           25,
+		"REASON_FILE_IN_USE":            26,
+		"REASON_FILE_TOO_LARGE":         27,
+		"REASON_FILE_QUOTA_EXCEEDED":    28,
+		"REASON_DAILY_UPLOADS_EXCEEDED": 29,
+		"REASON_TOO_MANY_UNUSED_FILES":  30,
+		"REASON_BAD_AVATAR":             31,
 	}
 )
 
@@ -3083,15 +3119,21 @@ func (*SendMessage_Name) isSendMessage_Target() {}
 
 func (*SendMessage_RoomKey) isSendMessage_Target() {}
 
-// Attachment is a file to which a message refers.
+// Attachment is a file to which a message refers. If uri names a stored file,
+// the state replaces media_type, size_bytes, sha256 and an empty name by those
+// of the File record.
 type Attachment struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Uri           string                 `protobuf:"bytes,1,opt,name=uri,proto3" json:"uri,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	MediaType     string                 `protobuf:"bytes,3,opt,name=media_type,json=mediaType,proto3" json:"media_type,omitempty"`
-	SizeBytes     uint64                 `protobuf:"varint,4,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
-	Sha256        []byte                 `protobuf:"bytes,5,opt,name=sha256,proto3" json:"sha256,omitempty"`
-	Data          string                 `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Uri          string                 `protobuf:"bytes,1,opt,name=uri,proto3" json:"uri,omitempty"`
+	Name         string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	MediaType    string                 `protobuf:"bytes,3,opt,name=media_type,json=mediaType,proto3" json:"media_type,omitempty"`
+	SizeBytes    uint64                 `protobuf:"varint,4,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
+	Sha256       []byte                 `protobuf:"bytes,5,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	Data         string                 `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`
+	ThumbnailUri string                 `protobuf:"bytes,7,opt,name=thumbnail_uri,json=thumbnailUri,proto3" json:"thumbnail_uri,omitempty"`
+	// In pixels, or 0.
+	Width         uint32 `protobuf:"varint,8,opt,name=width,proto3" json:"width,omitempty"`
+	Height        uint32 `protobuf:"varint,9,opt,name=height,proto3" json:"height,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3168,6 +3210,302 @@ func (x *Attachment) GetData() string {
 	return ""
 }
 
+func (x *Attachment) GetThumbnailUri() string {
+	if x != nil {
+		return x.ThumbnailUri
+	}
+	return ""
+}
+
+func (x *Attachment) GetWidth() uint32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *Attachment) GetHeight() uint32 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
+}
+
+// ReserveFile begins an upload of the caller, and charges its size to the
+// caller's quota for files. A node writes to the bucket only afterwards. The
+// command needs no operation ID, because a repetition changes nothing.
+type ReserveFile struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Random ID of 26 characters in lower-case base32.
+	Id        string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name      string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	SizeBytes uint64 `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
+	// At most 32 random bytes, with which the nodes sign the URLs of the file.
+	UrlKey        []byte `protobuf:"bytes,4,opt,name=url_key,json=urlKey,proto3" json:"url_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReserveFile) Reset() {
+	*x = ReserveFile{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReserveFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReserveFile) ProtoMessage() {}
+
+func (x *ReserveFile) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReserveFile.ProtoReflect.Descriptor instead.
+func (*ReserveFile) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *ReserveFile) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ReserveFile) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ReserveFile) GetSizeBytes() uint64 {
+	if x != nil {
+		return x.SizeBytes
+	}
+	return 0
+}
+
+func (x *ReserveFile) GetUrlKey() []byte {
+	if x != nil {
+		return x.UrlKey
+	}
+	return nil
+}
+
+// ConfirmFile ends an upload of the caller whose bytes are in the bucket. The
+// caller can then use the file once. A repetition changes nothing.
+type ConfirmFile struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Id     string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Sha256 []byte                 `protobuf:"bytes,2,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	// Type that the node has found, and with which it serves the file.
+	MediaType     string `protobuf:"bytes,3,opt,name=media_type,json=mediaType,proto3" json:"media_type,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmFile) Reset() {
+	*x = ConfirmFile{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmFile) ProtoMessage() {}
+
+func (x *ConfirmFile) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmFile.ProtoReflect.Descriptor instead.
+func (*ConfirmFile) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *ConfirmFile) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ConfirmFile) GetSha256() []byte {
+	if x != nil {
+		return x.Sha256
+	}
+	return nil
+}
+
+func (x *ConfirmFile) GetMediaType() string {
+	if x != nil {
+		return x.MediaType
+	}
+	return ""
+}
+
+// AbandonFiles queues uploads for deletion, and ignores files that are or were
+// used. A node proposes it for an upload that has failed, and the leader for
+// those that have expired. It needs no session, which may have ended.
+type AbandonFiles struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ids           []string               `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbandonFiles) Reset() {
+	*x = AbandonFiles{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbandonFiles) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbandonFiles) ProtoMessage() {}
+
+func (x *AbandonFiles) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbandonFiles.ProtoReflect.Descriptor instead.
+func (*AbandonFiles) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *AbandonFiles) GetIds() []string {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+// QueueOrphanFiles queues objects of the bucket for deletion, and ignores those
+// that have a File record.
+type QueueOrphanFiles struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ids           []string               `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueueOrphanFiles) Reset() {
+	*x = QueueOrphanFiles{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueueOrphanFiles) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueueOrphanFiles) ProtoMessage() {}
+
+func (x *QueueOrphanFiles) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueueOrphanFiles.ProtoReflect.Descriptor instead.
+func (*QueueOrphanFiles) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *QueueOrphanFiles) GetIds() []string {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+// ForgetFiles removes the records of queued files. The leader proposes it when
+// it has deleted their bytes.
+type ForgetFiles struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ids           []string               `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetFiles) Reset() {
+	*x = ForgetFiles{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetFiles) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetFiles) ProtoMessage() {}
+
+func (x *ForgetFiles) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetFiles.ProtoReflect.Descriptor instead.
+func (*ForgetFiles) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *ForgetFiles) GetIds() []string {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
 // UpdateMessage replaces the content of a message of the caller.
 type UpdateMessage struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -3187,7 +3525,7 @@ type UpdateMessage struct {
 
 func (x *UpdateMessage) Reset() {
 	*x = UpdateMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3199,7 +3537,7 @@ func (x *UpdateMessage) String() string {
 func (*UpdateMessage) ProtoMessage() {}
 
 func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3212,7 +3550,7 @@ func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessage.ProtoReflect.Descriptor instead.
 func (*UpdateMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *UpdateMessage) GetRoom() uint64 {
@@ -3285,7 +3623,7 @@ type DeleteMessages struct {
 
 func (x *DeleteMessages) Reset() {
 	*x = DeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3297,7 +3635,7 @@ func (x *DeleteMessages) String() string {
 func (*DeleteMessages) ProtoMessage() {}
 
 func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3310,7 +3648,7 @@ func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessages.ProtoReflect.Descriptor instead.
 func (*DeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DeleteMessages) GetRoom() uint64 {
@@ -3350,7 +3688,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3362,7 +3700,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3375,7 +3713,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *React) GetRoom() uint64 {
@@ -3425,7 +3763,7 @@ type PinMessage struct {
 
 func (x *PinMessage) Reset() {
 	*x = PinMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3437,7 +3775,7 @@ func (x *PinMessage) String() string {
 func (*PinMessage) ProtoMessage() {}
 
 func (x *PinMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3450,7 +3788,7 @@ func (x *PinMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessage.ProtoReflect.Descriptor instead.
 func (*PinMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PinMessage) GetRoom() uint64 {
@@ -3487,7 +3825,7 @@ type SaveMessage struct {
 
 func (x *SaveMessage) Reset() {
 	*x = SaveMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3499,7 +3837,7 @@ func (x *SaveMessage) String() string {
 func (*SaveMessage) ProtoMessage() {}
 
 func (x *SaveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3512,7 +3850,7 @@ func (x *SaveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessage.ProtoReflect.Descriptor instead.
 func (*SaveMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SaveMessage) GetRoom() uint64 {
@@ -3548,7 +3886,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3560,7 +3898,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3573,7 +3911,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ReportMessage) GetRoom() uint64 {
@@ -3607,7 +3945,7 @@ type DeleteReports struct {
 
 func (x *DeleteReports) Reset() {
 	*x = DeleteReports{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3619,7 +3957,7 @@ func (x *DeleteReports) String() string {
 func (*DeleteReports) ProtoMessage() {}
 
 func (x *DeleteReports) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3632,7 +3970,7 @@ func (x *DeleteReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReports.ProtoReflect.Descriptor instead.
 func (*DeleteReports) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DeleteReports) GetReports() []uint64 {
@@ -3655,7 +3993,7 @@ type RegisterSink struct {
 
 func (x *RegisterSink) Reset() {
 	*x = RegisterSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3667,7 +4005,7 @@ func (x *RegisterSink) String() string {
 func (*RegisterSink) ProtoMessage() {}
 
 func (x *RegisterSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3680,7 +4018,7 @@ func (x *RegisterSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSink.ProtoReflect.Descriptor instead.
 func (*RegisterSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RegisterSink) GetName() string {
@@ -3710,7 +4048,7 @@ type AdvanceSink struct {
 
 func (x *AdvanceSink) Reset() {
 	*x = AdvanceSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3722,7 +4060,7 @@ func (x *AdvanceSink) String() string {
 func (*AdvanceSink) ProtoMessage() {}
 
 func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3735,7 +4073,7 @@ func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceSink.ProtoReflect.Descriptor instead.
 func (*AdvanceSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *AdvanceSink) GetName() string {
@@ -3775,7 +4113,7 @@ type SkipSinkEvents struct {
 
 func (x *SkipSinkEvents) Reset() {
 	*x = SkipSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3787,7 +4125,7 @@ func (x *SkipSinkEvents) String() string {
 func (*SkipSinkEvents) ProtoMessage() {}
 
 func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3800,7 +4138,7 @@ func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipSinkEvents.ProtoReflect.Descriptor instead.
 func (*SkipSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SkipSinkEvents) GetName() string {
@@ -3840,7 +4178,7 @@ type TrimSinkEvents struct {
 
 func (x *TrimSinkEvents) Reset() {
 	*x = TrimSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +4190,7 @@ func (x *TrimSinkEvents) String() string {
 func (*TrimSinkEvents) ProtoMessage() {}
 
 func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3865,7 +4203,7 @@ func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimSinkEvents.ProtoReflect.Descriptor instead.
 func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
 }
 
 // RecordRefusal ends an operation that the host program has refused. An earlier
@@ -3880,7 +4218,7 @@ type RecordRefusal struct {
 
 func (x *RecordRefusal) Reset() {
 	*x = RecordRefusal{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3892,7 +4230,7 @@ func (x *RecordRefusal) String() string {
 func (*RecordRefusal) ProtoMessage() {}
 
 func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3905,7 +4243,7 @@ func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRefusal.ProtoReflect.Descriptor instead.
 func (*RecordRefusal) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
 }
 
 // HideMessages hides messages from the caller. Other members still see them.
@@ -3920,7 +4258,7 @@ type HideMessages struct {
 
 func (x *HideMessages) Reset() {
 	*x = HideMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3932,7 +4270,7 @@ func (x *HideMessages) String() string {
 func (*HideMessages) ProtoMessage() {}
 
 func (x *HideMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3945,7 +4283,7 @@ func (x *HideMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessages.ProtoReflect.Descriptor instead.
 func (*HideMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *HideMessages) GetRoom() uint64 {
@@ -3974,7 +4312,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3986,7 +4324,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3999,7 +4337,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *MarkRead) GetRoom() uint64 {
@@ -4027,7 +4365,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4039,7 +4377,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4052,7 +4390,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -4071,7 +4409,7 @@ type MarkState struct {
 
 func (x *MarkState) Reset() {
 	*x = MarkState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4083,7 +4421,7 @@ func (x *MarkState) String() string {
 func (*MarkState) ProtoMessage() {}
 
 func (x *MarkState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4096,7 +4434,7 @@ func (x *MarkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkState.ProtoReflect.Descriptor instead.
 func (*MarkState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
 }
 
 // VerifyState contains the hash that most voters recorded at the last mark. A
@@ -4112,7 +4450,7 @@ type VerifyState struct {
 
 func (x *VerifyState) Reset() {
 	*x = VerifyState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4124,7 +4462,7 @@ func (x *VerifyState) String() string {
 func (*VerifyState) ProtoMessage() {}
 
 func (x *VerifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4137,7 +4475,7 @@ func (x *VerifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyState.ProtoReflect.Descriptor instead.
 func (*VerifyState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *VerifyState) GetIndex() uint64 {
@@ -4169,7 +4507,7 @@ type RemoveServers struct {
 
 func (x *RemoveServers) Reset() {
 	*x = RemoveServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4181,7 +4519,7 @@ func (x *RemoveServers) String() string {
 func (*RemoveServers) ProtoMessage() {}
 
 func (x *RemoveServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4194,7 +4532,7 @@ func (x *RemoveServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServers.ProtoReflect.Descriptor instead.
 func (*RemoveServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RemoveServers) GetServerIds() []string {
@@ -4222,7 +4560,7 @@ type KeepServers struct {
 
 func (x *KeepServers) Reset() {
 	*x = KeepServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4234,7 +4572,7 @@ func (x *KeepServers) String() string {
 func (*KeepServers) ProtoMessage() {}
 
 func (x *KeepServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4247,7 +4585,7 @@ func (x *KeepServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServers.ProtoReflect.Descriptor instead.
 func (*KeepServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *KeepServers) GetServerIds() []string {
@@ -4274,7 +4612,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4286,7 +4624,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4299,7 +4637,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -4348,7 +4686,7 @@ type RenewSession struct {
 
 func (x *RenewSession) Reset() {
 	*x = RenewSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4360,7 +4698,7 @@ func (x *RenewSession) String() string {
 func (*RenewSession) ProtoMessage() {}
 
 func (x *RenewSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4373,7 +4711,7 @@ func (x *RenewSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
 func (*RenewSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -4387,7 +4725,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4399,7 +4737,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4412,7 +4750,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -4434,7 +4772,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4446,7 +4784,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4459,7 +4797,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -4487,14 +4825,16 @@ type AdminUpdateAccount struct {
 	// skeleton need not be free.
 	HostUser bool `protobuf:"varint,9,opt,name=host_user,json=hostUser,proto3" json:"host_user,omitempty"`
 	// As in Usage. A negative number removes the account's own quota.
-	QuotaBytes    *int64 `protobuf:"varint,10,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	QuotaBytes *int64 `protobuf:"varint,10,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
+	// The same for FileUsage.
+	FileQuotaBytes *int64 `protobuf:"varint,11,opt,name=file_quota_bytes,json=fileQuotaBytes,proto3,oneof" json:"file_quota_bytes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4506,7 +4846,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4519,7 +4859,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -4592,6 +4932,13 @@ func (x *AdminUpdateAccount) GetQuotaBytes() int64 {
 	return 0
 }
 
+func (x *AdminUpdateAccount) GetFileQuotaBytes() int64 {
+	if x != nil && x.FileQuotaBytes != nil {
+		return *x.FileQuotaBytes
+	}
+	return 0
+}
+
 // AdminCreateToken creates a session for a bot.
 type AdminCreateToken struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4604,7 +4951,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4616,7 +4963,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4629,7 +4976,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -4664,7 +5011,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4676,7 +5023,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4689,7 +5036,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -4718,7 +5065,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4730,7 +5077,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4743,7 +5090,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -4766,7 +5113,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4778,7 +5125,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4791,7 +5138,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -4832,7 +5179,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4844,7 +5191,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4857,7 +5204,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -4880,7 +5227,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4892,7 +5239,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4905,7 +5252,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -4940,7 +5287,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4952,7 +5299,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4965,7 +5312,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -4992,7 +5339,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5004,7 +5351,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5017,7 +5364,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -5046,7 +5393,7 @@ type EnsureRoom struct {
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5058,7 +5405,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5071,7 +5418,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -5128,7 +5475,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5140,7 +5487,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5153,7 +5500,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -5183,7 +5530,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5195,7 +5542,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5208,7 +5555,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -5235,7 +5582,7 @@ type UpdatePost struct {
 
 func (x *UpdatePost) Reset() {
 	*x = UpdatePost{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5247,7 +5594,7 @@ func (x *UpdatePost) String() string {
 func (*UpdatePost) ProtoMessage() {}
 
 func (x *UpdatePost) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5260,7 +5607,7 @@ func (x *UpdatePost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePost.ProtoReflect.Descriptor instead.
 func (*UpdatePost) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *UpdatePost) GetUpdate() *UpdateMessage {
@@ -5283,14 +5630,20 @@ type Settings struct {
 	LongerRetentionAllowed *bool `protobuf:"varint,6,opt,name=longer_retention_allowed,json=longerRetentionAllowed,proto3,oneof" json:"longer_retention_allowed,omitempty"`
 	// Bytes that an account may store, unless it has a quota of its own or is a
 	// bot. 0 means no limit.
-	QuotaBytes    *int64 `protobuf:"varint,7,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	QuotaBytes *int64 `protobuf:"varint,7,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
+	// Size of the largest file. It is never 0.
+	MaxFileBytes *int64 `protobuf:"varint,8,opt,name=max_file_bytes,json=maxFileBytes,proto3,oneof" json:"max_file_bytes,omitempty"`
+	// Bytes that the files of a person and those of a guest may have. 0 means no
+	// limit.
+	FileQuotaBytes      *int64 `protobuf:"varint,9,opt,name=file_quota_bytes,json=fileQuotaBytes,proto3,oneof" json:"file_quota_bytes,omitempty"`
+	GuestFileQuotaBytes *int64 `protobuf:"varint,10,opt,name=guest_file_quota_bytes,json=guestFileQuotaBytes,proto3,oneof" json:"guest_file_quota_bytes,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5302,7 +5655,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5315,7 +5668,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -5367,6 +5720,27 @@ func (x *Settings) GetQuotaBytes() int64 {
 	return 0
 }
 
+func (x *Settings) GetMaxFileBytes() int64 {
+	if x != nil && x.MaxFileBytes != nil {
+		return *x.MaxFileBytes
+	}
+	return 0
+}
+
+func (x *Settings) GetFileQuotaBytes() int64 {
+	if x != nil && x.FileQuotaBytes != nil {
+		return *x.FileQuotaBytes
+	}
+	return 0
+}
+
+func (x *Settings) GetGuestFileQuotaBytes() int64 {
+	if x != nil && x.GuestFileQuotaBytes != nil {
+		return *x.GuestFileQuotaBytes
+	}
+	return 0
+}
+
 // Result is the result of a command. The leader sends it to the node that
 // forwarded the command. The state keeps the result of a command with an
 // operation ID, for retries.
@@ -5406,7 +5780,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5418,7 +5792,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5431,7 +5805,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Result) GetReason() Reason {
@@ -5544,7 +5918,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5556,7 +5930,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5620,7 +5994,7 @@ type ImportMessages_Message struct {
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5632,7 +6006,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5757,7 +6131,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5769,7 +6143,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6022,7 +6396,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	" \x01(\x04R\n" +
 	"threadRoot\x12\x12\n" +
 	"\x04type\x18. \x01(\tR\x04typeB\b\n" +
-	"\x06target\"\x9c\x01\n" +
+	"\x06target\"\xef\x01\n" +
 	"\n" +
 	"Attachment\x12\x10\n" +
 	"\x03uri\x18\x01 \x01(\tR\x03uri\x12\x12\n" +
@@ -6032,7 +6406,27 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x04 \x01(\x04R\tsizeBytes\x12\x16\n" +
 	"\x06sha256\x18\x05 \x01(\fR\x06sha256\x12\x12\n" +
-	"\x04data\x18\x06 \x01(\tR\x04data\"\x8f\x02\n" +
+	"\x04data\x18\x06 \x01(\tR\x04data\x12#\n" +
+	"\rthumbnail_uri\x18\a \x01(\tR\fthumbnailUri\x12\x14\n" +
+	"\x05width\x18\b \x01(\rR\x05width\x12\x16\n" +
+	"\x06height\x18\t \x01(\rR\x06height\"i\n" +
+	"\vReserveFile\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\x12\x17\n" +
+	"\aurl_key\x18\x04 \x01(\fR\x06urlKey\"T\n" +
+	"\vConfirmFile\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06sha256\x18\x02 \x01(\fR\x06sha256\x12\x1d\n" +
+	"\n" +
+	"media_type\x18\x03 \x01(\tR\tmediaType\" \n" +
+	"\fAbandonFiles\x12\x10\n" +
+	"\x03ids\x18\x01 \x03(\tR\x03ids\"$\n" +
+	"\x10QueueOrphanFiles\x12\x10\n" +
+	"\x03ids\x18\x01 \x03(\tR\x03ids\"\x1f\n" +
+	"\vForgetFiles\x12\x10\n" +
+	"\x03ids\x18\x01 \x03(\tR\x03ids\"\x8f\x02\n" +
 	"\rUpdateMessage\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -6114,7 +6508,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\vExpireGuest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\"*\n" +
 	"\vExpireNames\x12\x1b\n" +
-	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"\x81\x03\n" +
+	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"\xc5\x03\n" +
 	"\x12AdminUpdateAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06create\x18\x02 \x01(\bR\x06create\x12,\n" +
@@ -6127,10 +6521,12 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\thost_user\x18\t \x01(\bR\bhostUser\x12$\n" +
 	"\vquota_bytes\x18\n" +
 	" \x01(\x03H\x02R\n" +
-	"quotaBytes\x88\x01\x01B\v\n" +
+	"quotaBytes\x88\x01\x01\x12-\n" +
+	"\x10file_quota_bytes\x18\v \x01(\x03H\x03R\x0efileQuotaBytes\x88\x01\x01B\v\n" +
 	"\t_operatorB\v\n" +
 	"\t_disabledB\x0e\n" +
-	"\f_quota_bytes\"[\n" +
+	"\f_quota_bytesB\x13\n" +
+	"\x11_file_quota_bytes\"[\n" +
 	"\x10AdminCreateToken\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
@@ -6177,7 +6573,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\"@\n" +
 	"\n" +
 	"UpdatePost\x122\n" +
-	"\x06update\x18\x01 \x01(\v2\x1a.chat.fsm.v1.UpdateMessageR\x06update\"\xe4\x03\n" +
+	"\x06update\x18\x01 \x01(\v2\x1a.chat.fsm.v1.UpdateMessageR\x06update\"\xbb\x05\n" +
 	"\bSettings\x12)\n" +
 	"\x0eedit_window_ms\x18\x01 \x01(\x03H\x00R\feditWindowMs\x88\x01\x01\x12-\n" +
 	"\x10delete_window_ms\x18\x02 \x01(\x03H\x01R\x0edeleteWindowMs\x88\x01\x01\x12&\n" +
@@ -6186,14 +6582,21 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x13registration_closed\x18\x05 \x01(\bH\x04R\x12registrationClosed\x88\x01\x01\x12=\n" +
 	"\x18longer_retention_allowed\x18\x06 \x01(\bH\x05R\x16longerRetentionAllowed\x88\x01\x01\x12$\n" +
 	"\vquota_bytes\x18\a \x01(\x03H\x06R\n" +
-	"quotaBytes\x88\x01\x01B\x11\n" +
+	"quotaBytes\x88\x01\x01\x12)\n" +
+	"\x0emax_file_bytes\x18\b \x01(\x03H\aR\fmaxFileBytes\x88\x01\x01\x12-\n" +
+	"\x10file_quota_bytes\x18\t \x01(\x03H\bR\x0efileQuotaBytes\x88\x01\x01\x128\n" +
+	"\x16guest_file_quota_bytes\x18\n" +
+	" \x01(\x03H\tR\x13guestFileQuotaBytes\x88\x01\x01B\x11\n" +
 	"\x0f_edit_window_msB\x13\n" +
 	"\x11_delete_window_msB\x0f\n" +
 	"\r_retention_msB\x11\n" +
 	"\x0f_guests_allowedB\x16\n" +
 	"\x14_registration_closedB\x1b\n" +
 	"\x19_longer_retention_allowedB\x0e\n" +
-	"\f_quota_bytes\"\xc0\x03\n" +
+	"\f_quota_bytesB\x11\n" +
+	"\x0f_max_file_bytesB\x13\n" +
+	"\x11_file_quota_bytesB\x19\n" +
+	"\x17_guest_file_quota_bytes\"\xc0\x03\n" +
 	"\x06Result\x12+\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x13.chat.fsm.v1.ReasonR\x06reason\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -6212,7 +6615,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
 	"over_quota\x18\r \x01(\bR\toverQuota\x12C\n" +
-	"\x0fimport_outcomes\x187 \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xea\f\n" +
+	"\x0fimport_outcomes\x187 \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xe4\r\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -6281,7 +6684,12 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x11KIND_POST_MESSAGE\x10M\x12\x14\n" +
 	"\x10KIND_UPDATE_POST\x10N\x12\x15\n" +
 	"\x11KIND_ARCHIVE_ROOM\x10P\x12\x18\n" +
-	"\x14KIND_IMPORT_MESSAGES\x10U*\xaa\x02\n" +
+	"\x14KIND_IMPORT_MESSAGES\x10U\x12\x15\n" +
+	"\x11KIND_RESERVE_FILE\x10Z\x12\x15\n" +
+	"\x11KIND_CONFIRM_FILE\x10[\x12\x16\n" +
+	"\x12KIND_ABANDON_FILES\x10\\\x12\x1b\n" +
+	"\x17KIND_QUEUE_ORPHAN_FILES\x10]\x12\x15\n" +
+	"\x11KIND_FORGET_FILES\x10^*\xaa\x02\n" +
 	"\rImportOutcome\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
@@ -6318,7 +6726,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x18ACCOUNT_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13ACCOUNT_KIND_PERSON\x10\x01\x12\x16\n" +
 	"\x12ACCOUNT_KIND_GUEST\x10\x02\x12\x14\n" +
-	"\x10ACCOUNT_KIND_BOT\x10\x03*\x91\x05\n" +
+	"\x10ACCOUNT_KIND_BOT\x10\x03*\xd9\x06\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eREASON_INVALID\x10\x01\x12\x1d\n" +
@@ -6345,7 +6753,14 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x17REASON_ACCOUNT_DISABLED\x10\x15\x12\x1e\n" +
 	"\x1aREASON_REGISTRATION_CLOSED\x10\x16\x12\x19\n" +
 	"\x15REASON_NO_SUCH_REPORT\x10\x17\x12\x19\n" +
-	"\x15REASON_QUOTA_EXCEEDED\x10\x18B\"Z example.com/chat/fsm/fsmpb;fsmpbb\x06proto3"
+	"\x15REASON_QUOTA_EXCEEDED\x10\x18\x12\x17\n" +
+	"\x13REASON_NO_SUCH_FILE\x10\x19\x12\x16\n" +
+	"\x12REASON_FILE_IN_USE\x10\x1a\x12\x19\n" +
+	"\x15REASON_FILE_TOO_LARGE\x10\x1b\x12\x1e\n" +
+	"\x1aREASON_FILE_QUOTA_EXCEEDED\x10\x1c\x12!\n" +
+	"\x1dREASON_DAILY_UPLOADS_EXCEEDED\x10\x1d\x12 \n" +
+	"\x1cREASON_TOO_MANY_UNUSED_FILES\x10\x1e\x12\x15\n" +
+	"\x11REASON_BAD_AVATAR\x10\x1fB\"Z example.com/chat/fsm/fsmpb;fsmpbb\x06proto3"
 
 var (
 	file_chat_fsm_v1_entry_proto_rawDescOnce sync.Once
@@ -6360,7 +6775,7 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 80)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: chat.fsm.v1.ImportOutcome
@@ -6403,53 +6818,58 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*Rules)(nil),                      // 38: chat.fsm.v1.Rules
 	(*SendMessage)(nil),                // 39: chat.fsm.v1.SendMessage
 	(*Attachment)(nil),                 // 40: chat.fsm.v1.Attachment
-	(*UpdateMessage)(nil),              // 41: chat.fsm.v1.UpdateMessage
-	(*DeleteMessages)(nil),             // 42: chat.fsm.v1.DeleteMessages
-	(*React)(nil),                      // 43: chat.fsm.v1.React
-	(*PinMessage)(nil),                 // 44: chat.fsm.v1.PinMessage
-	(*SaveMessage)(nil),                // 45: chat.fsm.v1.SaveMessage
-	(*ReportMessage)(nil),              // 46: chat.fsm.v1.ReportMessage
-	(*DeleteReports)(nil),              // 47: chat.fsm.v1.DeleteReports
-	(*RegisterSink)(nil),               // 48: chat.fsm.v1.RegisterSink
-	(*AdvanceSink)(nil),                // 49: chat.fsm.v1.AdvanceSink
-	(*SkipSinkEvents)(nil),             // 50: chat.fsm.v1.SkipSinkEvents
-	(*TrimSinkEvents)(nil),             // 51: chat.fsm.v1.TrimSinkEvents
-	(*RecordRefusal)(nil),              // 52: chat.fsm.v1.RecordRefusal
-	(*HideMessages)(nil),               // 53: chat.fsm.v1.HideMessages
-	(*MarkRead)(nil),                   // 54: chat.fsm.v1.MarkRead
-	(*RaiseLevel)(nil),                 // 55: chat.fsm.v1.RaiseLevel
-	(*MarkState)(nil),                  // 56: chat.fsm.v1.MarkState
-	(*VerifyState)(nil),                // 57: chat.fsm.v1.VerifyState
-	(*RemoveServers)(nil),              // 58: chat.fsm.v1.RemoveServers
-	(*KeepServers)(nil),                // 59: chat.fsm.v1.KeepServers
-	(*CreateGuest)(nil),                // 60: chat.fsm.v1.CreateGuest
-	(*RenewSession)(nil),               // 61: chat.fsm.v1.RenewSession
-	(*ExpireGuest)(nil),                // 62: chat.fsm.v1.ExpireGuest
-	(*ExpireNames)(nil),                // 63: chat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 64: chat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 65: chat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 66: chat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 67: chat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 68: chat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 69: chat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 70: chat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 71: chat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 72: chat.fsm.v1.AdminUpdateSettings
-	(*EnsureRoom)(nil),                 // 73: chat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 74: chat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 75: chat.fsm.v1.PostMessage
-	(*UpdatePost)(nil),                 // 76: chat.fsm.v1.UpdatePost
-	(*Settings)(nil),                   // 77: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 78: chat.fsm.v1.Result
-	(*ImportMessages_User)(nil),        // 79: chat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 80: chat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Reaction)(nil),    // 81: chat.fsm.v1.ImportMessages.Reaction
+	(*ReserveFile)(nil),                // 41: chat.fsm.v1.ReserveFile
+	(*ConfirmFile)(nil),                // 42: chat.fsm.v1.ConfirmFile
+	(*AbandonFiles)(nil),               // 43: chat.fsm.v1.AbandonFiles
+	(*QueueOrphanFiles)(nil),           // 44: chat.fsm.v1.QueueOrphanFiles
+	(*ForgetFiles)(nil),                // 45: chat.fsm.v1.ForgetFiles
+	(*UpdateMessage)(nil),              // 46: chat.fsm.v1.UpdateMessage
+	(*DeleteMessages)(nil),             // 47: chat.fsm.v1.DeleteMessages
+	(*React)(nil),                      // 48: chat.fsm.v1.React
+	(*PinMessage)(nil),                 // 49: chat.fsm.v1.PinMessage
+	(*SaveMessage)(nil),                // 50: chat.fsm.v1.SaveMessage
+	(*ReportMessage)(nil),              // 51: chat.fsm.v1.ReportMessage
+	(*DeleteReports)(nil),              // 52: chat.fsm.v1.DeleteReports
+	(*RegisterSink)(nil),               // 53: chat.fsm.v1.RegisterSink
+	(*AdvanceSink)(nil),                // 54: chat.fsm.v1.AdvanceSink
+	(*SkipSinkEvents)(nil),             // 55: chat.fsm.v1.SkipSinkEvents
+	(*TrimSinkEvents)(nil),             // 56: chat.fsm.v1.TrimSinkEvents
+	(*RecordRefusal)(nil),              // 57: chat.fsm.v1.RecordRefusal
+	(*HideMessages)(nil),               // 58: chat.fsm.v1.HideMessages
+	(*MarkRead)(nil),                   // 59: chat.fsm.v1.MarkRead
+	(*RaiseLevel)(nil),                 // 60: chat.fsm.v1.RaiseLevel
+	(*MarkState)(nil),                  // 61: chat.fsm.v1.MarkState
+	(*VerifyState)(nil),                // 62: chat.fsm.v1.VerifyState
+	(*RemoveServers)(nil),              // 63: chat.fsm.v1.RemoveServers
+	(*KeepServers)(nil),                // 64: chat.fsm.v1.KeepServers
+	(*CreateGuest)(nil),                // 65: chat.fsm.v1.CreateGuest
+	(*RenewSession)(nil),               // 66: chat.fsm.v1.RenewSession
+	(*ExpireGuest)(nil),                // 67: chat.fsm.v1.ExpireGuest
+	(*ExpireNames)(nil),                // 68: chat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 69: chat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 70: chat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 71: chat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 72: chat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 73: chat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 74: chat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 75: chat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 76: chat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 77: chat.fsm.v1.AdminUpdateSettings
+	(*EnsureRoom)(nil),                 // 78: chat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 79: chat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 80: chat.fsm.v1.PostMessage
+	(*UpdatePost)(nil),                 // 81: chat.fsm.v1.UpdatePost
+	(*Settings)(nil),                   // 82: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 83: chat.fsm.v1.Result
+	(*ImportMessages_User)(nil),        // 84: chat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 85: chat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Reaction)(nil),    // 86: chat.fsm.v1.ImportMessages.Reaction
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	8,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
 	0,  // 1: chat.fsm.v1.Command.kind:type_name -> chat.fsm.v1.Kind
-	80, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
-	79, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
+	85, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
+	84, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
 	3,  // 4: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
 	38, // 5: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
 	38, // 6: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
@@ -6467,13 +6887,13 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	40, // 18: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
 	5,  // 19: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
 	4,  // 20: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	77, // 21: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	82, // 21: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
 	38, // 22: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
 	39, // 23: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
-	41, // 24: chat.fsm.v1.UpdatePost.update:type_name -> chat.fsm.v1.UpdateMessage
+	46, // 24: chat.fsm.v1.UpdatePost.update:type_name -> chat.fsm.v1.UpdateMessage
 	6,  // 25: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
 	1,  // 26: chat.fsm.v1.Result.import_outcomes:type_name -> chat.fsm.v1.ImportOutcome
-	81, // 27: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
+	86, // 27: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
 	40, // 28: chat.fsm.v1.ImportMessages.Message.attachments:type_name -> chat.fsm.v1.Attachment
 	29, // [29:29] is the sub-list for method output_type
 	29, // [29:29] is the sub-list for method input_type
@@ -6496,17 +6916,17 @@ func file_chat_fsm_v1_entry_proto_init() {
 		(*SendMessage_Name)(nil),
 		(*SendMessage_RoomKey)(nil),
 	}
-	file_chat_fsm_v1_entry_proto_msgTypes[34].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[57].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[66].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[70].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[39].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[62].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[71].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[75].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   75,
+			NumMessages:   80,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

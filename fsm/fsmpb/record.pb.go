@@ -24,6 +24,76 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// FileStatus is the stage of a file. A file never returns to an earlier stage.
+type FileStatus int32
+
+const (
+	FileStatus_FILE_STATUS_UNSPECIFIED FileStatus = 0
+	// The upload is running.
+	FileStatus_FILE_STATUS_RESERVED FileStatus = 1
+	// The bytes are in the bucket, and nothing refers to them yet.
+	FileStatus_FILE_STATUS_UNUSED FileStatus = 2
+	// The next three values are the alternatives for the one use of a file.
+	FileStatus_FILE_STATUS_IN_MESSAGE     FileStatus = 3
+	FileStatus_FILE_STATUS_ROOM_AVATAR    FileStatus = 4
+	FileStatus_FILE_STATUS_ACCOUNT_AVATAR FileStatus = 5
+	// Only reports still refer to the file.
+	FileStatus_FILE_STATUS_EVIDENCE FileStatus = 6
+	// The bytes wait for their deletion. The record has only status and time_ms.
+	FileStatus_FILE_STATUS_QUEUED FileStatus = 7
+)
+
+// Enum value maps for FileStatus.
+var (
+	FileStatus_name = map[int32]string{
+		0: "FILE_STATUS_UNSPECIFIED",
+		1: "FILE_STATUS_RESERVED",
+		2: "FILE_STATUS_UNUSED",
+		3: "FILE_STATUS_IN_MESSAGE",
+		4: "FILE_STATUS_ROOM_AVATAR",
+		5: "FILE_STATUS_ACCOUNT_AVATAR",
+		6: "FILE_STATUS_EVIDENCE",
+		7: "FILE_STATUS_QUEUED",
+	}
+	FileStatus_value = map[string]int32{
+		"FILE_STATUS_UNSPECIFIED":    0,
+		"FILE_STATUS_RESERVED":       1,
+		"FILE_STATUS_UNUSED":         2,
+		"FILE_STATUS_IN_MESSAGE":     3,
+		"FILE_STATUS_ROOM_AVATAR":    4,
+		"FILE_STATUS_ACCOUNT_AVATAR": 5,
+		"FILE_STATUS_EVIDENCE":       6,
+		"FILE_STATUS_QUEUED":         7,
+	}
+)
+
+func (x FileStatus) Enum() *FileStatus {
+	p := new(FileStatus)
+	*p = x
+	return p
+}
+
+func (x FileStatus) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (FileStatus) Descriptor() protoreflect.EnumDescriptor {
+	return file_chat_fsm_v1_record_proto_enumTypes[0].Descriptor()
+}
+
+func (FileStatus) Type() protoreflect.EnumType {
+	return &file_chat_fsm_v1_record_proto_enumTypes[0]
+}
+
+func (x FileStatus) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use FileStatus.Descriptor instead.
+func (FileStatus) EnumDescriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{0}
+}
+
 // SinkEventKind is the kind of a SinkEvent.
 type SinkEventKind int32
 
@@ -85,11 +155,11 @@ func (x SinkEventKind) String() string {
 }
 
 func (SinkEventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_record_proto_enumTypes[0].Descriptor()
+	return file_chat_fsm_v1_record_proto_enumTypes[1].Descriptor()
 }
 
 func (SinkEventKind) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_record_proto_enumTypes[0]
+	return &file_chat_fsm_v1_record_proto_enumTypes[1]
 }
 
 func (x SinkEventKind) Number() protoreflect.EnumNumber {
@@ -98,7 +168,7 @@ func (x SinkEventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SinkEventKind.Descriptor instead.
 func (SinkEventKind) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{1}
 }
 
 // Meta describes the state. There is one such record, which every batch writes.
@@ -136,7 +206,9 @@ type Meta struct {
 	Quarantined     uint64 `protobuf:"varint,13,opt,name=quarantined,proto3" json:"quarantined,omitempty"`
 	QuarantineIndex uint64 `protobuf:"varint,14,opt,name=quarantine_index,json=quarantineIndex,proto3" json:"quarantine_index,omitempty"`
 	// Whether there is a sink that is not suspended.
-	HasSinks      bool `protobuf:"varint,15,opt,name=has_sinks,json=hasSinks,proto3" json:"has_sinks,omitempty"`
+	HasSinks bool `protobuf:"varint,15,opt,name=has_sinks,json=hasSinks,proto3" json:"has_sinks,omitempty"`
+	// Time of the last restore or recovery, or 0.
+	ResetTimeMs   int64 `protobuf:"varint,16,opt,name=reset_time_ms,json=resetTimeMs,proto3" json:"reset_time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -281,6 +353,13 @@ func (x *Meta) GetHasSinks() bool {
 		return x.HasSinks
 	}
 	return false
+}
+
+func (x *Meta) GetResetTimeMs() int64 {
+	if x != nil {
+		return x.ResetTimeMs
+	}
+	return 0
 }
 
 // Mark is the hash of the state before an entry with MarkState.
@@ -2008,6 +2087,229 @@ func (x *Message) GetImportKey() uint64 {
 	return 0
 }
 
+// File describes an object in the bucket. Its key is the ID of the file.
+type File struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Status FileStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=chat.fsm.v1.FileStatus" json:"status,omitempty"`
+	// Account that has uploaded the file.
+	Account   uint64 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
+	Name      string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	SizeBytes uint64 `protobuf:"varint,4,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
+	// These two fields are empty until the file is confirmed.
+	MediaType string `protobuf:"bytes,5,opt,name=media_type,json=mediaType,proto3" json:"media_type,omitempty"`
+	Sha256    []byte `protobuf:"bytes,6,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	// Time of the reservation. For a queued file, the time from which no state
+	// needs it.
+	TimeMs int64 `protobuf:"varint,7,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	// Room or thread and number of the message that has the file, or the room
+	// whose avatar it is.
+	Room uint64 `protobuf:"varint,8,opt,name=room,proto3" json:"room,omitempty"`
+	Seq  uint64 `protobuf:"varint,9,opt,name=seq,proto3" json:"seq,omitempty"`
+	// Number of reports with a copy of that message.
+	Reports uint64 `protobuf:"varint,10,opt,name=reports,proto3" json:"reports,omitempty"`
+	// As in ReserveFile.
+	UrlKey        []byte `protobuf:"bytes,11,opt,name=url_key,json=urlKey,proto3" json:"url_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *File) Reset() {
+	*x = File{}
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *File) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*File) ProtoMessage() {}
+
+func (x *File) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use File.ProtoReflect.Descriptor instead.
+func (*File) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *File) GetStatus() FileStatus {
+	if x != nil {
+		return x.Status
+	}
+	return FileStatus_FILE_STATUS_UNSPECIFIED
+}
+
+func (x *File) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *File) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *File) GetSizeBytes() uint64 {
+	if x != nil {
+		return x.SizeBytes
+	}
+	return 0
+}
+
+func (x *File) GetMediaType() string {
+	if x != nil {
+		return x.MediaType
+	}
+	return ""
+}
+
+func (x *File) GetSha256() []byte {
+	if x != nil {
+		return x.Sha256
+	}
+	return nil
+}
+
+func (x *File) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *File) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *File) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *File) GetReports() uint64 {
+	if x != nil {
+		return x.Reports
+	}
+	return 0
+}
+
+func (x *File) GetUrlKey() []byte {
+	if x != nil {
+		return x.UrlKey
+	}
+	return nil
+}
+
+// FileUsage counts the files of an account, of a pool, or of the cluster.
+type FileUsage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Files from their reservation to the end of their use. 0 for a pool.
+	Files int64 `protobuf:"varint,1,opt,name=files,proto3" json:"files,omitempty"`
+	Bytes int64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// How many of them are reserved or unused.
+	Unused int64 `protobuf:"varint,3,opt,name=unused,proto3" json:"unused,omitempty"`
+	// Day of the last reservation, counted from 1970, and the bytes that were
+	// reserved on that day. An account in a pool counts them in the pool.
+	Day      int64 `protobuf:"varint,4,opt,name=day,proto3" json:"day,omitempty"`
+	DayBytes int64 `protobuf:"varint,5,opt,name=day_bytes,json=dayBytes,proto3" json:"day_bytes,omitempty"`
+	// Quota that an operator has set for this account. 0 means no limit.
+	QuotaBytes    *int64 `protobuf:"varint,6,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileUsage) Reset() {
+	*x = FileUsage{}
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileUsage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileUsage) ProtoMessage() {}
+
+func (x *FileUsage) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileUsage.ProtoReflect.Descriptor instead.
+func (*FileUsage) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *FileUsage) GetFiles() int64 {
+	if x != nil {
+		return x.Files
+	}
+	return 0
+}
+
+func (x *FileUsage) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *FileUsage) GetUnused() int64 {
+	if x != nil {
+		return x.Unused
+	}
+	return 0
+}
+
+func (x *FileUsage) GetDay() int64 {
+	if x != nil {
+		return x.Day
+	}
+	return 0
+}
+
+func (x *FileUsage) GetDayBytes() int64 {
+	if x != nil {
+		return x.DayBytes
+	}
+	return 0
+}
+
+func (x *FileUsage) GetQuotaBytes() int64 {
+	if x != nil && x.QuotaBytes != nil {
+		return *x.QuotaBytes
+	}
+	return 0
+}
+
 // Imported finds an imported message. Its key contains the room, which is the
 // parent for a reply in a thread, and a hash of the message's ID in its source.
 type Imported struct {
@@ -2021,7 +2323,7 @@ type Imported struct {
 
 func (x *Imported) Reset() {
 	*x = Imported{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2033,7 +2335,7 @@ func (x *Imported) String() string {
 func (*Imported) ProtoMessage() {}
 
 func (x *Imported) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2046,7 +2348,7 @@ func (x *Imported) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Imported.ProtoReflect.Descriptor instead.
 func (*Imported) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Imported) GetThread() uint64 {
@@ -2077,7 +2379,7 @@ type FirstMention struct {
 
 func (x *FirstMention) Reset() {
 	*x = FirstMention{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2089,7 +2391,7 @@ func (x *FirstMention) String() string {
 func (*FirstMention) ProtoMessage() {}
 
 func (x *FirstMention) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2102,7 +2404,7 @@ func (x *FirstMention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FirstMention.ProtoReflect.Descriptor instead.
 func (*FirstMention) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FirstMention) GetAccount() uint64 {
@@ -2132,7 +2434,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2144,7 +2446,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2157,7 +2459,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Reaction) GetKey() string {
@@ -2195,7 +2497,7 @@ type Reactions struct {
 
 func (x *Reactions) Reset() {
 	*x = Reactions{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2207,7 +2509,7 @@ func (x *Reactions) String() string {
 func (*Reactions) ProtoMessage() {}
 
 func (x *Reactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2220,7 +2522,7 @@ func (x *Reactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reactions.ProtoReflect.Descriptor instead.
 func (*Reactions) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Reactions) GetKeys() []string {
@@ -2255,7 +2557,7 @@ type RoomEvent struct {
 
 func (x *RoomEvent) Reset() {
 	*x = RoomEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2267,7 +2569,7 @@ func (x *RoomEvent) String() string {
 func (*RoomEvent) ProtoMessage() {}
 
 func (x *RoomEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2280,7 +2582,7 @@ func (x *RoomEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomEvent.ProtoReflect.Descriptor instead.
 func (*RoomEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RoomEvent) GetChange() isRoomEvent_Change {
@@ -2387,7 +2689,7 @@ type AccountEvent struct {
 
 func (x *AccountEvent) Reset() {
 	*x = AccountEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2399,7 +2701,7 @@ func (x *AccountEvent) String() string {
 func (*AccountEvent) ProtoMessage() {}
 
 func (x *AccountEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2412,7 +2714,7 @@ func (x *AccountEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountEvent.ProtoReflect.Descriptor instead.
 func (*AccountEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AccountEvent) GetChange() isAccountEvent_Change {
@@ -2551,7 +2853,7 @@ type Hidden struct {
 
 func (x *Hidden) Reset() {
 	*x = Hidden{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2563,7 +2865,7 @@ func (x *Hidden) String() string {
 func (*Hidden) ProtoMessage() {}
 
 func (x *Hidden) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2576,7 +2878,7 @@ func (x *Hidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hidden.ProtoReflect.Descriptor instead.
 func (*Hidden) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Hidden) GetRoom() uint64 {
@@ -2624,7 +2926,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2636,7 +2938,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2649,7 +2951,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Report) GetTimeMs() int64 {
@@ -2743,7 +3045,7 @@ type Sinks struct {
 
 func (x *Sinks) Reset() {
 	*x = Sinks{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2755,7 +3057,7 @@ func (x *Sinks) String() string {
 func (*Sinks) ProtoMessage() {}
 
 func (x *Sinks) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2768,7 +3070,7 @@ func (x *Sinks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sinks.ProtoReflect.Descriptor instead.
 func (*Sinks) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Sinks) GetSinks() []*Sink {
@@ -2810,7 +3112,7 @@ type Sink struct {
 
 func (x *Sink) Reset() {
 	*x = Sink{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2822,7 +3124,7 @@ func (x *Sink) String() string {
 func (*Sink) ProtoMessage() {}
 
 func (x *Sink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2835,7 +3137,7 @@ func (x *Sink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sink.ProtoReflect.Descriptor instead.
 func (*Sink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Sink) GetName() string {
@@ -2892,7 +3194,7 @@ type SinkEvents struct {
 
 func (x *SinkEvents) Reset() {
 	*x = SinkEvents{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2904,7 +3206,7 @@ func (x *SinkEvents) String() string {
 func (*SinkEvents) ProtoMessage() {}
 
 func (x *SinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2917,7 +3219,7 @@ func (x *SinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvents.ProtoReflect.Descriptor instead.
 func (*SinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SinkEvents) GetTimeMs() int64 {
@@ -2956,7 +3258,7 @@ type SinkEvent struct {
 
 func (x *SinkEvent) Reset() {
 	*x = SinkEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2968,7 +3270,7 @@ func (x *SinkEvent) String() string {
 func (*SinkEvent) ProtoMessage() {}
 
 func (x *SinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2981,7 +3283,7 @@ func (x *SinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvent.ProtoReflect.Descriptor instead.
 func (*SinkEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SinkEvent) GetNumber() uint32 {
@@ -3058,7 +3360,7 @@ type Effect struct {
 
 func (x *Effect) Reset() {
 	*x = Effect{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3070,7 +3372,7 @@ func (x *Effect) String() string {
 func (*Effect) ProtoMessage() {}
 
 func (x *Effect) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3083,7 +3385,7 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Effect.ProtoReflect.Descriptor instead.
 func (*Effect) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Effect) GetFirstSeq() uint64 {
@@ -3143,7 +3445,7 @@ type Operation struct {
 
 func (x *Operation) Reset() {
 	*x = Operation{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3155,7 +3457,7 @@ func (x *Operation) String() string {
 func (*Operation) ProtoMessage() {}
 
 func (x *Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3168,7 +3470,7 @@ func (x *Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Operation.ProtoReflect.Descriptor instead.
 func (*Operation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Operation) GetIntent() []byte {
@@ -3197,7 +3499,7 @@ type RemovedServers struct {
 
 func (x *RemovedServers) Reset() {
 	*x = RemovedServers{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3209,7 +3511,7 @@ func (x *RemovedServers) String() string {
 func (*RemovedServers) ProtoMessage() {}
 
 func (x *RemovedServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3222,7 +3524,7 @@ func (x *RemovedServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServers.ProtoReflect.Descriptor instead.
 func (*RemovedServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{27}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RemovedServers) GetServers() []*RemovedServer {
@@ -3246,7 +3548,7 @@ type RemovedServer struct {
 
 func (x *RemovedServer) Reset() {
 	*x = RemovedServer{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3258,7 +3560,7 @@ func (x *RemovedServer) String() string {
 func (*RemovedServer) ProtoMessage() {}
 
 func (x *RemovedServer) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3271,7 +3573,7 @@ func (x *RemovedServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServer.ProtoReflect.Descriptor instead.
 func (*RemovedServer) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{28}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RemovedServer) GetServerId() string {
@@ -3322,7 +3624,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3334,7 +3636,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3347,7 +3649,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{29}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Snapshot) GetFormat() uint32 {
@@ -3424,7 +3726,7 @@ type Report_Copy struct {
 
 func (x *Report_Copy) Reset() {
 	*x = Report_Copy{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3436,7 +3738,7 @@ func (x *Report_Copy) String() string {
 func (*Report_Copy) ProtoMessage() {}
 
 func (x *Report_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3449,7 +3751,7 @@ func (x *Report_Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report_Copy.ProtoReflect.Descriptor instead.
 func (*Report_Copy) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22, 0}
 }
 
 func (x *Report_Copy) GetSeq() uint64 {
@@ -3477,7 +3779,7 @@ type Snapshot_File struct {
 
 func (x *Snapshot_File) Reset() {
 	*x = Snapshot_File{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3489,7 +3791,7 @@ func (x *Snapshot_File) String() string {
 func (*Snapshot_File) ProtoMessage() {}
 
 func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3502,7 +3804,7 @@ func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot_File.ProtoReflect.Descriptor instead.
 func (*Snapshot_File) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{29, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{31, 0}
 }
 
 func (x *Snapshot_File) GetName() string {
@@ -3523,7 +3825,7 @@ var File_chat_fsm_v1_record_proto protoreflect.FileDescriptor
 
 const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\n" +
-	"\x18chat/fsm/v1/record.proto\x12\vchat.fsm.v1\x1a\x17chat/fsm/v1/entry.proto\"\xe2\x03\n" +
+	"\x18chat/fsm/v1/record.proto\x12\vchat.fsm.v1\x1a\x17chat/fsm/v1/entry.proto\"\x86\x04\n" +
 	"\x04Meta\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x12\x1d\n" +
@@ -3542,7 +3844,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0everified_index\x18\f \x01(\x04R\rverifiedIndex\x12 \n" +
 	"\vquarantined\x18\r \x01(\x04R\vquarantined\x12)\n" +
 	"\x10quarantine_index\x18\x0e \x01(\x04R\x0fquarantineIndex\x12\x1b\n" +
-	"\thas_sinks\x18\x0f \x01(\bR\bhasSinks\"J\n" +
+	"\thas_sinks\x18\x0f \x01(\bR\bhasSinks\x12\"\n" +
+	"\rreset_time_ms\x18\x10 \x01(\x03R\vresetTimeMs\"J\n" +
 	"\x04Mark\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\x06R\x04hash\x12\x18\n" +
@@ -3721,7 +4024,31 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0fmention_history\x18\x1c \x03(\v2\x19.chat.fsm.v1.FirstMentionR\x0ementionHistory\x12\x12\n" +
 	"\x04type\x18- \x01(\tR\x04type\x12\x1d\n" +
 	"\n" +
-	"import_key\x187 \x01(\x06R\timportKey\"4\n" +
+	"import_key\x187 \x01(\x06R\timportKey\"\xad\x02\n" +
+	"\x04File\x12/\n" +
+	"\x06status\x18\x01 \x01(\x0e2\x17.chat.fsm.v1.FileStatusR\x06status\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"size_bytes\x18\x04 \x01(\x04R\tsizeBytes\x12\x1d\n" +
+	"\n" +
+	"media_type\x18\x05 \x01(\tR\tmediaType\x12\x16\n" +
+	"\x06sha256\x18\x06 \x01(\fR\x06sha256\x12\x17\n" +
+	"\atime_ms\x18\a \x01(\x03R\x06timeMs\x12\x12\n" +
+	"\x04room\x18\b \x01(\x04R\x04room\x12\x10\n" +
+	"\x03seq\x18\t \x01(\x04R\x03seq\x12\x18\n" +
+	"\areports\x18\n" +
+	" \x01(\x04R\areports\x12\x17\n" +
+	"\aurl_key\x18\v \x01(\fR\x06urlKey\"\xb4\x01\n" +
+	"\tFileUsage\x12\x14\n" +
+	"\x05files\x18\x01 \x01(\x03R\x05files\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12\x16\n" +
+	"\x06unused\x18\x03 \x01(\x03R\x06unused\x12\x10\n" +
+	"\x03day\x18\x04 \x01(\x03R\x03day\x12\x1b\n" +
+	"\tday_bytes\x18\x05 \x01(\x03R\bdayBytes\x12$\n" +
+	"\vquota_bytes\x18\x06 \x01(\x03H\x00R\n" +
+	"quotaBytes\x88\x01\x01B\x0e\n" +
+	"\f_quota_bytes\"4\n" +
 	"\bImported\x12\x16\n" +
 	"\x06thread\x18\x01 \x01(\x04R\x06thread\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"<\n" +
@@ -3835,7 +4162,17 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06backup\x18\t \x01(\bR\x06backup\x1a.\n" +
 	"\x04File\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04size\x18\x02 \x01(\x04R\x04size*\xbe\x03\n" +
+	"\x04size\x18\x02 \x01(\x04R\x04size*\xe6\x01\n" +
+	"\n" +
+	"FileStatus\x12\x1b\n" +
+	"\x17FILE_STATUS_UNSPECIFIED\x10\x00\x12\x18\n" +
+	"\x14FILE_STATUS_RESERVED\x10\x01\x12\x16\n" +
+	"\x12FILE_STATUS_UNUSED\x10\x02\x12\x1a\n" +
+	"\x16FILE_STATUS_IN_MESSAGE\x10\x03\x12\x1b\n" +
+	"\x17FILE_STATUS_ROOM_AVATAR\x10\x04\x12\x1e\n" +
+	"\x1aFILE_STATUS_ACCOUNT_AVATAR\x10\x05\x12\x18\n" +
+	"\x14FILE_STATUS_EVIDENCE\x10\x06\x12\x16\n" +
+	"\x12FILE_STATUS_QUEUED\x10\a*\xbe\x03\n" +
 	"\rSinkEventKind\x12\x1f\n" +
 	"\x1bSINK_EVENT_KIND_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cSINK_EVENT_KIND_MESSAGE_SENT\x10\x01\x12#\n" +
@@ -3863,78 +4200,82 @@ func file_chat_fsm_v1_record_proto_rawDescGZIP() []byte {
 	return file_chat_fsm_v1_record_proto_rawDescData
 }
 
-var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_chat_fsm_v1_record_proto_goTypes = []any{
-	(SinkEventKind)(0),           // 0: chat.fsm.v1.SinkEventKind
-	(*Meta)(nil),                 // 1: chat.fsm.v1.Meta
-	(*Mark)(nil),                 // 2: chat.fsm.v1.Mark
-	(*Quarantine)(nil),           // 3: chat.fsm.v1.Quarantine
-	(*Account)(nil),              // 4: chat.fsm.v1.Account
-	(*Skeleton)(nil),             // 5: chat.fsm.v1.Skeleton
-	(*Profile)(nil),              // 6: chat.fsm.v1.Profile
-	(*Usage)(nil),                // 7: chat.fsm.v1.Usage
-	(*Session)(nil),              // 8: chat.fsm.v1.Session
-	(*Room)(nil),                 // 9: chat.fsm.v1.Room
-	(*ActiveRooms)(nil),          // 10: chat.fsm.v1.ActiveRooms
-	(*RoomDetails)(nil),          // 11: chat.fsm.v1.RoomDetails
-	(*Member)(nil),               // 12: chat.fsm.v1.Member
-	(*Message)(nil),              // 13: chat.fsm.v1.Message
-	(*Imported)(nil),             // 14: chat.fsm.v1.Imported
-	(*FirstMention)(nil),         // 15: chat.fsm.v1.FirstMention
-	(*Reaction)(nil),             // 16: chat.fsm.v1.Reaction
-	(*Reactions)(nil),            // 17: chat.fsm.v1.Reactions
-	(*RoomEvent)(nil),            // 18: chat.fsm.v1.RoomEvent
-	(*AccountEvent)(nil),         // 19: chat.fsm.v1.AccountEvent
-	(*Hidden)(nil),               // 20: chat.fsm.v1.Hidden
-	(*Report)(nil),               // 21: chat.fsm.v1.Report
-	(*Sinks)(nil),                // 22: chat.fsm.v1.Sinks
-	(*Sink)(nil),                 // 23: chat.fsm.v1.Sink
-	(*SinkEvents)(nil),           // 24: chat.fsm.v1.SinkEvents
-	(*SinkEvent)(nil),            // 25: chat.fsm.v1.SinkEvent
-	(*Effect)(nil),               // 26: chat.fsm.v1.Effect
-	(*Operation)(nil),            // 27: chat.fsm.v1.Operation
-	(*RemovedServers)(nil),       // 28: chat.fsm.v1.RemovedServers
-	(*RemovedServer)(nil),        // 29: chat.fsm.v1.RemovedServer
-	(*Snapshot)(nil),             // 30: chat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 31: chat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 32: chat.fsm.v1.Snapshot.File
-	(Kind)(0),                    // 33: chat.fsm.v1.Kind
-	(AccountKind)(0),             // 34: chat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 35: chat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 36: chat.fsm.v1.Rules
-	(Role)(0),                    // 37: chat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 38: chat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 39: chat.fsm.v1.Attachment
-	(*Result)(nil),               // 40: chat.fsm.v1.Result
+	(FileStatus)(0),              // 0: chat.fsm.v1.FileStatus
+	(SinkEventKind)(0),           // 1: chat.fsm.v1.SinkEventKind
+	(*Meta)(nil),                 // 2: chat.fsm.v1.Meta
+	(*Mark)(nil),                 // 3: chat.fsm.v1.Mark
+	(*Quarantine)(nil),           // 4: chat.fsm.v1.Quarantine
+	(*Account)(nil),              // 5: chat.fsm.v1.Account
+	(*Skeleton)(nil),             // 6: chat.fsm.v1.Skeleton
+	(*Profile)(nil),              // 7: chat.fsm.v1.Profile
+	(*Usage)(nil),                // 8: chat.fsm.v1.Usage
+	(*Session)(nil),              // 9: chat.fsm.v1.Session
+	(*Room)(nil),                 // 10: chat.fsm.v1.Room
+	(*ActiveRooms)(nil),          // 11: chat.fsm.v1.ActiveRooms
+	(*RoomDetails)(nil),          // 12: chat.fsm.v1.RoomDetails
+	(*Member)(nil),               // 13: chat.fsm.v1.Member
+	(*Message)(nil),              // 14: chat.fsm.v1.Message
+	(*File)(nil),                 // 15: chat.fsm.v1.File
+	(*FileUsage)(nil),            // 16: chat.fsm.v1.FileUsage
+	(*Imported)(nil),             // 17: chat.fsm.v1.Imported
+	(*FirstMention)(nil),         // 18: chat.fsm.v1.FirstMention
+	(*Reaction)(nil),             // 19: chat.fsm.v1.Reaction
+	(*Reactions)(nil),            // 20: chat.fsm.v1.Reactions
+	(*RoomEvent)(nil),            // 21: chat.fsm.v1.RoomEvent
+	(*AccountEvent)(nil),         // 22: chat.fsm.v1.AccountEvent
+	(*Hidden)(nil),               // 23: chat.fsm.v1.Hidden
+	(*Report)(nil),               // 24: chat.fsm.v1.Report
+	(*Sinks)(nil),                // 25: chat.fsm.v1.Sinks
+	(*Sink)(nil),                 // 26: chat.fsm.v1.Sink
+	(*SinkEvents)(nil),           // 27: chat.fsm.v1.SinkEvents
+	(*SinkEvent)(nil),            // 28: chat.fsm.v1.SinkEvent
+	(*Effect)(nil),               // 29: chat.fsm.v1.Effect
+	(*Operation)(nil),            // 30: chat.fsm.v1.Operation
+	(*RemovedServers)(nil),       // 31: chat.fsm.v1.RemovedServers
+	(*RemovedServer)(nil),        // 32: chat.fsm.v1.RemovedServer
+	(*Snapshot)(nil),             // 33: chat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 34: chat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 35: chat.fsm.v1.Snapshot.File
+	(Kind)(0),                    // 36: chat.fsm.v1.Kind
+	(AccountKind)(0),             // 37: chat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 38: chat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 39: chat.fsm.v1.Rules
+	(Role)(0),                    // 40: chat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 41: chat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 42: chat.fsm.v1.Attachment
+	(*Result)(nil),               // 43: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_record_proto_depIdxs = []int32{
-	2,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
-	33, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
-	34, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
-	35, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
-	36, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
-	37, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
-	38, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
-	37, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
-	37, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
-	39, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
-	16, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
-	15, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
-	31, // 12: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
-	23, // 13: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
-	25, // 14: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
-	0,  // 15: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
-	26, // 16: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
-	40, // 17: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
-	29, // 18: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
-	32, // 19: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
-	13, // 20: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
-	21, // [21:21] is the sub-list for method output_type
-	21, // [21:21] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	3,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
+	36, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
+	37, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
+	38, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
+	39, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
+	40, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
+	41, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
+	40, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
+	40, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
+	42, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	19, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
+	18, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
+	0,  // 12: chat.fsm.v1.File.status:type_name -> chat.fsm.v1.FileStatus
+	34, // 13: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
+	26, // 14: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
+	28, // 15: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
+	1,  // 16: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
+	29, // 17: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
+	43, // 18: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
+	32, // 19: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
+	35, // 20: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
+	14, // 21: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
+	22, // [22:22] is the sub-list for method output_type
+	22, // [22:22] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_chat_fsm_v1_record_proto_init() }
@@ -3945,13 +4286,14 @@ func file_chat_fsm_v1_record_proto_init() {
 	file_chat_fsm_v1_entry_proto_init()
 	file_chat_fsm_v1_record_proto_msgTypes[4].OneofWrappers = []any{}
 	file_chat_fsm_v1_record_proto_msgTypes[6].OneofWrappers = []any{}
-	file_chat_fsm_v1_record_proto_msgTypes[17].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[14].OneofWrappers = []any{}
+	file_chat_fsm_v1_record_proto_msgTypes[19].OneofWrappers = []any{
 		(*RoomEvent_Message)(nil),
 		(*RoomEvent_Member)(nil),
 		(*RoomEvent_Room)(nil),
 		(*RoomEvent_Imported)(nil),
 	}
-	file_chat_fsm_v1_record_proto_msgTypes[18].OneofWrappers = []any{
+	file_chat_fsm_v1_record_proto_msgTypes[20].OneofWrappers = []any{
 		(*AccountEvent_Settings)(nil),
 		(*AccountEvent_Account)(nil),
 		(*AccountEvent_Blocks)(nil),
@@ -3964,8 +4306,8 @@ func file_chat_fsm_v1_record_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_record_proto_rawDesc), len(file_chat_fsm_v1_record_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   32,
+			NumEnums:      2,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -43,6 +43,9 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	if c.QuotaBytes != nil {
 		t.setQuota(account, *c.QuotaBytes)
 	}
+	if c.FileQuotaBytes != nil {
+		t.setFileQuota(account, *c.FileQuotaBytes)
+	}
 	profile := t.profile(account)
 	if c.PasswordHash != "" || kind == Bot && a.PasswordHash != noPassword {
 		profile.LoginNetworks = nil // they may be those of a thief

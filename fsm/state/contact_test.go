@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/fsm/state/statetest"
 )
 
 // TestCommands_UnwantedContact: no command of eve changes the records of alice
@@ -94,7 +96,7 @@ func contactAttempts(room uint64, alice Actor) (attempts []proto.Message) {
 		&UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Level: NotifyAll}},
 		&BlockAccount{Name: "alice"}, &UpdateAccount{DisplayName: &text}, &UpdateSession{Label: &text}, &RecordRefusal{}, &RenewSession{},
 		&RevokeSession{Session: alice.Session}, &DeleteRoom{Room: room}, &LeaveRoom{Room: room}, &JoinRoom{Room: room},
-		&ArchiveRoom{Room: room},
+		&ArchiveRoom{Room: room}, &ReserveFile{Id: statetest.FileID(1)}, &ConfirmFile{Id: statetest.FileID(1), Sha256: tokenHash("")},
 		&ChangePassword{PasswordHash: text, PasswordVersion: 1}, &DeleteAccount{PasswordVersion: 2},
 	)
 }

@@ -31,7 +31,7 @@ const (
 
 // ImportCost returns the work to import a message, in the unit of [Cost].
 func ImportCost(m *ImportedMessage) int {
-	cost := 1 + len(m.Mentions)
+	cost := 1 + len(m.Mentions) + len(filesOf(m.Attachments))
 	for _, r := range m.Reactions {
 		cost += len(r.Users)
 	}
@@ -46,6 +46,7 @@ type importer struct {
 	accounts []uint64 // of command.Users; 0 until an account is needed
 	position Position // of all new messages
 	newKeys  []uint64
+	refusal  *Result // of the first file that a message may not use
 }
 
 // importMessages adds old messages to a room. Subscribers receive one
@@ -68,7 +69,7 @@ func (t *tx) importMessages(c *ImportMessages) *Result {
 		r.ImportOutcomes = append(r.ImportOutcomes, im.addMessage(m))
 	}
 	im.finish()
-	return r
+	return cmp.Or(im.refusal, r)
 }
 
 // refuseImport returns the result for a room that was deleted.
@@ -245,6 +246,7 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 	to.rec.LastSeq, to.rec.ImportedSeq, to.rec.ImportedTimeMs, to.changed = seq, seq, m.TimeMs, true
 	msg.Sender = im.ensureAccount(m.Sender)
 	im.addAuthor(to, msg.Sender)
+	im.refusal = cmp.Or(im.refusal, im.attachFiles(to.id, seq, msg, m.Attachments))
 	im.setContent(im.room.id, msg, m)
 	im.addReactions(&openedMessage{access: access{room: to.id, rec: to.rec}, seq: seq, Message: msg}, to, m.Reactions)
 	for _, k := range listKeys(to.id, seq, msg) {

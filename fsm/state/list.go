@@ -49,6 +49,12 @@ const (
 	// and the next generation of each message whose removed reactions are still
 	// in the records of accounts.
 	listStaleReactions
+
+	// listUnusedFiles and listQueuedFiles belong to the cluster, and have the
+	// time and the ID of each file that may expire, and of each file whose
+	// bytes must be deleted.
+	listUnusedFiles
+	listQueuedFiles
 )
 
 // listKeys returns the entries of a message in all lists except listSaved and

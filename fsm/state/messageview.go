@@ -41,7 +41,7 @@ type Message struct {
 func (m *Message) Bytes() int {
 	n := len(m.Sender) + len(m.Text) + len(m.Type) + len(m.Data)
 	for _, a := range m.Attachments {
-		n += len(a.Uri) + len(a.Name) + len(a.MediaType) + len(a.Data)
+		n += len(a.Uri) + len(a.ThumbnailUri) + len(a.Name) + len(a.MediaType) + len(a.Data)
 	}
 	for _, name := range m.Mentions {
 		n += len(name)

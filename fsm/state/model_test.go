@@ -32,6 +32,7 @@ type model struct {
 	index       uint64   // of the current entry
 	sinks       map[string]*modelSink
 	reports     []uint64
+	files       map[string]*modelFile
 	settings    *Settings // nil for the defaults, whose edit window is longer than the test
 
 	importedRooms, importedUsers map[string]uint64 // of the first import, by key and by name
@@ -44,6 +45,7 @@ type modelAccount struct {
 	hostSession     uint64 // 0 for the ID of the account
 	deleted         bool
 	displayName     string
+	avatar          string
 	nameFromHost    bool
 	refusesContacts bool
 	reports         int // the test ends on its first day
@@ -60,7 +62,7 @@ func newModel() *model {
 		accounts: map[uint64]*modelAccount{}, accountIDs: map[string]uint64{}, rooms: map[uint64]*modelRoom{},
 		publicRooms: map[string]uint64{}, directRooms: map[[2]uint64]uint64{}, done: map[string]*Result{}, saved: map[string]bool{},
 		sinks: map[string]*modelSink{}, heldNames: map[string]int64{}, heldRooms: map[string]modelHold{},
-		importedRooms: map[string]uint64{}, importedUsers: map[string]uint64{},
+		importedRooms: map[string]uint64{}, importedUsers: map[string]uint64{}, files: map[string]*modelFile{},
 	}
 }
 
@@ -102,6 +104,8 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return m.applyAdmin(actor, payload, r)
 	}
 	switch p := payload.(type) {
+	case *ReserveFile, *ConfirmFile, *AbandonFiles, *QueueOrphanFiles, *ForgetFiles:
+		return m.changeFiles(actor.Account, payload)
 	case *EnsureRoom:
 		return m.ensureRoom(p, r)
 	case *RemoveMembers:
@@ -331,6 +335,9 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 			return fsmpb.Reason_REASON_INVALID
 		}
 	case *UpdateAccount:
+		if p.AvatarUri != nil { // the generator sets nothing else then
+			return m.setAvatar(actor.Account, &a.avatar, *p.AvatarUri)
+		}
 		if a.nameFromHost && *p.DisplayName != a.displayName {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
@@ -397,6 +404,9 @@ func TestModel(t *testing.T) {
 				account, session, payload := g.Next()
 				if p, ok := payload.(interface{ GetRoom() uint64 }); ok && account == 0 && m.isInDeletedRoom(p.GetRoom()) {
 					continue // the model does not know the steps of CleanRoom
+				}
+				if m.namesFileOfDeletedRoom(payload) {
+					continue // the same
 				}
 				actor, op := Actor{account, session}, h.newULID()
 				c := h.newCommand(actor, op, payload)

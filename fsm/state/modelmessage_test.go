@@ -19,6 +19,7 @@ type modelMessage struct {
 	mentions          []uint64
 	everMentioned     []uint64 // 0 stands for everyone
 	everyone, hasFile bool
+	files             []string
 	reactions         map[string][]uint64 // accounts by key
 	thread            uint64
 	importKey         uint64
@@ -32,6 +33,7 @@ func (m *modelMessage) notifies(account uint64) bool {
 // setContent sets what an edit replaces.
 func (m *model) setContent(room *modelRoom, msg *modelMessage, c content) {
 	msg.text, msg.data, msg.everyone, msg.hasFile, msg.mentions = c.GetText(), c.GetData(), c.GetMentionsEveryone(), len(c.GetAttachments()) > 0, nil
+	msg.files = filesOf(c.GetAttachments())
 	for _, name := range c.GetMentions() {
 		if a := m.accountIDs[name]; room.role(a) >= RoleReader && !m.accounts[a].blocks[msg.sender] {
 			msg.mentions = append(msg.mentions, a)
@@ -108,6 +110,9 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		case m.isOlder(msg, m.settings.GetEditWindowMs()):
 			return fsmpb.Reason_REASON_TOO_LATE
+		}
+		if reason := m.useFiles(account, msg.files, filesOf(p.Attachments), false); reason != 0 {
+			return reason
 		}
 		m.edit(room, seq, p)
 	case *React:

@@ -12,6 +12,7 @@ import (
 type modelRoom struct {
 	kind        fsmpb.RoomKind
 	name, topic string
+	avatar      string
 	key         string
 	skeleton    string
 	rules       *fsmpb.Rules
@@ -252,6 +253,9 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		case role < RoleModerator || p.Rules != nil && role < RoleOwner:
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
+		if p.AvatarUri != nil { // the generator sets nothing else then
+			return m.setAvatar(account, &room.avatar, *p.AvatarUri)
+		}
 		if p.Name != nil && *p.Name != room.name {
 			if room.kind == PublicRoom {
 				if m.isRoomNameTaken(p.Skeleton, room.ownerID()) && p.Skeleton != room.skeleton {
@@ -304,6 +308,9 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		}
 		if p.ReplyTo > last || p.ReplyTo != 0 && p.ReplyTo < room.first {
 			return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+		}
+		if reason := m.useFiles(account, nil, filesOf(p.Attachments), false); reason != 0 {
+			return reason
 		}
 		msg := modelMessage{sender: account, typ: p.Type, sentMS: m.nowMS, replyTo: p.ReplyTo, silent: p.Silent, reactions: map[string][]uint64{}}
 		m.setContent(room, &msg, p)

@@ -20,6 +20,7 @@ func (m *model) checkViews(h *harness) {
 	}
 	m.checkAccounts(h, v)
 	m.checkSinks(h, v)
+	m.checkFiles(h, v)
 	for id, room := range m.rooms {
 		if room.parent != nil {
 			m.checkThread(h, v, id)

@@ -73,8 +73,13 @@ func (t *tx) exceedsQuota(c *Command, u *fsmpb.Usage, own, pooled int64) bool {
 		return false
 	}
 	a := t.reader.account(t.account)
-	years := 1 + max(0, t.batch.meta.TimeMs-a.GetCreateTimeMs())/quotaPeriod.Milliseconds()
-	return kindOf(a) != Bot && max(own/years, pooled/PoolFactor) > quota
+	return kindOf(a) != Bot && max(own/t.quotaYears(a), pooled/PoolFactor) > quota
+}
+
+// quotaYears returns how often an account has received the quotas of the
+// cluster.
+func (t *tx) quotaYears(a *fsmpb.Account) int64 {
+	return 1 + max(0, t.batch.meta.TimeMs-a.GetCreateTimeMs())/quotaPeriod.Milliseconds()
 }
 
 // totalBytes returns the bytes that count towards the quota at a time.

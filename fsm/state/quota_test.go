@@ -18,6 +18,7 @@ import (
 // checkUsage compares the Usage records with a recount of all other records.
 func (h *harness) checkUsage() {
 	h.t.Helper()
+	h.checkFileRecords()
 	r := &reader{store: h.db}
 	got, want := map[uint64]int64{}, map[uint64]int64{}
 	r.scan(nil, nil, func(k, v []byte) bool {

@@ -34,6 +34,22 @@ var reasonErrors = map[fsmpb.Reason]error{
 	fsmpb.Reason_REASON_REGISTRATION_CLOSED:   chaterr.ErrRegistrationClosed,
 	fsmpb.Reason_REASON_NO_SUCH_REPORT:        chaterr.ErrNoSuchReport,
 	fsmpb.Reason_REASON_QUOTA_EXCEEDED:        chaterr.ErrQuotaExceeded,
+	fsmpb.Reason_REASON_NO_SUCH_FILE:          chaterr.ErrNoSuchFile,
+	fsmpb.Reason_REASON_FILE_TOO_LARGE:        chaterr.ErrFileTooLarge,
+
+	fsmpb.Reason_REASON_FILE_IN_USE: fmt.Errorf(
+		"%w: another message or an avatar already has the file; upload it again", chaterr.ErrInvalid),
+	fsmpb.Reason_REASON_BAD_AVATAR: fmt.Errorf(
+		"%w: an avatar must be a PNG, JPEG, GIF, WebP or AVIF image of at most %d MiB; upload such an image",
+		chaterr.ErrInvalid, MaxAvatarBytes>>20),
+	fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED: fmt.Errorf(
+		"no space for a further file: %w", chaterr.ErrQuotaExceeded),
+	fsmpb.Reason_REASON_DAILY_UPLOADS_EXCEEDED: fmt.Errorf(
+		"%w: too many bytes were uploaded today by this account, or by the guests or new accounts from its address; "+
+			"try again after midnight (UTC)", chaterr.ErrLimit),
+	fsmpb.Reason_REASON_TOO_MANY_UNUSED_FILES: fmt.Errorf(
+		"%w: the account has %d unused uploads; send them, or wait a day until they expire",
+		chaterr.ErrLimit, MaxUnusedFiles),
 }
 
 // Err returns the error for a result. It returns nil if the command was carried

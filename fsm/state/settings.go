@@ -17,7 +17,8 @@ func (t *tx) adminUpdateSettings(c *AdminUpdateSettings) *Result {
 			return newRefusal(fsmpb.Reason_REASON_INVALID)
 		}
 	}
-	if s.GetQuotaBytes() < 0 {
+	if min(s.GetQuotaBytes(), s.GetFileQuotaBytes(), s.GetGuestFileQuotaBytes()) < 0 ||
+		s.GetMaxFileBytes() < 1 || s.GetMaxFileBytes() > MaxFileBytes {
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
 	}
 	t.put(key(keySettings), s)
@@ -27,13 +28,19 @@ func (t *tx) adminUpdateSettings(c *AdminUpdateSettings) *Result {
 
 func (r *reader) settings() *Settings {
 	s := &Settings{}
-	if r.get(key(keySettings), s); s.EditWindowMs == nil {
-		s.EditWindowMs = new(EditWindow.Milliseconds())
-	}
-	if s.QuotaBytes == nil {
-		s.QuotaBytes = new(int64(DefaultQuota))
-	}
+	r.get(key(keySettings), s)
+	setDefault(&s.EditWindowMs, EditWindow.Milliseconds())
+	setDefault(&s.QuotaBytes, DefaultQuota)
+	setDefault(&s.MaxFileBytes, DefaultMaxFileBytes)
+	setDefault(&s.FileQuotaBytes, DefaultFileQuota)
+	setDefault(&s.GuestFileQuotaBytes, DefaultGuestFileQuota)
 	return s
+}
+
+func setDefault(field **int64, value int64) {
+	if *field == nil {
+		*field = new(value)
+	}
 }
 
 // retentionMS returns the age at which the messages of a room with these rules

@@ -201,11 +201,11 @@ var (
 
 	// ErrNoSuchFile means that the file does not exist, or that the caller may
 	// not read or use it. Upload the file again, or give up.
-	ErrNoSuchFile = errors.New("no such file")
+	ErrNoSuchFile = errors.New("no such file; it may be deleted, expired, or that of another user")
 
 	// ErrFileTooLarge means that a file is larger than the settings of the
 	// cluster allow. Send a smaller file.
-	ErrFileTooLarge = errors.New("the file is too large")
+	ErrFileTooLarge = errors.New("the file is too large; upload a smaller one, or ask an operator for a higher limit")
 
 	// ErrFileDamaged means that the bucket has lost or changed the content of a
 	// file. Discard what has arrived, and tell an operator.

@@ -44,6 +44,7 @@ type Generator struct {
 	importRoom      uint64 // of the last import
 	index           uint64 // of the last entry with a command that succeeded
 	timeMS          int64  // of that entry
+	files           []file // in the order of their reservation
 }
 
 type session struct{ account, id uint64 }
@@ -87,6 +88,9 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	if g.IntN(20) == 0 {
 		return 0, 0, g.importPayload()
 	}
+	if g.IntN(40) == 0 {
+		return 0, 0, g.fileCleanupPayload()
+	}
 	if g.IntN(12) == 0 {
 		s := session{} // the host program
 		if g.IntN(10) == 0 {
@@ -116,6 +120,9 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 		s = g.endedSession
 	} else if g.IntN(20) == 0 {
 		s.id = s.account // the first host session, which may have ended
+	}
+	if g.IntN(5) == 0 {
+		return s.account, s.id, g.filePayload(s.account)
 	}
 	return s.account, s.id, g.payload(s.account)
 }
@@ -420,6 +427,7 @@ func (g *Generator) Learn(commands []*fsmpb.Command, results []*fsmpb.Result) {
 
 func (g *Generator) learn(c *fsmpb.Command, r *fsmpb.Result) {
 	g.index, g.timeMS, g.lastID = r.Index, r.TimeMs, max(g.lastID, r.Account, r.Session, r.Room)
+	g.learnFile(c, r)
 	switch c.Kind {
 	case fsmpb.Kind_KIND_REPORT_MESSAGE: // its result does not have the ID
 		g.lastID++
