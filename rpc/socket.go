@@ -45,11 +45,11 @@ func markAuthenticated(ctx context.Context) {
 // send at the moment.
 var errParked = errors.New("the stream waits without a goroutine")
 
-// detach lets a stream continue without its handler, if the transport allows
+// tryDetach lets a stream continue without its handler, if the transport allows
 // that, and reports whether it has done so. The stack of a waiting goroutine
 // would add a quarter to the memory of an idle socket. So a detached stream
 // borrows a goroutine of the hub for each wake-up, until everything is sent.
-func (s *eventStream) detach(ctx context.Context) bool {
+func (s *eventStream) tryDetach(ctx context.Context) bool {
 	call, ok := transport.From[transport.SocketCall](ctx)
 	if !ok || s.beginCall() != nil { // after a refusal, the stream ends at once
 		return false

@@ -107,7 +107,7 @@ func (s eventService) Subscribe(
 	if err := events.subscribe(ctx); err != nil {
 		return err
 	}
-	if isDetached = events.detach(ctx); isDetached {
+	if isDetached = events.tryDetach(ctx); isDetached {
 		return nil
 	}
 	return events.sendLive(ctx)

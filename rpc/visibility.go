@@ -146,7 +146,7 @@ func (v *visibility) decideRooms(ctx context.Context, rooms []uint64) {
 		}
 		return nil
 	})
-	allowed := v.ask(ctx, actions)
+	allowed := v.askAuthorizer(ctx, actions)
 	if v.err != nil {
 		return
 	}
@@ -170,7 +170,7 @@ func omitHiddenUsers[T any](ctx context.Context, v *visibility, method string, i
 		actions[i] = Action{User: v.call.User, Method: method, Request: v.call.Request, Target: nameOf(item)}
 	}
 	shown := items[:0]
-	for i, isAllowed := range v.ask(ctx, actions) {
+	for i, isAllowed := range v.askAuthorizer(ctx, actions) {
 		if isAllowed {
 			shown = append(shown, items[i])
 		}
@@ -178,9 +178,9 @@ func omitHiddenUsers[T any](ctx context.Context, v *visibility, method string, i
 	return shown
 }
 
-// ask returns for each action whether the host program allows it. After an
-// error, it returns nil.
-func (v *visibility) ask(ctx context.Context, actions []Action) []bool {
+// askAuthorizer returns for each action whether the host program allows it.
+// After an error, it returns nil.
+func (v *visibility) askAuthorizer(ctx context.Context, actions []Action) []bool {
 	allowed := make([]bool, 0, len(actions))
 	for len(allowed) < len(actions) && v.err == nil {
 		rest := actions[len(allowed):]

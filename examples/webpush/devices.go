@@ -30,9 +30,9 @@ type display struct {
 	shown map[string]*notification // by tag, without the texts
 }
 
-// begin prepares for events of a term. In another term, another node may have
-// sent notifications.
-func (d *devices) begin(term uint64) {
+// beginTerm prepares for events of a term. In another term, another node may
+// have sent notifications.
+func (d *devices) beginTerm(term uint64) {
 	if d.users == nil || term != d.term || d.size >= maxRemembered {
 		*d = devices{term: term, since: time.Now(), users: map[string]*display{}}
 	}

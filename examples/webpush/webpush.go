@@ -190,7 +190,7 @@ func (s *Sender) Close() {
 func (s *Sender) Deliver(ctx context.Context, node *chat.Node, events []chat.Event) error {
 	term := node.Status().Term
 	s.mu.Lock()
-	s.devices.begin(term)
+	s.devices.beginTerm(term)
 	s.mu.Unlock()
 	for _, e := range omitReplaced(events) {
 		for r, err := range node.Recipients(ctx, e) {

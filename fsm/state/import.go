@@ -62,7 +62,7 @@ func (t *tx) importMessages(c *ImportMessages) *Result {
 	// This is the position of the next event, which is the RoomChanged.
 	im.position = cursor.At(t.batch.meta.Index, t.batch.nextEventNumber+uint32(len(t.batch.events)-t.eventsBefore))
 	filter := &t.batch.state.importFilter
-	filter.begin(im.room.id, im.room.rec.ImportedSeq == 0, im.nowMS)
+	filter.beginImport(im.room.id, im.room.rec.ImportedSeq == 0, im.nowMS)
 	im.loadPlaces(c.Messages, filter)
 	r := &Result{Room: im.room.id}
 	for _, m := range c.Messages {

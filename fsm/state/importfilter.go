@@ -24,9 +24,9 @@ type importFilter struct {
 	usedMS int64           // log time of the last import
 }
 
-// begin prepares the filter for an import into a room. isFirst is true if the
-// room has no imported messages.
-func (f *importFilter) begin(room uint64, isFirst bool, nowMS int64) {
+// beginImport prepares the filter for an import into a room. isFirst is true if
+// the room has no imported messages.
+func (f *importFilter) beginImport(room uint64, isFirst bool, nowMS int64) {
 	if f.usedMS = nowMS; !isFirst {
 		return
 	}

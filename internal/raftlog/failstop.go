@@ -40,10 +40,10 @@ func newFailStopStore(s Store, timeout time.Duration, fail func(error)) *failSto
 	return &failStopStore{store: s, timeout: timeout, fail: fail}
 }
 
-// call runs one operation, and returns nil or an error that means "not found".
-// If the operation fails in another way, or if the store has failed before,
-// call ends the goroutine instead of returning.
-func (s *failStopStore) call(name string, operation func() error) error {
+// runOrStop runs one operation, and returns nil or an error that means "not
+// found". If the operation fails in another way, or if the store has failed
+// before, runOrStop ends the goroutine instead of returning.
+func (s *failStopStore) runOrStop(name string, operation func() error) error {
 	if s.failed.Load() {
 		runtime.Goexit()
 	}
@@ -88,43 +88,43 @@ func (s *failStopStore) watch(stop <-chan struct{}) {
 }
 
 func (s *failStopStore) FirstIndex() (i uint64, err error) {
-	err = s.call("read the log's first index", func() (err error) { i, err = s.store.FirstIndex(); return err })
+	err = s.runOrStop("read the log's first index", func() (err error) { i, err = s.store.FirstIndex(); return err })
 	return i, err
 }
 
 func (s *failStopStore) LastIndex() (i uint64, err error) {
-	err = s.call("read the log's last index", func() (err error) { i, err = s.store.LastIndex(); return err })
+	err = s.runOrStop("read the log's last index", func() (err error) { i, err = s.store.LastIndex(); return err })
 	return i, err
 }
 
 func (s *failStopStore) GetLog(index uint64, l *raft.Log) error {
-	return s.call("read an entry of the log", func() error { return s.store.GetLog(index, l) })
+	return s.runOrStop("read an entry of the log", func() error { return s.store.GetLog(index, l) })
 }
 
 func (s *failStopStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
 func (s *failStopStore) StoreLogs(logs []*raft.Log) error {
-	return s.call("write entries to the log", func() error { return s.store.StoreLogs(logs) })
+	return s.runOrStop("write entries to the log", func() error { return s.store.StoreLogs(logs) })
 }
 
 func (s *failStopStore) DeleteRange(low, high uint64) error {
-	return s.call("delete entries of the log", func() error { return s.store.DeleteRange(low, high) })
+	return s.runOrStop("delete entries of the log", func() error { return s.store.DeleteRange(low, high) })
 }
 
 func (s *failStopStore) Set(key, value []byte) error {
-	return s.call("write raft's "+string(key), func() error { return s.store.Set(key, value) })
+	return s.runOrStop("write raft's "+string(key), func() error { return s.store.Set(key, value) })
 }
 
 func (s *failStopStore) Get(key []byte) (value []byte, err error) {
-	err = s.call("read raft's "+string(key), func() (err error) { value, err = s.store.Get(key); return err })
+	err = s.runOrStop("read raft's "+string(key), func() (err error) { value, err = s.store.Get(key); return err })
 	return value, err
 }
 
 func (s *failStopStore) SetUint64(key []byte, n uint64) error {
-	return s.call("write raft's "+string(key), func() error { return s.store.SetUint64(key, n) })
+	return s.runOrStop("write raft's "+string(key), func() error { return s.store.SetUint64(key, n) })
 }
 
 func (s *failStopStore) GetUint64(key []byte) (n uint64, err error) {
-	err = s.call("read raft's "+string(key), func() (err error) { n, err = s.store.GetUint64(key); return err })
+	err = s.runOrStop("read raft's "+string(key), func() (err error) { n, err = s.store.GetUint64(key); return err })
 	return n, err
 }

@@ -324,10 +324,10 @@ func (c *socket) startCall(r *chatpb.SocketRequest, size int) error {
 	return nil
 }
 
-// answer writes the answer of a call. The call counts until its answer is the
-// next message, so that a client that does not read cannot start more calls,
-// and a client that has the answer can.
-func (c *socket) answer(call *socketCall, data []byte) {
+// writeAnswer writes the answer of a call. The call counts until its answer is
+// the next message, so that a client that does not read cannot start more
+// calls, and a client that has the answer can.
+func (c *socket) writeAnswer(call *socketCall, data []byte) {
 	// After an error, serve ends the socket.
 	_ = c.conn.write(data, func() {
 		c.mu.Lock()

@@ -222,7 +222,7 @@ func (c *socketCall) sendFrame(frame proto.Message) error {
 }
 
 func (c *socketCall) finish(answer []byte) {
-	c.socket.answer(c, answer)
+	c.socket.writeAnswer(c, answer)
 	guard.UntrackCall(c.ctx)
 	c.cancel()
 	c.markAnswered()

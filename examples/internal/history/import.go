@@ -126,7 +126,7 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 // add adds a record to the batch of its room.
 func (im *importer) add(r record) {
 	im.renameUsers(&r)
-	r.room = r.room.canonical()
+	r.room = r.room.canonicalForm()
 	if r.note != "" {
 		im.addNote(r.place, r.kind, r.note)
 	}

@@ -36,9 +36,9 @@ type room struct {
 	direct        [2]string
 }
 
-// canonical returns the same value for all spellings of a room. It keeps the
-// case of users, because only the cluster knows whether that counts.
-func (r room) canonical() room {
+// canonicalForm returns the same value for all spellings of a room. It keeps
+// the case of users, because only the cluster knows whether that counts.
+func (r room) canonicalForm() room {
 	if r.name = strings.ToLower(r.name); strings.ToLower(r.direct[0]) > strings.ToLower(r.direct[1]) {
 		r.direct = [2]string{r.direct[1], r.direct[0]}
 	}

@@ -166,7 +166,7 @@ func (s *storm) resume(ctx context.Context, user int, cursor string) (next frame
 		if err := harness.Sleep(ctx, max(time.Until(e.retryAt), minRetryDelay)); err != nil {
 			return nil, err
 		}
-		next, err = s.attempt(ctx, e.node, user, cursor, timeout)
+		next, err = s.trySubscribe(ctx, e.node, user, cursor, timeout)
 		switch {
 		case err == nil:
 			return next, nil
@@ -183,10 +183,10 @@ func (s *storm) resume(ctx context.Context, user int, cursor string) (next frame
 	return nil, fmt.Errorf("a user has not resumed within %v: %w", stormTimeout, err)
 }
 
-// attempt fails with errNoAnswer if the first frame takes longer than timeout.
-// That time begins after the handshake, because real clients keep connecting
-// when a call times out.
-func (s *storm) attempt(
+// trySubscribe fails with errNoAnswer if the first frame takes longer than
+// timeout. That time begins after the handshake, because real clients keep
+// connecting when a call times out.
+func (s *storm) trySubscribe(
 	ctx context.Context, node, user int, cursor string, timeout time.Duration,
 ) (next frameReader, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
