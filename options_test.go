@@ -37,6 +37,8 @@ func TestOptions_Faults(t *testing.T) {
 		"hidden rooms without refused calls": {func(o *Options) {
 			o.BatchAuthorizer = func(context.Context, []Action) ([]bool, error) { return nil, nil }
 		}, "BatchAuthorizer is set, but Authorizer is not"},
+		"a backup without a bucket":  {func(o *Options) { o.BackupWindow = time.Hour }, "BackupWindow is set, but Bucket is not"},
+		"a window in days":           {func(o *Options) { o.BackupWindow = 7 }, "BackupWindow 7ns"},
 		"no node id":                 {func(o *Options) { o.NodeID = "" }, `NodeID "": want 1 to 64 letters`},
 		"a node id of 65 bytes":      {func(o *Options) { o.NodeID = strings.Repeat("x", 65) }, "NodeID"},
 		"a node id of 64 bytes":      {func(o *Options) { o.NodeID = strings.Repeat("x", 64) }, ""},

@@ -48,6 +48,7 @@ const (
 	Kind_KIND_VERIFY_STATE                 Kind = 16
 	Kind_KIND_REMOVE_SERVERS               Kind = 17
 	Kind_KIND_KEEP_SERVERS                 Kind = 18
+	Kind_KIND_REPLACE_BUCKET_MARK          Kind = 89
 	Kind_KIND_UPDATE_ROOM                  Kind = 19
 	Kind_KIND_SET_ROLE                     Kind = 20
 	Kind_KIND_UPDATE_MESSAGE               Kind = 21
@@ -124,6 +125,7 @@ var (
 		16: "KIND_VERIFY_STATE",
 		17: "KIND_REMOVE_SERVERS",
 		18: "KIND_KEEP_SERVERS",
+		89: "KIND_REPLACE_BUCKET_MARK",
 		19: "KIND_UPDATE_ROOM",
 		20: "KIND_SET_ROLE",
 		21: "KIND_UPDATE_MESSAGE",
@@ -197,6 +199,7 @@ var (
 		"KIND_VERIFY_STATE":                 16,
 		"KIND_REMOVE_SERVERS":               17,
 		"KIND_KEEP_SERVERS":                 18,
+		"KIND_REPLACE_BUCKET_MARK":          89,
 		"KIND_UPDATE_ROOM":                  19,
 		"KIND_SET_ROLE":                     20,
 		"KIND_UPDATE_MESSAGE":               21,
@@ -4595,6 +4598,61 @@ func (x *KeepServers) GetServerIds() []string {
 	return nil
 }
 
+// ReplaceBucketMark gives the BucketMark a new name. It has no effect unless
+// the present name is old_name, which is empty before the first mark.
+type ReplaceBucketMark struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	OldName string                 `protobuf:"bytes,1,opt,name=old_name,json=oldName,proto3" json:"old_name,omitempty"`
+	// 1 to 64 bytes.
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReplaceBucketMark) Reset() {
+	*x = ReplaceBucketMark{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReplaceBucketMark) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReplaceBucketMark) ProtoMessage() {}
+
+func (x *ReplaceBucketMark) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReplaceBucketMark.ProtoReflect.Descriptor instead.
+func (*ReplaceBucketMark) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *ReplaceBucketMark) GetOldName() string {
+	if x != nil {
+		return x.OldName
+	}
+	return ""
+}
+
+func (x *ReplaceBucketMark) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 // CreateGuest creates the account of a guest, and its session.
 type CreateGuest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -4612,7 +4670,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4624,7 +4682,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4637,7 +4695,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -4686,7 +4744,7 @@ type RenewSession struct {
 
 func (x *RenewSession) Reset() {
 	*x = RenewSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4698,7 +4756,7 @@ func (x *RenewSession) String() string {
 func (*RenewSession) ProtoMessage() {}
 
 func (x *RenewSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4711,7 +4769,7 @@ func (x *RenewSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
 func (*RenewSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -4725,7 +4783,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4737,7 +4795,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4750,7 +4808,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -4772,7 +4830,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4784,7 +4842,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4797,7 +4855,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -4834,7 +4892,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4846,7 +4904,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4859,7 +4917,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -4951,7 +5009,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4963,7 +5021,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4976,7 +5034,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -5011,7 +5069,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5023,7 +5081,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5036,7 +5094,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -5065,7 +5123,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5077,7 +5135,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5090,7 +5148,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -5113,7 +5171,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5125,7 +5183,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5138,7 +5196,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -5179,7 +5237,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5191,7 +5249,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5204,7 +5262,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -5227,7 +5285,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5239,7 +5297,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5252,7 +5310,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -5287,7 +5345,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5299,7 +5357,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5312,7 +5370,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -5339,7 +5397,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5351,7 +5409,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5364,7 +5422,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -5393,7 +5451,7 @@ type EnsureRoom struct {
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5405,7 +5463,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5418,7 +5476,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -5475,7 +5533,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5487,7 +5545,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5500,7 +5558,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -5530,7 +5588,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5542,7 +5600,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5555,7 +5613,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -5582,7 +5640,7 @@ type UpdatePost struct {
 
 func (x *UpdatePost) Reset() {
 	*x = UpdatePost{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5594,7 +5652,7 @@ func (x *UpdatePost) String() string {
 func (*UpdatePost) ProtoMessage() {}
 
 func (x *UpdatePost) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5607,7 +5665,7 @@ func (x *UpdatePost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePost.ProtoReflect.Descriptor instead.
 func (*UpdatePost) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *UpdatePost) GetUpdate() *UpdateMessage {
@@ -5643,7 +5701,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5655,7 +5713,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5668,7 +5726,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -5780,7 +5838,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5792,7 +5850,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5805,7 +5863,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Result) GetReason() Reason {
@@ -5918,7 +5976,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5930,7 +5988,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5994,7 +6052,7 @@ type ImportMessages_Message struct {
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6006,7 +6064,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6131,7 +6189,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6143,7 +6201,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6496,7 +6554,10 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\boperator\x18\x02 \x01(\tR\boperator\",\n" +
 	"\vKeepServers\x12\x1d\n" +
 	"\n" +
-	"server_ids\x18\x01 \x03(\tR\tserverIds\"\x99\x01\n" +
+	"server_ids\x18\x01 \x03(\tR\tserverIds\"B\n" +
+	"\x11ReplaceBucketMark\x12\x19\n" +
+	"\bold_name\x18\x01 \x01(\tR\aoldName\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\x99\x01\n" +
 	"\vCreateGuest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1d\n" +
@@ -6615,7 +6676,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
 	"over_quota\x18\r \x01(\bR\toverQuota\x12C\n" +
-	"\x0fimport_outcomes\x187 \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xe4\r\n" +
+	"\x0fimport_outcomes\x187 \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\x82\x0e\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -6636,7 +6697,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0fKIND_MARK_STATE\x10\x0f\x12\x15\n" +
 	"\x11KIND_VERIFY_STATE\x10\x10\x12\x17\n" +
 	"\x13KIND_REMOVE_SERVERS\x10\x11\x12\x15\n" +
-	"\x11KIND_KEEP_SERVERS\x10\x12\x12\x14\n" +
+	"\x11KIND_KEEP_SERVERS\x10\x12\x12\x1c\n" +
+	"\x18KIND_REPLACE_BUCKET_MARK\x10Y\x12\x14\n" +
 	"\x10KIND_UPDATE_ROOM\x10\x13\x12\x11\n" +
 	"\rKIND_SET_ROLE\x10\x14\x12\x17\n" +
 	"\x13KIND_UPDATE_MESSAGE\x10\x15\x12\x18\n" +
@@ -6775,7 +6837,7 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 80)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 81)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: chat.fsm.v1.ImportOutcome
@@ -6842,34 +6904,35 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*VerifyState)(nil),                // 62: chat.fsm.v1.VerifyState
 	(*RemoveServers)(nil),              // 63: chat.fsm.v1.RemoveServers
 	(*KeepServers)(nil),                // 64: chat.fsm.v1.KeepServers
-	(*CreateGuest)(nil),                // 65: chat.fsm.v1.CreateGuest
-	(*RenewSession)(nil),               // 66: chat.fsm.v1.RenewSession
-	(*ExpireGuest)(nil),                // 67: chat.fsm.v1.ExpireGuest
-	(*ExpireNames)(nil),                // 68: chat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 69: chat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 70: chat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 71: chat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 72: chat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 73: chat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 74: chat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 75: chat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 76: chat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 77: chat.fsm.v1.AdminUpdateSettings
-	(*EnsureRoom)(nil),                 // 78: chat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 79: chat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 80: chat.fsm.v1.PostMessage
-	(*UpdatePost)(nil),                 // 81: chat.fsm.v1.UpdatePost
-	(*Settings)(nil),                   // 82: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 83: chat.fsm.v1.Result
-	(*ImportMessages_User)(nil),        // 84: chat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 85: chat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Reaction)(nil),    // 86: chat.fsm.v1.ImportMessages.Reaction
+	(*ReplaceBucketMark)(nil),          // 65: chat.fsm.v1.ReplaceBucketMark
+	(*CreateGuest)(nil),                // 66: chat.fsm.v1.CreateGuest
+	(*RenewSession)(nil),               // 67: chat.fsm.v1.RenewSession
+	(*ExpireGuest)(nil),                // 68: chat.fsm.v1.ExpireGuest
+	(*ExpireNames)(nil),                // 69: chat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 70: chat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 71: chat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 72: chat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 73: chat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 74: chat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 75: chat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 76: chat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 77: chat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 78: chat.fsm.v1.AdminUpdateSettings
+	(*EnsureRoom)(nil),                 // 79: chat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 80: chat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 81: chat.fsm.v1.PostMessage
+	(*UpdatePost)(nil),                 // 82: chat.fsm.v1.UpdatePost
+	(*Settings)(nil),                   // 83: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 84: chat.fsm.v1.Result
+	(*ImportMessages_User)(nil),        // 85: chat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 86: chat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Reaction)(nil),    // 87: chat.fsm.v1.ImportMessages.Reaction
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	8,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
 	0,  // 1: chat.fsm.v1.Command.kind:type_name -> chat.fsm.v1.Kind
-	85, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
-	84, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
+	86, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
+	85, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
 	3,  // 4: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
 	38, // 5: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
 	38, // 6: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
@@ -6887,13 +6950,13 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	40, // 18: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
 	5,  // 19: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
 	4,  // 20: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	82, // 21: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	83, // 21: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
 	38, // 22: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
 	39, // 23: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
 	46, // 24: chat.fsm.v1.UpdatePost.update:type_name -> chat.fsm.v1.UpdateMessage
 	6,  // 25: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
 	1,  // 26: chat.fsm.v1.Result.import_outcomes:type_name -> chat.fsm.v1.ImportOutcome
-	86, // 27: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
+	87, // 27: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
 	40, // 28: chat.fsm.v1.ImportMessages.Message.attachments:type_name -> chat.fsm.v1.Attachment
 	29, // [29:29] is the sub-list for method output_type
 	29, // [29:29] is the sub-list for method input_type
@@ -6917,16 +6980,16 @@ func file_chat_fsm_v1_entry_proto_init() {
 		(*SendMessage_RoomKey)(nil),
 	}
 	file_chat_fsm_v1_entry_proto_msgTypes[39].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[62].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[71].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[75].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[63].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[72].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[76].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   80,
+			NumMessages:   81,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -3597,6 +3597,61 @@ func (x *RemovedServer) GetTimeMs() int64 {
 	return 0
 }
 
+// BucketMark names an object that only the bucket of the cluster has. By this
+// object, a node tells that bucket from other buckets and from old copies.
+type BucketMark struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The cluster that has made the mark. A restore does not change it.
+	ClusterId     string `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BucketMark) Reset() {
+	*x = BucketMark{}
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BucketMark) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BucketMark) ProtoMessage() {}
+
+func (x *BucketMark) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BucketMark.ProtoReflect.Descriptor instead.
+func (*BucketMark) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *BucketMark) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *BucketMark) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
 // Snapshot is the manifest of a snapshot. It is stored beside the files, and
 // sent before them.
 type Snapshot struct {
@@ -3624,7 +3679,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3636,7 +3691,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3649,7 +3704,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{31}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Snapshot) GetFormat() uint32 {
@@ -3726,7 +3781,7 @@ type Report_Copy struct {
 
 func (x *Report_Copy) Reset() {
 	*x = Report_Copy{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3738,7 +3793,7 @@ func (x *Report_Copy) String() string {
 func (*Report_Copy) ProtoMessage() {}
 
 func (x *Report_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[32]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3779,7 +3834,7 @@ type Snapshot_File struct {
 
 func (x *Snapshot_File) Reset() {
 	*x = Snapshot_File{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3791,7 +3846,7 @@ func (x *Snapshot_File) String() string {
 func (*Snapshot_File) ProtoMessage() {}
 
 func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3804,7 +3859,7 @@ func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot_File.ProtoReflect.Descriptor instead.
 func (*Snapshot_File) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{31, 0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{32, 0}
 }
 
 func (x *Snapshot_File) GetName() string {
@@ -4148,7 +4203,12 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rRemovedServer\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x17\n" +
-	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xe1\x02\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"?\n" +
+	"\n" +
+	"BucketMark\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x02 \x01(\tR\tclusterId\"\xe1\x02\n" +
 	"\bSnapshot\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -4201,7 +4261,7 @@ func file_chat_fsm_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(FileStatus)(0),              // 0: chat.fsm.v1.FileStatus
 	(SinkEventKind)(0),           // 1: chat.fsm.v1.SinkEventKind
@@ -4236,40 +4296,41 @@ var file_chat_fsm_v1_record_proto_goTypes = []any{
 	(*Operation)(nil),            // 30: chat.fsm.v1.Operation
 	(*RemovedServers)(nil),       // 31: chat.fsm.v1.RemovedServers
 	(*RemovedServer)(nil),        // 32: chat.fsm.v1.RemovedServer
-	(*Snapshot)(nil),             // 33: chat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 34: chat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 35: chat.fsm.v1.Snapshot.File
-	(Kind)(0),                    // 36: chat.fsm.v1.Kind
-	(AccountKind)(0),             // 37: chat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 38: chat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 39: chat.fsm.v1.Rules
-	(Role)(0),                    // 40: chat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 41: chat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 42: chat.fsm.v1.Attachment
-	(*Result)(nil),               // 43: chat.fsm.v1.Result
+	(*BucketMark)(nil),           // 33: chat.fsm.v1.BucketMark
+	(*Snapshot)(nil),             // 34: chat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 35: chat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 36: chat.fsm.v1.Snapshot.File
+	(Kind)(0),                    // 37: chat.fsm.v1.Kind
+	(AccountKind)(0),             // 38: chat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 39: chat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 40: chat.fsm.v1.Rules
+	(Role)(0),                    // 41: chat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 42: chat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 43: chat.fsm.v1.Attachment
+	(*Result)(nil),               // 44: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_record_proto_depIdxs = []int32{
 	3,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
-	36, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
-	37, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
-	38, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
-	39, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
-	40, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
-	41, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
-	40, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
-	40, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
-	42, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	37, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
+	38, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
+	39, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
+	40, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
+	41, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
+	42, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
+	41, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
+	41, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
+	43, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
 	19, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
 	18, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
 	0,  // 12: chat.fsm.v1.File.status:type_name -> chat.fsm.v1.FileStatus
-	34, // 13: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
+	35, // 13: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
 	26, // 14: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
 	28, // 15: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
 	1,  // 16: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
 	29, // 17: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
-	43, // 18: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
+	44, // 18: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
 	32, // 19: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
-	35, // 20: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
+	36, // 20: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
 	14, // 21: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
 	22, // [22:22] is the sub-list for method output_type
 	22, // [22:22] is the sub-list for method input_type
@@ -4307,7 +4368,7 @@ func file_chat_fsm_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_record_proto_rawDesc), len(file_chat_fsm_v1_record_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   34,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

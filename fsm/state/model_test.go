@@ -28,6 +28,7 @@ type model struct {
 	done        map[string]*Result   // by operation ID
 	saved       map[string]bool      // by account, room and number of the message
 	nowMS       int64
+	bucketMark  string
 	removed     []string // ID of each removed server and its operator, in the order of the marks
 	index       uint64   // of the current entry
 	sinks       map[string]*modelSink
@@ -180,6 +181,13 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return 0
 	case *DeleteReports:
 		m.reports = slices.DeleteFunc(m.reports, func(id uint64) bool { return slices.Contains(p.Reports, id) })
+		return 0
+	case *ReplaceBucketMark:
+		if p.Name == "" {
+			return fsmpb.Reason_REASON_INVALID
+		} else if p.OldName == m.bucketMark {
+			m.bucketMark = p.Name
+		}
 		return 0
 	case *KeepServers:
 		return m.markServers(p.ServerIds, func(string) {})

@@ -193,7 +193,7 @@ var (
 var (
 	// ErrNoBucket means that the node has no bucket, in which it could store
 	// files. The host program must set one.
-	ErrNoBucket = errors.New("files need a bucket; the host program must set Options.Bucket")
+	ErrNoBucket = errors.New("files need a bucket")
 
 	// ErrBucketUnavailable means that the bucket fails or does not answer.
 	// Retry later.

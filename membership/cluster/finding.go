@@ -147,6 +147,21 @@ const (
 	CommandOmitted Code = "COMMAND_OMITTED"
 )
 
+// Findings about the bucket, which has the files and the continuous backup.
+// Messages do not depend on it.
+const (
+	// BucketFails means that the bucket returns errors to a node or does not
+	// answer, for example because of wrong credentials.
+	BucketFails Code = "BUCKET_FAILS"
+	// BucketDiffers means that a node does not see the bucket that its cluster
+	// uses, but another one, an old copy, or an empty directory. The node
+	// changes nothing there.
+	BucketDiffers Code = "BUCKET_DIFFERS"
+	// BucketOfOtherCluster means that another cluster owns the bucket. This
+	// cluster only reads it.
+	BucketOfOtherCluster Code = "BUCKET_OF_OTHER_CLUSTER"
+)
+
 // Findings about the sinks of the host program.
 const (
 	// SinkFails means that a sink returns errors. Its events wait.

@@ -41,6 +41,8 @@
 // store their data in files, which a test can inspect. To store the data of
 // only one node in files, set its Options.DataDir.
 //
+// The nodes share [Cluster.Bucket], a bucket in memory, so uploads work.
+//
 // # Testing a host program
 //
 // [WithOptions] changes the options of the nodes. [WithServer] creates their
@@ -72,6 +74,7 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/memdisk"
 	"example.com/chat/internal/testenv"
@@ -92,6 +95,10 @@ type Cluster struct {
 	// Nodes has all nodes that [New], [Start] and [Cluster.Add] have created,
 	// in this order. Stopped nodes remain in the list.
 	Nodes []*Node
+
+	// Bucket is the Options.Bucket of each new node, unless the test changes
+	// that option. A test can make it fail or hang, and can inspect it.
+	Bucket *buckettest.Memory
 
 	t       testing.TB
 	options options
@@ -194,6 +201,7 @@ func Start(t testing.TB, n int, opts ...Option) *Cluster {
 	t.Helper()
 	testenv.UseCheapHashes()
 	c := &Cluster{
+		Bucket:           buckettest.NewMemory(),
 		t:                t,
 		options:          options{newServer: func(*chat.Node) *grpc.Server { return grpc.NewServer() }},
 		net:              simnet.New(200 * time.Microsecond),
@@ -234,8 +242,7 @@ func (c *Cluster) Add(change func(*chat.Options)) *Node {
 	n := &Node{Name: name, Addr: hostAddr(name), cluster: c}
 	n.Options = chat.Options{
 		NodeID: name, DataDir: dir, Advertise: n.Addr, Seeds: c.seeds,
-		ClusterSecret: bytes.Repeat([]byte("s"), 32), Dial: c.net.Dialer(n.Addr),
-		// tests send without pauses
+		ClusterSecret: bytes.Repeat([]byte("s"), 32), Dial: c.net.Dialer(n.Addr), Bucket: c.Bucket,
 		// Tests send without pauses, so turn the rates off.
 		Limits: chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},
 	}

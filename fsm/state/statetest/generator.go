@@ -128,8 +128,11 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 }
 
 // serverPayload returns the payload of a command that marks servers for
-// removal, or keeps them.
+// removal, keeps them, or marks their bucket.
 func (g *Generator) serverPayload() proto.Message {
+	if names := []string{"", "a", "b"}; g.IntN(4) == 0 {
+		return &fsmpb.ReplaceBucketMark{OldName: pick(g, names), Name: pick(g, names)}
+	}
 	var ids []string
 	for range g.IntN(4) { // sometimes none, which is invalid
 		ids = append(ids, fmt.Sprint("server", g.IntN(8)))

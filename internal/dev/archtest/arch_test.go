@@ -29,6 +29,7 @@ var allowedImports = map[string][]string{
 		"internal/testenv", // for rpc/chattest
 		"rpc/chatpb",       // for the status of a node
 		"rpc/admin",
+		"fsm/bucket", "internal/bucketowner",
 	},
 	"rpc":                  {"rpc/chatpb", "rpc/adminpb", "fsm/state", "internal/fanout", "internal/search", "internal/text", "internal/text/caseless", "internal/signals", "internal/node", "internal/auth", "internal/guard", "internal/limit", "internal/grpcerr", "internal/cursor", "internal/transport"},
 	"rpc/chatpb":           {},
@@ -80,6 +81,10 @@ var allowedImports = map[string][]string{
 
 	"internal/text/caseless": {},
 
+	"internal/bucketowner":  {"fsm/bucket", "fsm/state", "internal/node"},
+	"fsm/bucket":            {},
+	"fsm/bucket/buckettest": {"fsm/bucket"},
+
 	// Examples.
 	"examples/standalone": {
 		"", "rpc/web", "examples/page", "examples/webpush", "examples/internal/cli", "examples/internal/ctl",
@@ -124,7 +129,7 @@ var allowedImports = map[string][]string{
 	"fsm/state/statetest":     {"fsm/fsmpb"},
 	"internal/dev/simtest":    {},
 	// for the tests of host programs
-	"rpc/chattest": {"", "rpc/client", "rpc/admin", "internal/testenv", "internal/memdisk", "internal/dev/simnet"},
+	"rpc/chattest": {"", "rpc/client", "rpc/admin", "internal/testenv", "internal/memdisk", "internal/dev/simnet", "fsm/bucket/buckettest"},
 }
 
 const (

@@ -1,0 +1,299 @@
+package bucket
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// unfinishedDir has the files that Put is writing. It is no valid key.
+	unfinishedDir = ".unfinished"
+	// leftoverAge is the time without a write after which an unfinished file
+	// counts as the leftover of a crash. A younger file may belong to another
+	// process.
+	leftoverAge = time.Hour
+	// renameAttempts limits how often Put creates the parents of an object,
+	// which a concurrent Delete removes if they are empty.
+	renameAttempts = 10
+)
+
+// Dir is a [Bucket] in a directory. Each object is a file whose path is its
+// key, so ordinary tools can copy a Dir to S3 and back.
+//
+// Processes of the same user can share the directory, and no other user can
+// read its objects. A network file system must show each change to all machines
+// at once: mount NFS with lookupcache=none. As with all files, a context cannot
+// interrupt an operation that hangs in the file system.
+type Dir struct {
+	path        string
+	lastCleanup atomic.Int64 // in seconds since 1970
+}
+
+var _ Bucket = (*Dir)(nil)
+
+// OpenDir returns the bucket in the directory at path. It does not access the
+// directory, so a file system that hangs cannot delay the start of a program.
+// The first Put creates the directory with mode 0700. A Dir needs no Close.
+func OpenDir(path string) (*Dir, error) {
+	if path == "" {
+		return nil, errors.New("bucket: the path is empty: want a directory")
+	}
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return nil, fmt.Errorf("bucket: %w", err)
+	}
+	return &Dir{path: path}, nil
+}
+
+// String returns the absolute path of the directory.
+func (d *Dir) String() string { return d.path }
+
+// Put implements [Bucket]. It writes and syncs a new file, gives the file its
+// name, and syncs the directories above it.
+func (d *Dir) Put(ctx context.Context, key string, r io.Reader, size int64) error {
+	path, err := d.pathOf(ctx, key)
+	if err != nil {
+		return err
+	}
+	d.removeLeftovers()
+	unfinished := filepath.Join(d.path, unfinishedDir, rand.Text())
+	if err := makeDir(filepath.Dir(unfinished)); err != nil {
+		return err
+	}
+	if err = writeFile(unfinished, contextReader{ctx, ExactReader(r, size)}); err == nil {
+		err = d.rename(unfinished, path)
+	}
+	if err != nil {
+		_ = os.Remove(unfinished) // or else removeLeftovers does it
+	}
+	return err
+}
+
+func writeFile(path string, r io.Reader) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(f, r); err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}
+
+// rename moves a file to the path of its object, durably.
+func (d *Dir) rename(from, to string) (err error) {
+	for range renameAttempts {
+		if err = makeDir(filepath.Dir(to)); err == nil {
+			err = os.Rename(from, to)
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return d.syncParents(to)
+}
+
+// syncParents syncs all directories of the bucket that are above path. Another
+// process may have created one of them, and not have synced it yet.
+func (d *Dir) syncParents(path string) error {
+	for path != d.path {
+		path = filepath.Dir(path)
+		if err := syncDir(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeLeftovers removes the unfinished files of processes that have crashed.
+// It looks for them once in leftoverAge, so it ignores errors.
+func (d *Dir) removeLeftovers() {
+	now, last := time.Now(), d.lastCleanup.Load()
+	if now.Sub(time.Unix(last, 0)).Abs() < leftoverAge || !d.lastCleanup.CompareAndSwap(last, now.Unix()) {
+		return
+	}
+	dir := filepath.Join(d.path, unfinishedDir)
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && now.Sub(info.ModTime()) > leftoverAge {
+			_ = os.Remove(filepath.Join(dir, e.Name()))
+		}
+	}
+}
+
+// Open implements [Bucket].
+func (d *Dir) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
+	path, err := d.pathOf(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	d.removeLeftovers() // also in a bucket that gets no new objects
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		io.Reader
+		io.Seeker
+		io.Closer
+	}{contextReader{ctx, f}, f, f}, nil
+}
+
+// Delete implements [Bucket]. It also removes the directories that become
+// empty.
+func (d *Dir) Delete(ctx context.Context, key string) error {
+	path, err := d.pathOf(ctx, key)
+	if err != nil {
+		return err
+	}
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	// os.Remove fails for a directory that has entries, but not for a link to
+	// such a directory.
+	for dir := filepath.Dir(path); dir != d.path; dir = filepath.Dir(dir) {
+		if info, err := os.Lstat(dir); err != nil || !info.IsDir() || os.Remove(dir) != nil {
+			break
+		}
+	}
+	return d.syncParents(path)
+}
+
+// List implements [Bucket]. It omits files whose paths are no valid keys. A
+// file system does not sort names, so List reads a whole directory before it
+// returns a key of that directory. Use one long sequence rather than many short
+// ones. A directory of more than 65,536 names needs a temporary file.
+func (d *Dir) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) { d.list(ctx, "", prefix, after, yield) }
+}
+
+// list is List for the keys that begin with dir, which is empty or ends with a
+// slash. It returns false if the sequence has ended.
+func (d *Dir) list(ctx context.Context, dir, prefix, after string, yield func(string, error) bool) bool {
+	for key, err := range sorted(d.readDir(ctx, dir, prefix, after), maxKeysInMemory) {
+		if err == nil {
+			err = ctx.Err()
+		}
+		switch {
+		case err != nil:
+			yield("", err)
+			return false
+		case strings.HasSuffix(key, "/"):
+			if !d.list(ctx, key, prefix, after, yield) {
+				return false
+			}
+		case !yield(key, nil):
+			return false
+		}
+	}
+	return true
+}
+
+// readDir returns, in any order, the keys in dir that List needs, and the
+// directories in dir that can have such keys. A directory ends with a slash,
+// which gives it the place of its keys in the order.
+func (d *Dir) readDir(ctx context.Context, dir, prefix, after string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		path := filepath.Join(d.path, dir)
+		f, err := os.Open(path)
+		if err == nil {
+			defer func() { _ = f.Close() }() // it was only read
+		}
+		for err == nil && ctx.Err() == nil {
+			var entries []fs.DirEntry
+			entries, err = f.ReadDir(1024)
+			for _, e := range entries {
+				key := dir + e.Name()
+				needed := strings.HasPrefix(key, prefix) && key > after
+				if isDir(path, e) {
+					key += "/"
+					needed = (strings.HasPrefix(key, prefix) || strings.HasPrefix(prefix, key)) &&
+						(key > after || strings.HasPrefix(after, key))
+				}
+				if needed && isValidName(e.Name()) && len(key) <= maxKeySize && !yield(key, nil) {
+					return
+				}
+			}
+		}
+		if ctx.Err() != nil {
+			yield("", ctx.Err())
+		} else if err != io.EOF && !errors.Is(err, fs.ErrNotExist) {
+			yield("", err)
+		}
+	}
+}
+
+// isDir reports whether an entry of the directory at path is a directory or a
+// link to one.
+func isDir(path string, e fs.DirEntry) bool {
+	if e.Type()&fs.ModeSymlink == 0 {
+		return e.IsDir()
+	}
+	info, err := os.Stat(filepath.Join(path, e.Name()))
+	return err == nil && info.IsDir()
+}
+
+// pathOf returns the path of an object, unless the key is invalid or ctx has
+// ended.
+func (d *Dir) pathOf(ctx context.Context, key string) (string, error) {
+	if err := CheckKey(key); err != nil {
+		return "", err
+	}
+	return filepath.Join(d.path, key), ctx.Err()
+}
+
+// makeDir durably creates a private directory and its parents, if they are
+// missing.
+func makeDir(path string) error {
+	err := os.Mkdir(path, 0o700)
+	if parent := filepath.Dir(path); errors.Is(err, fs.ErrNotExist) && parent != path {
+		if err = makeDir(parent); err == nil {
+			err = os.Mkdir(path, 0o700)
+		}
+	}
+	if err == nil {
+		return syncDir(filepath.Dir(path))
+	} else if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return err
+}
+
+// syncDir makes the entries of a directory durable.
+func syncDir(path string) error {
+	if runtime.GOOS == "windows" { // it cannot sync directories
+		return nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// contextReader fails when its context has ended.
+type contextReader struct {
+	ctx context.Context
+	r   io.Reader
+}
+
+func (c contextReader) Read(p []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return c.r.Read(p)
+}

@@ -1,0 +1,104 @@
+package bucket_test
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/fsm/bucket/buckettest"
+)
+
+func openDir(t *testing.T, path string) *bucket.Dir {
+	t.Helper()
+	d, err := bucket.OpenDir(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func put(t *testing.T, b bucket.Bucket, key string) {
+	t.Helper()
+	if err := b.Put(t.Context(), key, strings.NewReader("x"), 1); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestDir also expects that failed Puts and deleted objects leave nothing.
+func TestDir(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "new", "bucket")
+	buckettest.Run(t, openDir(t, path))
+	top, _ := filepath.Glob(path + "/*")
+	if below, _ := filepath.Glob(path + "/*/*"); len(top) != 1 || len(below) != 0 {
+		t.Errorf("got the files %q and %q, want only the empty directory of unfinished files", top, below)
+	}
+}
+
+func TestDir_UnsafeKeys(t *testing.T) {
+	parent := t.TempDir()
+	d := openDir(t, filepath.Join(parent, "bucket"))
+	for _, key := range []string{
+		"", "..", "../a", "a/../../b", "/a", "a/", "a//b", ".unfinished/a", `a\b`, "a\x00", "a b", "ä", "c:a",
+		strings.Repeat("a", 201), strings.Repeat("a/", 256) + "a",
+	} {
+		_, openErr := d.Open(t.Context(), key)
+		for _, err := range []error{openErr, d.Put(t.Context(), key, strings.NewReader(""), 0), d.Delete(t.Context(), key)} {
+			if !errors.Is(err, fs.ErrInvalid) {
+				t.Errorf("%q: got %v, want %v", key, err, fs.ErrInvalid)
+			}
+		}
+	}
+	if entries, err := os.ReadDir(parent); err != nil || len(entries) > 0 {
+		t.Errorf("got %v, %v, want no files", entries, err)
+	}
+	put(t, openDir(t, parent), "secret")
+	for key, err := range d.List(t.Context(), "../", "") {
+		t.Errorf("List has left the directory: %q, %v", key, err)
+	}
+}
+
+func TestDir_Private(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no modes")
+	}
+	path := filepath.Join(t.TempDir(), "bucket")
+	put(t, openDir(t, path), "a/b/c")
+	for _, name := range []string{"", ".unfinished", "a", "a/b", "a/b/c"} {
+		if info, err := os.Stat(filepath.Join(path, name)); err != nil || info.Mode().Perm()&0o077 != 0 {
+			t.Errorf("%q: got %v, %v, want no access for other users", name, info, err)
+		}
+	}
+}
+
+// TestDir_Leftovers expects that a second process removes what a crash has
+// left, but not the file of a Put that still runs, and lists neither.
+func TestDir_Leftovers(t *testing.T) {
+	path := t.TempDir()
+	r, w := io.Pipe()
+	first, result := openDir(t, path), make(chan error)
+	go func() { result <- first.Put(t.Context(), "slow", r, 2) }()
+	_, err := w.Write([]byte("a"))
+	leftover, old := filepath.Join(path, ".unfinished", "CRASHED"), time.Now().Add(-2*time.Hour)
+	if err := errors.Join(err, os.WriteFile(leftover, nil, 0o600), os.Chtimes(leftover, old, old)); err != nil {
+		t.Fatal(err)
+	}
+	second := openDir(t, path)
+	for key, err := range second.List(t.Context(), "", "") {
+		t.Errorf("List returns %q, %v", key, err)
+	}
+	put(t, second, "other")
+	if _, err := os.Stat(leftover); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the leftover: got %v, want %v", err, fs.ErrNotExist)
+	}
+	_, err = w.Write([]byte("b"))
+	if err := errors.Join(err, w.Close(), <-result); err != nil {
+		t.Errorf("the slow Put: %v", err)
+	}
+}

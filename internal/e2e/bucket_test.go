@@ -1,0 +1,143 @@
+package e2e
+
+import (
+	"bytes"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/chat"
+	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/bucketowner"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// bucketCheckTime is enough for each node to check its bucket.
+const bucketCheckTime = 11 * time.Second
+
+// expectBucketFindings waits for the next check, and expects that exactly the
+// given nodes report a finding with the code.
+func expectBucketFindings(t *testing.T, c *chattest.Cluster, code cluster.Code, want ...*chattest.Node) {
+	t.Helper()
+	time.Sleep(bucketCheckTime)
+	for _, n := range c.Nodes {
+		if n.Node == nil {
+			continue
+		}
+		findings := n.Status().Findings
+		got := slices.ContainsFunc(findings, func(f cluster.Finding) bool { return f.Code == code })
+		if got != slices.Contains(want, n) {
+			t.Errorf("%s reports %s: got %t; its findings are %+v", n.Name, code, got, findings)
+		}
+	}
+}
+
+func restartWithBucket(c *chattest.Cluster, n *chattest.Node, b chat.Bucket) {
+	n.Stop()
+	n.Options.Bucket = b
+	n.Restart()
+	c.WaitStable()
+}
+
+func copyBucket(t *testing.T, from *buckettest.Memory) *buckettest.Memory {
+	to := buckettest.NewMemory()
+	for key, data := range from.Objects("") {
+		must(to.Put(t.Context(), key, bytes.NewReader(data), int64(len(data))))
+	}
+	return to
+}
+
+// TestBucket_Differs: a node with a bucket of its own is reported, and does not
+// claim that bucket when it becomes the leader. A node without one is reported
+// by the leader.
+func TestBucket_Differs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		expectBucketFindings(t, c, cluster.BucketDiffers)
+		odd, own := c.Others(c.Leader())[0], buckettest.NewMemory()
+		restartWithBucket(c, odd, own)
+		must(odd.Admin().TransferLeadership(t.Context(), odd.Name))
+		expectBucketFindings(t, c, cluster.BucketDiffers, odd)
+		if got := own.Objects(""); len(got) > 0 {
+			t.Errorf("the wrong bucket has the keys %q", slices.Collect(maps.Keys(got)))
+		}
+		restartWithBucket(c, odd, nil)
+		expectBucketFindings(t, c, cluster.OptionsDiffer, c.Leader())
+	})
+}
+
+// TestBucket_OwnDirectories: of new nodes with a bucket each, only one may use
+// its bucket.
+func TestBucket_OwnDirectories(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.Bucket = buckettest.NewMemory() }))
+		time.Sleep(time.Second)
+		losers := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *chattest.Node) bool {
+			return len(n.Options.Bucket.(*buckettest.Memory).Objects("marks/")) > 0
+		})
+		if len(losers) != 2 {
+			t.Errorf("%d buckets have no mark, want 2", len(losers))
+		}
+		expectBucketFindings(t, c, cluster.BucketDiffers, losers...)
+	})
+}
+
+// TestBucket_Copy moves a cluster to a copy of its bucket. The first node with
+// the copy moves the cluster, and the original is refused from then on, until
+// the cluster takes it again.
+func TestBucket_Copy(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		expectBucketFindings(t, c, cluster.BucketDiffers)
+		copied := copyBucket(t, c.Bucket)
+		for i, n := range c.Nodes {
+			restartWithBucket(c, n, copied)
+			expectBucketFindings(t, c, cluster.BucketDiffers, c.Nodes[i+1:]...)
+		}
+		if got := copied.Objects("marks/"); len(got) != 1 {
+			t.Errorf("got the marks %q, want one", slices.Collect(maps.Keys(got)))
+		}
+		restartWithBucket(c, c.Nodes[0], c.Bucket)
+		expectBucketFindings(t, c, cluster.BucketDiffers, c.Nodes[0])
+		must(bucketowner.Take(t.Context(), c.Bucket, c.Nodes[0].Status().ClusterID))
+		time.Sleep(bucketCheckTime)
+		expectBucketFindings(t, c, cluster.BucketDiffers, c.Nodes[1:]...)
+	})
+}
+
+// TestBucket_Down: a cluster forms, chats, restarts and stops while its bucket
+// hangs, and finds the bucket afterwards.
+func TestBucket_Down(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		b, start := buckettest.NewMemory(), time.Now()
+		b.Hang()
+		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.Bucket = b }))
+		mustGet(c.Client("alice").Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}))
+		restartWithBucket(c, c.Leader(), b)
+		if elapsed := time.Since(start); elapsed > 15*time.Second {
+			t.Errorf("that took %v of simulated time", elapsed)
+		}
+		time.Sleep(30 * time.Second)
+		expectBucketFindings(t, c, cluster.BucketFails, c.Nodes...)
+
+		b.Heal()
+		b.Fail(errors.New("wrong credentials"))
+		time.Sleep(time.Minute)
+		if f := c.Nodes[0].Status().Findings; len(f) == 0 || !strings.Contains(f[0].Text, "wrong credentials") {
+			t.Errorf("got %+v, want the cause", f)
+		}
+		b.Heal()
+		expectBucketFindings(t, c, cluster.BucketFails)
+		expectBucketFindings(t, c, cluster.BucketDiffers)
+	})
+}
