@@ -1,0 +1,207 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/rpc/chatpb"
+)
+
+// Errors of uploads and downloads.
+var (
+	// ErrNoBucket means that the cluster stores no files. Ask the authors of
+	// the host program to set chat.Options.Bucket.
+	ErrNoBucket = chaterr.ErrNoBucket
+
+	// ErrBucketUnavailable means that the storage for files fails or does not
+	// answer. Messages still work. Retry later.
+	ErrBucketUnavailable = chaterr.ErrBucketUnavailable
+
+	// ErrFileTooLarge means that the file is larger than the cluster allows,
+	// which is 100 MiB by default. Send a smaller file.
+	ErrFileTooLarge = chaterr.ErrFileTooLarge
+
+	// ErrNoSuchFile means that the file does not exist, or that this user may
+	// not use it, for example because its message is deleted. Read the message
+	// again, or upload the file again.
+	ErrNoSuchFile = chaterr.ErrNoSuchFile
+
+	// ErrFileDamaged means that the content of a download differs from that of
+	// the upload. Discard what has arrived, and tell an operator.
+	ErrFileDamaged = chaterr.ErrFileDamaged
+
+	// ErrTransferStalled means that the content of an upload has reached the
+	// node too slowly. Retry with a faster source or network.
+	ErrTransferStalled = chaterr.ErrTransferStalled
+)
+
+// Attachment refers to a file: one from [Client.Upload], or one that the
+// program has stored elsewhere. For a file of the cluster, MediaType, Size and
+// SHA256 are those of the upload. All other values are claims of the sender.
+type Attachment struct {
+	URI       string // required; at most 2,048 bytes; see IsStoredFile
+	Name      string // at most 256 bytes; see SafeName
+	MediaType string // such as "image/png"; at most 256 bytes
+	Size      uint64 // in bytes
+	SHA256    []byte // empty or 32 bytes
+	Data      string // custom data; at most 1,024 bytes
+
+	// ThumbnailURI names a small image that stands for the file, such as a
+	// second upload. It may be empty, and has at most 2,048 bytes.
+	ThumbnailURI string
+
+	// Width and Height are the size of an image or a video in pixels, so that
+	// clients can reserve its place before it has loaded. 0 means unknown.
+	Width, Height uint32
+}
+
+// AttachmentFromProto converts an attachment of the schema chat.v1.
+func AttachmentFromProto(a *chatpb.Attachment) Attachment {
+	return Attachment{
+		URI: a.GetUri(), Name: a.GetName(), MediaType: a.GetMediaType(), Size: a.GetSizeBytes(), SHA256: a.GetSha256(),
+		Data: a.GetData(), ThumbnailURI: a.GetThumbnailUri(), Width: a.GetWidth(), Height: a.GetHeight(),
+	}
+}
+
+func toProtoAttachments(list []Attachment) (out []*chatpb.Attachment) {
+	for _, a := range list {
+		out = append(out, &chatpb.Attachment{
+			Uri: a.URI, Name: a.Name, MediaType: a.MediaType, SizeBytes: a.Size, Sha256: a.SHA256,
+			Data: a.Data, ThumbnailUri: a.ThumbnailURI, Width: a.Width, Height: a.Height,
+		})
+	}
+	return out
+}
+
+// IsStoredFile reports whether a URI has the form "chat-file:ID" of a file that
+// the cluster stores. Other URIs of attachments and avatars are claims of their
+// sender, and [Client.Download] does not follow them.
+func IsStoredFile(uri string) bool { return strings.HasPrefix(uri, storedFilePrefix) }
+
+const storedFilePrefix = "chat-file:"
+
+// SafeName returns a name under which a program can save the file. The sender
+// has chosen Name, and could choose "../.profile". The result is never empty,
+// has at most 200 bytes, and has no path, no dot or dash at its beginning, and
+// no character that a file system refuses or that changes what a terminal
+// shows. A file with this name may exist, so create it with [os.O_EXCL].
+func (a Attachment) SafeName() string {
+	name := strings.Map(func(r rune) rune {
+		isControl := unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+		if isControl || strings.ContainsRune(`<>:"|?*`, r) {
+			return '_'
+		}
+		return r
+	}, a.Name[strings.LastIndexAny(a.Name, `/\`)+1:])
+	if len(name) >= 200 { // the end has the extension
+		name = strings.ToValidUTF8(name[:178]+"_"+name[len(name)-20:], "")
+	}
+	name = cmp.Or(strings.TrimRight(strings.TrimLeft(name, ".- "), ". "), "file")
+	if !filepath.IsLocal(name) { // a device of Windows, such as NUL
+		return "_" + name
+	}
+	return name
+}
+
+// maxFileURLs is the number of files in one call of BatchGetFileURLs.
+const maxFileURLs = 100
+
+// FileURL is an address from which a browser can load a file without a header.
+type FileURL struct {
+	// URL is relative to the handler of package web on any node, such as
+	// "files/ID?token=TOKEN". Everybody who has it can download this one file.
+	URL string
+
+	// ExpireTime is 10 to 20 minutes after the call. The URL stops working
+	// earlier if the session ends, or if this user loses the access.
+	ExpireTime time.Time
+}
+
+// FileURLs returns short-lived URLs for stored files, by their URIs, for
+// example for the <img> elements of a page that the program renders. It omits
+// other URIs, and the files that this user may not download.
+//
+// Errors: [ErrNoBucket].
+func (c *Client) FileURLs(ctx context.Context, uris ...string) (map[string]FileURL, error) {
+	urls := map[string]FileURL{}
+	for batch := range slices.Chunk(uris, maxFileURLs) {
+		resp, err := callUnary(ctx, c, chatpb.NewFileServiceClient, chatpb.FileServiceClient.BatchGetFileURLs,
+			&chatpb.BatchGetFileURLsRequest{Uris: batch})
+		if err != nil {
+			return nil, err
+		}
+		for _, u := range resp.Urls {
+			urls[u.Uri] = FileURL{u.Url, toTime(u.ExpireTime)}
+		}
+	}
+	return urls, nil
+}
+
+// A transfer may take any time, so it has a timeout only for the time in which
+// nothing moves. The network or the bucket may merely be slow, so this timeout
+// doubles each time it ends an attempt. The maximum is above the timeouts of
+// the nodes, whose errors name the cause.
+const (
+	minStallTimeout = 10 * time.Second
+	maxStallTimeout = 80 * time.Second
+)
+
+// transfer holds what the attempts of an upload or a download share.
+type transfer struct {
+	client       *Client
+	position     int64 // in the file, in bytes
+	stallTimeout time.Duration
+}
+
+// run calls attempt for one node after another, as tryNodes does. The time
+// limit of tryNodes ends no attempt, and begins anew when an attempt has got
+// further than all attempts before it.
+//
+// attempt must update t.position, and must pause the watchdog while it waits
+// for the program. To end the transfer with an error that is not the fault of
+// the node, it returns a finalError.
+func (t *transfer) run(ctx context.Context, req proto.Message,
+	attempt func(context.Context, *connection, *watchdog) error) error {
+	t.stallTimeout = minStallTimeout
+	var furthest int64
+	_, err := tryNodes(ctx, t.client, req, func(_ context.Context, conn *connection,
+		_ time.Duration) (result attemptResult[struct{}]) {
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		watchdog := newWatchdog(conn, t.stallTimeout, func() { cancel(errStalled) })
+		defer watchdog.stop()
+		result.err = attempt(t.client.withCallMetadata(ctx, t.client.Token()), conn, watchdog)
+		if final, ok := errors.AsType[finalError](result.err); ok {
+			return attemptResult[struct{}]{err: final.error, isFinal: true}
+		}
+		result.hasProgressed, furthest = t.position > furthest, max(furthest, t.position)
+		result.timedOut = result.err != nil && errors.Is(context.Cause(ctx), errStalled)
+		if !result.timedOut {
+			result.err = grpcerr.FromStatus(result.err)
+			return result
+		}
+		result.err = fmt.Errorf("%s: %w for %v", conn.endpoint.addr, errStalled, t.stallTimeout)
+		if t.stallTimeout < maxStallTimeout/2 {
+			result.hasProgressed = true // the next attempt is more patient
+		}
+		t.stallTimeout = min(2*t.stallTimeout, maxStallTimeout)
+		return result
+	})
+	return err
+}
+
+var errStalled = errors.New("the transfer has not moved")
+
+// finalError is an error that no other node would cure.
+type finalError struct{ error }
