@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
-	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"example.com/chat/fsm/fsmpb"
 	"example.com/chat/fsm/state"
@@ -53,13 +53,26 @@ func (f *FSM) Position() (index, term uint64) { return f.state.Applied(), f.stat
 
 // EntryTimeMS returns the time in the data of a log entry, in milliseconds
 // since 1970, or 0 if the data is invalid.
-func EntryTimeMS(data []byte) int64 {
-	var entry fsmpb.Entry
-	if proto.Unmarshal(data, &entry) != nil {
-		return 0
+func EntryTimeMS(data []byte) (timeMS int64) {
+	// The leader calls this for each entry of a continuous backup, so the
+	// commands are skipped without decoding them.
+	for len(data) > 0 {
+		field, kind, size := protowire.ConsumeField(data)
+		if size < 0 {
+			return 0
+		}
+		if field == entryTimeField && kind == protowire.VarintType {
+			_, _, tagSize := protowire.ConsumeTag(data)
+			value, _ := protowire.ConsumeVarint(data[tagSize:])
+			timeMS = int64(value)
+		}
+		data = data[size:]
 	}
-	return entry.TimeMs
+	return timeMS
 }
+
+// entryTimeField is the number of the field time_ms of [fsmpb.Entry].
+const entryTimeField = 2
 
 // diskFS accesses the directories of FSMs that are not open.
 var diskFS = files.FS{FS: files.Disk}

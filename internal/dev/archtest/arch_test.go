@@ -46,6 +46,7 @@ var allowedImports = map[string][]string{
 	"internal/clock":       {"internal/node"},
 	"internal/replication": {},
 	"internal/datadir":     {"fsm", "internal/raftlog", "internal/files", "internal/memdisk", "internal/node"},
+	"internal/backup":      {"fsm", "fsm/bucket"},
 	"internal/raftlog":     {"internal/files", "internal/memdisk"},
 	"fsm":                  {"fsm/state", "fsm/fsmpb", "internal/files", "internal/memory"},
 	"fsm/offline":          {"internal/datadir", "fsm", "fsm/state", "internal/raftlog", "internal/files", "internal/node"},
