@@ -249,31 +249,6 @@ func parseTimeLimit(field string, d *durationpb.Duration) (*int64, error) {
 	return new(d.AsDuration().Milliseconds()), nil
 }
 
-func (s adminService) ListAttachments(
-	ctx context.Context, r *adminpb.ListAttachmentsRequest,
-) (*adminpb.ListAttachmentsResponse, error) {
-	p, err := parsePageRequest(r.PageSize, r.PageToken)
-	if err != nil {
-		return nil, err
-	}
-	at, err := decodeCursor[struct{ Room, Seq uint64 }](p)
-	if err != nil {
-		return nil, err
-	}
-	resp := &adminpb.ListAttachmentsResponse{}
-	return resp, s.withViewInTurn(ctx, func(v *state.View) (err error) {
-		add := func(attachments []*state.Attachment) bool {
-			for _, a := range attachments {
-				resp.Uris = append(resp.Uris, a.Uri)
-			}
-			return len(resp.Uris) < p.size
-		}
-		at.Room, at.Seq, err = v.Attachments(at.Room, at.Seq, maxExaminedRecords, add)
-		resp.NextPageToken = encodeCursor(at)
-		return err
-	})
-}
-
 func (s adminService) ListSinks(ctx context.Context, _ *adminpb.ListSinksRequest) (*adminpb.ListSinksResponse, error) {
 	resp := &adminpb.ListSinksResponse{}
 	return resp, s.withViewInTurn(ctx, func(v *state.View) error {

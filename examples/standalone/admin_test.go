@@ -150,14 +150,9 @@ func (t *adminTest) checkRooms(alice, bot *client.Client) {
 	t.want("set-role #lobby echo member", "^done")
 	t.want("list-rooms --user echo", room.ID+" +public +2 +0 +member +#lobby")
 	t.want("list-members "+room.ID+" --role owner", "ROLE\nalice +owner\n$")
-	for i := range 11 { // more attachments than a page has
-		d := client.Draft{Text: "spam\nline"}
-		for j := range 10 {
-			d.Attachments = append(d.Attachments, client.Attachment{URI: fmt.Sprint("https://example.com/", 10*i+j)})
-		}
-		t.must(bot.Send(t.Context(), client.ToRoom(room.ID), d))
+	for range 11 {
+		t.must(bot.Send(t.Context(), client.ToRoom(room.ID), client.Draft{Text: "spam\nline"}))
 	}
-	t.want("list-attachments", `^(https://example.com/\d+\n){110}$`)
 	t.must(nil, alice.Report(t.Context(), room.ID, 2, "rude\u202e"))
 	message := t.want("list-reports", `(?s)by alice in #lobby: rude\x{FFFD}.*> (\S+) echo: spam line`)
 	t.want("list-reports", `:1 echo.*\n  > \S+:2 echo.*\n.*:3 echo`)

@@ -65,33 +65,6 @@ func (v *View) Reports(resolved bool, above uint64, limit int, f func(ManagedRep
 	})
 }
 
-// Attachments calls f with the attachments of each message that has some, until
-// f returns false. It goes through all rooms and threads in the order of their
-// IDs, and begins at message seq of room. It examines at most limit rooms.
-// nextRoom and nextSeq are the start of the following call; nextRoom is 0 at
-// the end.
-func (v *View) Attachments(
-	room, seq uint64, limit int, f func([]*Attachment) bool,
-) (nextRoom, nextSeq uint64, err error) {
-	v.scan(key(keyRoom, room), []byte{keyRoom + 1}, func(k, _ []byte) bool {
-		if id := lastNumber(k); id != room {
-			room, seq = id, 0
-		}
-		if limit--; limit < 0 {
-			nextRoom = room
-			return false
-		}
-		v.scan(key(keyList, room, listFiles, seq), key(keyList, room, listFiles+1), func(k, _ []byte) bool {
-			if !f(v.message(room, lastNumber(k)).GetAttachments()) {
-				nextRoom, nextSeq = room, lastNumber(k)+1
-			}
-			return nextRoom == 0
-		})
-		return nextRoom == 0
-	})
-	return nextRoom, nextSeq, v.err
-}
-
 // Sinks returns the sinks that are not suspended.
 func (v *View) Sinks() (sinks []*Sink, err error) {
 	return slices.DeleteFunc(v.sinks().Sinks, (*Sink).GetSuspended), v.err

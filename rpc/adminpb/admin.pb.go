@@ -2022,112 +2022,6 @@ func (x *UpdateSettingsResponse) GetSettings() *chatpb.Settings {
 	return nil
 }
 
-type ListAttachmentsRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// A page has all URIs of its last message, so it can have up to nine URIs
-	// more than this size.
-	PageSize      int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListAttachmentsRequest) Reset() {
-	*x = ListAttachmentsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListAttachmentsRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListAttachmentsRequest) ProtoMessage() {}
-
-func (x *ListAttachmentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListAttachmentsRequest.ProtoReflect.Descriptor instead.
-func (*ListAttachmentsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
-}
-
-func (x *ListAttachmentsRequest) GetPageSize() int32 {
-	if x != nil {
-		return x.PageSize
-	}
-	return 0
-}
-
-func (x *ListAttachmentsRequest) GetPageToken() string {
-	if x != nil {
-		return x.PageToken
-	}
-	return ""
-}
-
-type ListAttachmentsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Uris          []string               `protobuf:"bytes,1,rep,name=uris,proto3" json:"uris,omitempty"`
-	NextPageToken string                 `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListAttachmentsResponse) Reset() {
-	*x = ListAttachmentsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListAttachmentsResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListAttachmentsResponse) ProtoMessage() {}
-
-func (x *ListAttachmentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListAttachmentsResponse.ProtoReflect.Descriptor instead.
-func (*ListAttachmentsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
-}
-
-func (x *ListAttachmentsResponse) GetUris() []string {
-	if x != nil {
-		return x.Uris
-	}
-	return nil
-}
-
-func (x *ListAttachmentsResponse) GetNextPageToken() string {
-	if x != nil {
-		return x.NextPageToken
-	}
-	return ""
-}
-
 type ListSinksRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -2136,7 +2030,7 @@ type ListSinksRequest struct {
 
 func (x *ListSinksRequest) Reset() {
 	*x = ListSinksRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[37]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2148,7 +2042,7 @@ func (x *ListSinksRequest) String() string {
 func (*ListSinksRequest) ProtoMessage() {}
 
 func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[37]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2161,7 +2055,7 @@ func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksRequest.ProtoReflect.Descriptor instead.
 func (*ListSinksRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{37}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 type ListSinksResponse struct {
@@ -2173,7 +2067,7 @@ type ListSinksResponse struct {
 
 func (x *ListSinksResponse) Reset() {
 	*x = ListSinksResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[38]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2185,7 +2079,7 @@ func (x *ListSinksResponse) String() string {
 func (*ListSinksResponse) ProtoMessage() {}
 
 func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[38]
+	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2198,7 +2092,7 @@ func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksResponse.ProtoReflect.Descriptor instead.
 func (*ListSinksResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{38}
+	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListSinksResponse) GetSinks() []*Sink {
@@ -2353,17 +2247,10 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x19_longer_retention_allowedB\x0e\n" +
 	"\f_quota_bytes\"G\n" +
 	"\x16UpdateSettingsResponse\x12-\n" +
-	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"T\n" +
-	"\x16ListAttachmentsRequest\x12\x1b\n" +
-	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
-	"\n" +
-	"page_token\x18\x02 \x01(\tR\tpageToken\"U\n" +
-	"\x17ListAttachmentsResponse\x12\x12\n" +
-	"\x04uris\x18\x01 \x03(\tR\x04uris\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x12\n" +
+	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\x12\n" +
 	"\x10ListSinksRequest\">\n" +
 	"\x11ListSinksResponse\x12)\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x13.chat.admin.v1.SinkR\x05sinks2\xd0\f\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x13.chat.admin.v1.SinkR\x05sinks2\xee\v\n" +
 	"\fAdminService\x12W\n" +
 	"\fListAccounts\x12\".chat.admin.v1.ListAccountsRequest\x1a#.chat.admin.v1.ListAccountsResponse\x12l\n" +
 	"\x13ListLargestAccounts\x12).chat.admin.v1.ListLargestAccountsRequest\x1a*.chat.admin.v1.ListLargestAccountsResponse\x12Z\n" +
@@ -2381,8 +2268,7 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\vListReports\x12!.chat.admin.v1.ListReportsRequest\x1a\".chat.admin.v1.ListReportsResponse\x12Z\n" +
 	"\rResolveReport\x12#.chat.admin.v1.ResolveReportRequest\x1a$.chat.admin.v1.ResolveReportResponse\x12T\n" +
 	"\vGetSettings\x12!.chat.admin.v1.GetSettingsRequest\x1a\".chat.admin.v1.GetSettingsResponse\x12]\n" +
-	"\x0eUpdateSettings\x12$.chat.admin.v1.UpdateSettingsRequest\x1a%.chat.admin.v1.UpdateSettingsResponse\x12`\n" +
-	"\x0fListAttachments\x12%.chat.admin.v1.ListAttachmentsRequest\x1a&.chat.admin.v1.ListAttachmentsResponse\x12N\n" +
+	"\x0eUpdateSettings\x12$.chat.admin.v1.UpdateSettingsRequest\x1a%.chat.admin.v1.UpdateSettingsResponse\x12N\n" +
 	"\tListSinks\x12\x1f.chat.admin.v1.ListSinksRequest\x1a .chat.admin.v1.ListSinksResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (
@@ -2397,7 +2283,7 @@ func file_chat_admin_v1_admin_proto_rawDescGZIP() []byte {
 	return file_chat_admin_v1_admin_proto_rawDescData
 }
 
-var file_chat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_chat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_chat_admin_v1_admin_proto_goTypes = []any{
 	(*ManagedAccount)(nil),              // 0: chat.admin.v1.ManagedAccount
 	(*ManagedReport)(nil),               // 1: chat.admin.v1.ManagedReport
@@ -2434,44 +2320,42 @@ var file_chat_admin_v1_admin_proto_goTypes = []any{
 	(*GetSettingsResponse)(nil),         // 32: chat.admin.v1.GetSettingsResponse
 	(*UpdateSettingsRequest)(nil),       // 33: chat.admin.v1.UpdateSettingsRequest
 	(*UpdateSettingsResponse)(nil),      // 34: chat.admin.v1.UpdateSettingsResponse
-	(*ListAttachmentsRequest)(nil),      // 35: chat.admin.v1.ListAttachmentsRequest
-	(*ListAttachmentsResponse)(nil),     // 36: chat.admin.v1.ListAttachmentsResponse
-	(*ListSinksRequest)(nil),            // 37: chat.admin.v1.ListSinksRequest
-	(*ListSinksResponse)(nil),           // 38: chat.admin.v1.ListSinksResponse
-	(*chatpb.Account)(nil),              // 39: chat.v1.Account
-	(*chatpb.Report)(nil),               // 40: chat.v1.Report
-	(*timestamppb.Timestamp)(nil),       // 41: google.protobuf.Timestamp
-	(*chatpb.Room)(nil),                 // 42: chat.v1.Room
-	(*durationpb.Duration)(nil),         // 43: google.protobuf.Duration
-	(chatpb.AccountKind)(0),             // 44: chat.v1.AccountKind
-	(chatpb.MemberRole)(0),              // 45: chat.v1.MemberRole
-	(*chatpb.Member)(nil),               // 46: chat.v1.Member
-	(*chatpb.Settings)(nil),             // 47: chat.v1.Settings
+	(*ListSinksRequest)(nil),            // 35: chat.admin.v1.ListSinksRequest
+	(*ListSinksResponse)(nil),           // 36: chat.admin.v1.ListSinksResponse
+	(*chatpb.Account)(nil),              // 37: chat.v1.Account
+	(*chatpb.Report)(nil),               // 38: chat.v1.Report
+	(*timestamppb.Timestamp)(nil),       // 39: google.protobuf.Timestamp
+	(*chatpb.Room)(nil),                 // 40: chat.v1.Room
+	(*durationpb.Duration)(nil),         // 41: google.protobuf.Duration
+	(chatpb.AccountKind)(0),             // 42: chat.v1.AccountKind
+	(chatpb.MemberRole)(0),              // 43: chat.v1.MemberRole
+	(*chatpb.Member)(nil),               // 44: chat.v1.Member
+	(*chatpb.Settings)(nil),             // 45: chat.v1.Settings
 }
 var file_chat_admin_v1_admin_proto_depIdxs = []int32{
-	39, // 0: chat.admin.v1.ManagedAccount.account:type_name -> chat.v1.Account
-	40, // 1: chat.admin.v1.ManagedReport.report:type_name -> chat.v1.Report
-	41, // 2: chat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
-	42, // 3: chat.admin.v1.ManagedReport.room:type_name -> chat.v1.Room
-	41, // 4: chat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
-	43, // 5: chat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
-	43, // 6: chat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
+	37, // 0: chat.admin.v1.ManagedAccount.account:type_name -> chat.v1.Account
+	38, // 1: chat.admin.v1.ManagedReport.report:type_name -> chat.v1.Report
+	39, // 2: chat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
+	40, // 3: chat.admin.v1.ManagedReport.room:type_name -> chat.v1.Room
+	39, // 4: chat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
+	41, // 5: chat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
+	41, // 6: chat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
 	0,  // 7: chat.admin.v1.ListAccountsResponse.accounts:type_name -> chat.admin.v1.ManagedAccount
 	0,  // 8: chat.admin.v1.ListLargestAccountsResponse.accounts:type_name -> chat.admin.v1.ManagedAccount
-	44, // 9: chat.admin.v1.CreateAccountRequest.kind:type_name -> chat.v1.AccountKind
+	42, // 9: chat.admin.v1.CreateAccountRequest.kind:type_name -> chat.v1.AccountKind
 	0,  // 10: chat.admin.v1.CreateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
-	44, // 11: chat.admin.v1.UpdateAccountRequest.kind:type_name -> chat.v1.AccountKind
+	42, // 11: chat.admin.v1.UpdateAccountRequest.kind:type_name -> chat.v1.AccountKind
 	0,  // 12: chat.admin.v1.UpdateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
-	42, // 13: chat.admin.v1.ListRoomsResponse.rooms:type_name -> chat.v1.Room
-	45, // 14: chat.admin.v1.ListMembersRequest.role:type_name -> chat.v1.MemberRole
-	46, // 15: chat.admin.v1.ListMembersResponse.members:type_name -> chat.v1.Member
-	45, // 16: chat.admin.v1.SetRoleRequest.role:type_name -> chat.v1.MemberRole
+	40, // 13: chat.admin.v1.ListRoomsResponse.rooms:type_name -> chat.v1.Room
+	43, // 14: chat.admin.v1.ListMembersRequest.role:type_name -> chat.v1.MemberRole
+	44, // 15: chat.admin.v1.ListMembersResponse.members:type_name -> chat.v1.Member
+	43, // 16: chat.admin.v1.SetRoleRequest.role:type_name -> chat.v1.MemberRole
 	1,  // 17: chat.admin.v1.ListReportsResponse.reports:type_name -> chat.admin.v1.ManagedReport
-	47, // 18: chat.admin.v1.GetSettingsResponse.settings:type_name -> chat.v1.Settings
-	43, // 19: chat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
-	43, // 20: chat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
-	43, // 21: chat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
-	47, // 22: chat.admin.v1.UpdateSettingsResponse.settings:type_name -> chat.v1.Settings
+	45, // 18: chat.admin.v1.GetSettingsResponse.settings:type_name -> chat.v1.Settings
+	41, // 19: chat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
+	41, // 20: chat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
+	41, // 21: chat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
+	45, // 22: chat.admin.v1.UpdateSettingsResponse.settings:type_name -> chat.v1.Settings
 	2,  // 23: chat.admin.v1.ListSinksResponse.sinks:type_name -> chat.admin.v1.Sink
 	3,  // 24: chat.admin.v1.AdminService.ListAccounts:input_type -> chat.admin.v1.ListAccountsRequest
 	5,  // 25: chat.admin.v1.AdminService.ListLargestAccounts:input_type -> chat.admin.v1.ListLargestAccountsRequest
@@ -2489,28 +2373,26 @@ var file_chat_admin_v1_admin_proto_depIdxs = []int32{
 	29, // 37: chat.admin.v1.AdminService.ResolveReport:input_type -> chat.admin.v1.ResolveReportRequest
 	31, // 38: chat.admin.v1.AdminService.GetSettings:input_type -> chat.admin.v1.GetSettingsRequest
 	33, // 39: chat.admin.v1.AdminService.UpdateSettings:input_type -> chat.admin.v1.UpdateSettingsRequest
-	35, // 40: chat.admin.v1.AdminService.ListAttachments:input_type -> chat.admin.v1.ListAttachmentsRequest
-	37, // 41: chat.admin.v1.AdminService.ListSinks:input_type -> chat.admin.v1.ListSinksRequest
-	4,  // 42: chat.admin.v1.AdminService.ListAccounts:output_type -> chat.admin.v1.ListAccountsResponse
-	6,  // 43: chat.admin.v1.AdminService.ListLargestAccounts:output_type -> chat.admin.v1.ListLargestAccountsResponse
-	8,  // 44: chat.admin.v1.AdminService.CreateAccount:output_type -> chat.admin.v1.CreateAccountResponse
-	10, // 45: chat.admin.v1.AdminService.UpdateAccount:output_type -> chat.admin.v1.UpdateAccountResponse
-	12, // 46: chat.admin.v1.AdminService.CreateToken:output_type -> chat.admin.v1.CreateTokenResponse
-	14, // 47: chat.admin.v1.AdminService.DeleteAccount:output_type -> chat.admin.v1.DeleteAccountResponse
-	16, // 48: chat.admin.v1.AdminService.ReleaseName:output_type -> chat.admin.v1.ReleaseNameResponse
-	18, // 49: chat.admin.v1.AdminService.ListRooms:output_type -> chat.admin.v1.ListRoomsResponse
-	20, // 50: chat.admin.v1.AdminService.ListMembers:output_type -> chat.admin.v1.ListMembersResponse
-	22, // 51: chat.admin.v1.AdminService.SetRole:output_type -> chat.admin.v1.SetRoleResponse
-	24, // 52: chat.admin.v1.AdminService.DeleteRoom:output_type -> chat.admin.v1.DeleteRoomResponse
-	26, // 53: chat.admin.v1.AdminService.DeleteMessages:output_type -> chat.admin.v1.DeleteMessagesResponse
-	28, // 54: chat.admin.v1.AdminService.ListReports:output_type -> chat.admin.v1.ListReportsResponse
-	30, // 55: chat.admin.v1.AdminService.ResolveReport:output_type -> chat.admin.v1.ResolveReportResponse
-	32, // 56: chat.admin.v1.AdminService.GetSettings:output_type -> chat.admin.v1.GetSettingsResponse
-	34, // 57: chat.admin.v1.AdminService.UpdateSettings:output_type -> chat.admin.v1.UpdateSettingsResponse
-	36, // 58: chat.admin.v1.AdminService.ListAttachments:output_type -> chat.admin.v1.ListAttachmentsResponse
-	38, // 59: chat.admin.v1.AdminService.ListSinks:output_type -> chat.admin.v1.ListSinksResponse
-	42, // [42:60] is the sub-list for method output_type
-	24, // [24:42] is the sub-list for method input_type
+	35, // 40: chat.admin.v1.AdminService.ListSinks:input_type -> chat.admin.v1.ListSinksRequest
+	4,  // 41: chat.admin.v1.AdminService.ListAccounts:output_type -> chat.admin.v1.ListAccountsResponse
+	6,  // 42: chat.admin.v1.AdminService.ListLargestAccounts:output_type -> chat.admin.v1.ListLargestAccountsResponse
+	8,  // 43: chat.admin.v1.AdminService.CreateAccount:output_type -> chat.admin.v1.CreateAccountResponse
+	10, // 44: chat.admin.v1.AdminService.UpdateAccount:output_type -> chat.admin.v1.UpdateAccountResponse
+	12, // 45: chat.admin.v1.AdminService.CreateToken:output_type -> chat.admin.v1.CreateTokenResponse
+	14, // 46: chat.admin.v1.AdminService.DeleteAccount:output_type -> chat.admin.v1.DeleteAccountResponse
+	16, // 47: chat.admin.v1.AdminService.ReleaseName:output_type -> chat.admin.v1.ReleaseNameResponse
+	18, // 48: chat.admin.v1.AdminService.ListRooms:output_type -> chat.admin.v1.ListRoomsResponse
+	20, // 49: chat.admin.v1.AdminService.ListMembers:output_type -> chat.admin.v1.ListMembersResponse
+	22, // 50: chat.admin.v1.AdminService.SetRole:output_type -> chat.admin.v1.SetRoleResponse
+	24, // 51: chat.admin.v1.AdminService.DeleteRoom:output_type -> chat.admin.v1.DeleteRoomResponse
+	26, // 52: chat.admin.v1.AdminService.DeleteMessages:output_type -> chat.admin.v1.DeleteMessagesResponse
+	28, // 53: chat.admin.v1.AdminService.ListReports:output_type -> chat.admin.v1.ListReportsResponse
+	30, // 54: chat.admin.v1.AdminService.ResolveReport:output_type -> chat.admin.v1.ResolveReportResponse
+	32, // 55: chat.admin.v1.AdminService.GetSettings:output_type -> chat.admin.v1.GetSettingsResponse
+	34, // 56: chat.admin.v1.AdminService.UpdateSettings:output_type -> chat.admin.v1.UpdateSettingsResponse
+	36, // 57: chat.admin.v1.AdminService.ListSinks:output_type -> chat.admin.v1.ListSinksResponse
+	41, // [41:58] is the sub-list for method output_type
+	24, // [24:41] is the sub-list for method input_type
 	24, // [24:24] is the sub-list for extension type_name
 	24, // [24:24] is the sub-list for extension extendee
 	0,  // [0:24] is the sub-list for field type_name
@@ -2530,7 +2412,7 @@ func file_chat_admin_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_admin_proto_rawDesc), len(file_chat_admin_v1_admin_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

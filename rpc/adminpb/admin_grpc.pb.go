@@ -35,7 +35,6 @@ const (
 	AdminService_ResolveReport_FullMethodName       = "/chat.admin.v1.AdminService/ResolveReport"
 	AdminService_GetSettings_FullMethodName         = "/chat.admin.v1.AdminService/GetSettings"
 	AdminService_UpdateSettings_FullMethodName      = "/chat.admin.v1.AdminService/UpdateSettings"
-	AdminService_ListAttachments_FullMethodName     = "/chat.admin.v1.AdminService/ListAttachments"
 	AdminService_ListSinks_FullMethodName           = "/chat.admin.v1.AdminService/ListSinks"
 )
 
@@ -70,9 +69,6 @@ const (
 //
 // Passwords and tokens that an operator has created stay valid after the
 // operator has lost the rights. The audit log names the accounts concerned.
-//
-// ListAttachments returns the URIs of the attachments in all rooms, so a URI
-// alone should not give access to a file.
 type AdminServiceClient interface {
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
 	// name.
@@ -216,14 +212,6 @@ type AdminServiceClient interface {
 	//
 	// Retry: safe.
 	UpdateSettings(ctx context.Context, in *UpdateSettingsRequest, opts ...grpc.CallOption) (*UpdateSettingsResponse, error)
-	// ListAttachments lists the URIs to which messages refer, so that a file
-	// store can remove the files that no message needs. A URI can occur several
-	// times.
-	//
-	// The store must keep some files that are not in the list. Messages that are
-	// sent or edited after the first page may be missing. The list also has no
-	// avatars, and no files to which only a report refers.
-	ListAttachments(ctx context.Context, in *ListAttachmentsRequest, opts ...grpc.CallOption) (*ListAttachmentsResponse, error)
 	// ListSinks returns the progress of the sinks of the host program.
 	// ClusterService reports the errors of sinks as findings.
 	ListSinks(ctx context.Context, in *ListSinksRequest, opts ...grpc.CallOption) (*ListSinksResponse, error)
@@ -397,16 +385,6 @@ func (c *adminServiceClient) UpdateSettings(ctx context.Context, in *UpdateSetti
 	return out, nil
 }
 
-func (c *adminServiceClient) ListAttachments(ctx context.Context, in *ListAttachmentsRequest, opts ...grpc.CallOption) (*ListAttachmentsResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ListAttachmentsResponse)
-	err := c.cc.Invoke(ctx, AdminService_ListAttachments_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *adminServiceClient) ListSinks(ctx context.Context, in *ListSinksRequest, opts ...grpc.CallOption) (*ListSinksResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListSinksResponse)
@@ -448,9 +426,6 @@ func (c *adminServiceClient) ListSinks(ctx context.Context, in *ListSinksRequest
 //
 // Passwords and tokens that an operator has created stay valid after the
 // operator has lost the rights. The audit log names the accounts concerned.
-//
-// ListAttachments returns the URIs of the attachments in all rooms, so a URI
-// alone should not give access to a file.
 type AdminServiceServer interface {
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
 	// name.
@@ -594,14 +569,6 @@ type AdminServiceServer interface {
 	//
 	// Retry: safe.
 	UpdateSettings(context.Context, *UpdateSettingsRequest) (*UpdateSettingsResponse, error)
-	// ListAttachments lists the URIs to which messages refer, so that a file
-	// store can remove the files that no message needs. A URI can occur several
-	// times.
-	//
-	// The store must keep some files that are not in the list. Messages that are
-	// sent or edited after the first page may be missing. The list also has no
-	// avatars, and no files to which only a report refers.
-	ListAttachments(context.Context, *ListAttachmentsRequest) (*ListAttachmentsResponse, error)
 	// ListSinks returns the progress of the sinks of the host program.
 	// ClusterService reports the errors of sinks as findings.
 	ListSinks(context.Context, *ListSinksRequest) (*ListSinksResponse, error)
@@ -662,9 +629,6 @@ func (UnimplementedAdminServiceServer) GetSettings(context.Context, *GetSettings
 }
 func (UnimplementedAdminServiceServer) UpdateSettings(context.Context, *UpdateSettingsRequest) (*UpdateSettingsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdateSettings not implemented")
-}
-func (UnimplementedAdminServiceServer) ListAttachments(context.Context, *ListAttachmentsRequest) (*ListAttachmentsResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ListAttachments not implemented")
 }
 func (UnimplementedAdminServiceServer) ListSinks(context.Context, *ListSinksRequest) (*ListSinksResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListSinks not implemented")
@@ -978,24 +942,6 @@ func _AdminService_UpdateSettings_Handler(srv interface{}, ctx context.Context, 
 	return interceptor(ctx, in, info, handler)
 }
 
-func _AdminService_ListAttachments_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ListAttachmentsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(AdminServiceServer).ListAttachments(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: AdminService_ListAttachments_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(AdminServiceServer).ListAttachments(ctx, req.(*ListAttachmentsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _AdminService_ListSinks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListSinksRequest)
 	if err := dec(in); err != nil {
@@ -1084,10 +1030,6 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "UpdateSettings",
 			Handler:    _AdminService_UpdateSettings_Handler,
-		},
-		{
-			MethodName: "ListAttachments",
-			Handler:    _AdminService_ListAttachments_Handler,
 		},
 		{
 			MethodName: "ListSinks",

@@ -79,7 +79,6 @@ var adminCommands = []adminCommand{
 		"[--edit-window TIME] [--delete-window TIME] [--retention TIME] " +
 			"[--longer-retention-allowed] [--guests-allowed] [--registration-closed] [--quota SIZE] [--yes]",
 		"change settings of the cluster", updateSettings},
-	{"list-attachments", "", "list the URIs to which messages refer", listAttachments},
 	{"list-sinks", "", "show the progress of sinks, such as push notifications", listSinks},
 	{"get-cluster", "", "show the nodes and the findings of the cluster", getCluster},
 }

@@ -227,13 +227,3 @@ func resolveReport(ctx context.Context, c *call) error {
 	req := &adminpb.ResolveReportRequest{ReportId: c.arguments[0], Resolution: c.resolution}
 	return c.printDone(c.cluster.ResolveReport(ctx, req))
 }
-
-func listAttachments(ctx context.Context, c *call) error {
-	req := &adminpb.ListAttachmentsRequest{}
-	uris, err := listAll(ctx, c.cluster.ListAttachments, req, &req.PageToken,
-		(*adminpb.ListAttachmentsResponse).GetUris)
-	for _, uri := range uris {
-		c.printRow(map[string]any{"uri": uri}, uri)
-	}
-	return err
-}
