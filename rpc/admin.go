@@ -215,8 +215,16 @@ func (s adminService) UpdateSettings(
 	if err := cmp.Or(editErr, deletionErr, retentionErr); err != nil {
 		return nil, err
 	}
-	if r.GetQuotaBytes() < 0 {
-		return nil, grpcerr.Invalid("quota_bytes", "is negative; use 0 for no limit")
+	const negative = "is negative; use 0 for no limit"
+	switch {
+	case r.GetQuotaBytes() < 0:
+		return nil, grpcerr.Invalid("quota_bytes", negative)
+	case r.GetFileQuotaBytes() < 0:
+		return nil, grpcerr.Invalid("file_quota_bytes", negative)
+	case r.GetGuestFileQuotaBytes() < 0:
+		return nil, grpcerr.Invalid("guest_file_quota_bytes", negative)
+	case r.MaxFileBytes != nil && (*r.MaxFileBytes < 1 || *r.MaxFileBytes > state.MaxFileBytes):
+		return nil, grpcerr.Invalid("max_file_bytes", "is not between 1 byte and %d GiB", state.MaxFileBytes>>30)
 	}
 	err := s.proposeChange(ctx, r, &state.AdminUpdateSettings{Settings: &state.Settings{
 		EditWindowMs:           edit,
@@ -226,6 +234,9 @@ func (s adminService) UpdateSettings(
 		RegistrationClosed:     r.RegistrationClosed,
 		LongerRetentionAllowed: r.LongerRetentionAllowed,
 		QuotaBytes:             r.QuotaBytes,
+		MaxFileBytes:           r.MaxFileBytes,
+		FileQuotaBytes:         r.FileQuotaBytes,
+		GuestFileQuotaBytes:    r.GuestFileQuotaBytes,
 	}})
 	if err != nil {
 		return nil, err

@@ -64,9 +64,11 @@ func (s adminService) ListLargestAccounts(
 func (s adminService) readManagedAccount(v *state.View, a state.Account) (*adminpb.ManagedAccount, error) {
 	account := s.markID(toOwnAccount(a))
 	account.Privacy = nil
-	u, err := v.Usage(a.ID)
+	u, _ := v.Usage(a.ID) // FileUsage returns the error
+	files, err := v.FileUsage(a.ID)
 	return &adminpb.ManagedAccount{
 		Account: account, Disabled: a.Disabled, StoredBytes: u.Bytes, QuotaBytes: u.Quota,
+		FileBytes: files.Bytes, FileQuotaBytes: files.Quota,
 	}, err
 }
 
@@ -96,8 +98,12 @@ func (s adminService) CreateAccount(
 func (s adminService) UpdateAccount(
 	ctx context.Context, r *adminpb.UpdateAccountRequest,
 ) (*adminpb.UpdateAccountResponse, error) {
-	if r.GetQuotaBytes() < -1 {
-		return nil, grpcerr.Invalid("quota_bytes", "is below -1; use 0 for no limit, or -1 for the quota of the cluster")
+	const tooLow = "is below -1; use 0 for no limit, or -1 for the quota of the cluster"
+	switch {
+	case r.GetQuotaBytes() < -1:
+		return nil, grpcerr.Invalid("quota_bytes", tooLow)
+	case r.GetFileQuotaBytes() < -1:
+		return nil, grpcerr.Invalid("file_quota_bytes", tooLow)
 	}
 	name, err := s.resolveUser(ctx, r)
 	if err != nil {
@@ -106,12 +112,13 @@ func (s adminService) UpdateAccount(
 	logged := proto.CloneOf(r)
 	logged.Password = hidePassword(r.Password)
 	a, err := s.changeAccount(ctx, logged, r.Password, &state.AdminUpdateAccount{
-		Name:        name,
-		Kind:        state.AccountKind(r.Kind),
-		Operator:    r.Operator,
-		Disabled:    r.Disabled,
-		EndSessions: r.EndSessions,
-		QuotaBytes:  r.QuotaBytes,
+		Name:           name,
+		Kind:           state.AccountKind(r.Kind),
+		Operator:       r.Operator,
+		Disabled:       r.Disabled,
+		EndSessions:    r.EndSessions,
+		QuotaBytes:     r.QuotaBytes,
+		FileQuotaBytes: r.FileQuotaBytes,
 	})
 	return &adminpb.UpdateAccountResponse{Account: a}, err
 }

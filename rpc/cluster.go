@@ -46,5 +46,8 @@ func (s *Service) readSettings(v *state.View) (*chatpb.Settings, error) {
 		RegistrationClosed:     settings.GetRegistrationClosed(),
 		LongerRetentionAllowed: settings.GetLongerRetentionAllowed(),
 		QuotaBytes:             settings.GetQuotaBytes(),
+		MaxFileBytes:           settings.GetMaxFileBytes(),
+		FileQuotaBytes:         settings.GetFileQuotaBytes(),
+		GuestFileQuotaBytes:    settings.GetGuestFileQuotaBytes(),
 	}, err
 }

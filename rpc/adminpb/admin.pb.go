@@ -35,9 +35,13 @@ type ManagedAccount struct {
 	// The bytes that count towards the quota; see chat.v1.Settings.quota_bytes.
 	StoredBytes int64 `protobuf:"varint,3,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`
 	// Set if the account has a quota of its own. 0 means no limit.
-	QuotaBytes    *int64 `protobuf:"varint,4,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	QuotaBytes *int64 `protobuf:"varint,4,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
+	// The last two fields again, for the files in the bucket; see
+	// chat.v1.Settings.file_quota_bytes.
+	FileBytes      int64  `protobuf:"varint,5,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
+	FileQuotaBytes *int64 `protobuf:"varint,6,opt,name=file_quota_bytes,json=fileQuotaBytes,proto3,oneof" json:"file_quota_bytes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ManagedAccount) Reset() {
@@ -94,6 +98,20 @@ func (x *ManagedAccount) GetStoredBytes() int64 {
 func (x *ManagedAccount) GetQuotaBytes() int64 {
 	if x != nil && x.QuotaBytes != nil {
 		return *x.QuotaBytes
+	}
+	return 0
+}
+
+func (x *ManagedAccount) GetFileBytes() int64 {
+	if x != nil {
+		return x.FileBytes
+	}
+	return 0
+}
+
+func (x *ManagedAccount) GetFileQuotaBytes() int64 {
+	if x != nil && x.FileQuotaBytes != nil {
+		return *x.FileQuotaBytes
 	}
 	return 0
 }
@@ -602,9 +620,11 @@ type UpdateAccountRequest struct {
 	// A quota for this account in place of chat.v1.Settings.quota_bytes. It also
 	// applies to a bot, and to the calls that the host program makes as this
 	// user. 0 means no limit, and -1 removes the account's own quota.
-	QuotaBytes    *int64 `protobuf:"varint,8,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	QuotaBytes *int64 `protobuf:"varint,8,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
+	// The same in place of chat.v1.Settings.file_quota_bytes.
+	FileQuotaBytes *int64 `protobuf:"varint,9,opt,name=file_quota_bytes,json=fileQuotaBytes,proto3,oneof" json:"file_quota_bytes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UpdateAccountRequest) Reset() {
@@ -689,6 +709,13 @@ func (x *UpdateAccountRequest) GetEndSessions() bool {
 func (x *UpdateAccountRequest) GetQuotaBytes() int64 {
 	if x != nil && x.QuotaBytes != nil {
 		return *x.QuotaBytes
+	}
+	return 0
+}
+
+func (x *UpdateAccountRequest) GetFileQuotaBytes() int64 {
+	if x != nil && x.FileQuotaBytes != nil {
+		return *x.FileQuotaBytes
 	}
 	return 0
 }
@@ -1887,9 +1914,14 @@ type UpdateSettingsRequest struct {
 	// Turning it off removes the messages that rooms have kept longer.
 	LongerRetentionAllowed *bool `protobuf:"varint,7,opt,name=longer_retention_allowed,json=longerRetentionAllowed,proto3,oneof" json:"longer_retention_allowed,omitempty"`
 	// 0 means no limit. A lower quota removes no data.
-	QuotaBytes    *int64 `protobuf:"varint,8,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	QuotaBytes *int64 `protobuf:"varint,8,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
+	// From 1 byte to 5 GiB. Larger files that exist already stay.
+	MaxFileBytes *int64 `protobuf:"varint,9,opt,name=max_file_bytes,json=maxFileBytes,proto3,oneof" json:"max_file_bytes,omitempty"`
+	// 0 means no limit. A lower quota removes no files.
+	FileQuotaBytes      *int64 `protobuf:"varint,10,opt,name=file_quota_bytes,json=fileQuotaBytes,proto3,oneof" json:"file_quota_bytes,omitempty"`
+	GuestFileQuotaBytes *int64 `protobuf:"varint,11,opt,name=guest_file_quota_bytes,json=guestFileQuotaBytes,proto3,oneof" json:"guest_file_quota_bytes,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *UpdateSettingsRequest) Reset() {
@@ -1974,6 +2006,27 @@ func (x *UpdateSettingsRequest) GetLongerRetentionAllowed() bool {
 func (x *UpdateSettingsRequest) GetQuotaBytes() int64 {
 	if x != nil && x.QuotaBytes != nil {
 		return *x.QuotaBytes
+	}
+	return 0
+}
+
+func (x *UpdateSettingsRequest) GetMaxFileBytes() int64 {
+	if x != nil && x.MaxFileBytes != nil {
+		return *x.MaxFileBytes
+	}
+	return 0
+}
+
+func (x *UpdateSettingsRequest) GetFileQuotaBytes() int64 {
+	if x != nil && x.FileQuotaBytes != nil {
+		return *x.FileQuotaBytes
+	}
+	return 0
+}
+
+func (x *UpdateSettingsRequest) GetGuestFileQuotaBytes() int64 {
+	if x != nil && x.GuestFileQuotaBytes != nil {
+		return *x.GuestFileQuotaBytes
 	}
 	return 0
 }
@@ -2106,14 +2159,18 @@ var File_chat_admin_v1_admin_proto protoreflect.FileDescriptor
 
 const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x19chat/admin/v1/admin.proto\x12\rchat.admin.v1\x1a\x15chat/v1/account.proto\x1a\x15chat/v1/cluster.proto\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\x01\n" +
+	"\x19chat/admin/v1/admin.proto\x12\rchat.admin.v1\x1a\x15chat/v1/account.proto\x1a\x15chat/v1/cluster.proto\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x94\x02\n" +
 	"\x0eManagedAccount\x12*\n" +
 	"\aaccount\x18\x01 \x01(\v2\x10.chat.v1.AccountR\aaccount\x12\x1a\n" +
 	"\bdisabled\x18\x02 \x01(\bR\bdisabled\x12!\n" +
 	"\fstored_bytes\x18\x03 \x01(\x03R\vstoredBytes\x12$\n" +
 	"\vquota_bytes\x18\x04 \x01(\x03H\x00R\n" +
-	"quotaBytes\x88\x01\x01B\x0e\n" +
-	"\f_quota_bytes\"\xbc\x02\n" +
+	"quotaBytes\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"file_bytes\x18\x05 \x01(\x03R\tfileBytes\x12-\n" +
+	"\x10file_quota_bytes\x18\x06 \x01(\x03H\x01R\x0efileQuotaBytes\x88\x01\x01B\x0e\n" +
+	"\f_quota_bytesB\x13\n" +
+	"\x11_file_quota_bytes\"\xbc\x02\n" +
 	"\rManagedReport\x12'\n" +
 	"\x06report\x18\x01 \x01(\v2\x0f.chat.v1.ReportR\x06report\x12;\n" +
 	"\vcreate_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
@@ -2148,7 +2205,7 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\bpassword\x18\x04 \x01(\tR\bpassword\x12\x1a\n" +
 	"\boperator\x18\x05 \x01(\bR\boperator\"P\n" +
 	"\x15CreateAccountResponse\x127\n" +
-	"\aaccount\x18\x01 \x01(\v2\x1d.chat.admin.v1.ManagedAccountR\aaccount\"\xc8\x02\n" +
+	"\aaccount\x18\x01 \x01(\v2\x1d.chat.admin.v1.ManagedAccountR\aaccount\"\x8c\x03\n" +
 	"\x14UpdateAccountRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12(\n" +
@@ -2158,10 +2215,12 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\bdisabled\x18\x06 \x01(\bH\x01R\bdisabled\x88\x01\x01\x12!\n" +
 	"\fend_sessions\x18\a \x01(\bR\vendSessions\x12$\n" +
 	"\vquota_bytes\x18\b \x01(\x03H\x02R\n" +
-	"quotaBytes\x88\x01\x01B\v\n" +
+	"quotaBytes\x88\x01\x01\x12-\n" +
+	"\x10file_quota_bytes\x18\t \x01(\x03H\x03R\x0efileQuotaBytes\x88\x01\x01B\v\n" +
 	"\t_operatorB\v\n" +
 	"\t_disabledB\x0e\n" +
-	"\f_quota_bytes\"P\n" +
+	"\f_quota_bytesB\x13\n" +
+	"\x11_file_quota_bytes\"P\n" +
 	"\x15UpdateAccountResponse\x127\n" +
 	"\aaccount\x18\x01 \x01(\v2\x1d.chat.admin.v1.ManagedAccountR\aaccount\">\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +
@@ -2230,7 +2289,7 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x15ResolveReportResponse\"\x14\n" +
 	"\x12GetSettingsRequest\"D\n" +
 	"\x13GetSettingsResponse\x12-\n" +
-	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\x8e\x04\n" +
+	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\xe5\x05\n" +
 	"\x15UpdateSettingsRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12:\n" +
 	"\vedit_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
@@ -2241,11 +2300,18 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\x13registration_closed\x18\x06 \x01(\bH\x01R\x12registrationClosed\x88\x01\x01\x12=\n" +
 	"\x18longer_retention_allowed\x18\a \x01(\bH\x02R\x16longerRetentionAllowed\x88\x01\x01\x12$\n" +
 	"\vquota_bytes\x18\b \x01(\x03H\x03R\n" +
-	"quotaBytes\x88\x01\x01B\x11\n" +
+	"quotaBytes\x88\x01\x01\x12)\n" +
+	"\x0emax_file_bytes\x18\t \x01(\x03H\x04R\fmaxFileBytes\x88\x01\x01\x12-\n" +
+	"\x10file_quota_bytes\x18\n" +
+	" \x01(\x03H\x05R\x0efileQuotaBytes\x88\x01\x01\x128\n" +
+	"\x16guest_file_quota_bytes\x18\v \x01(\x03H\x06R\x13guestFileQuotaBytes\x88\x01\x01B\x11\n" +
 	"\x0f_guests_allowedB\x16\n" +
 	"\x14_registration_closedB\x1b\n" +
 	"\x19_longer_retention_allowedB\x0e\n" +
-	"\f_quota_bytes\"G\n" +
+	"\f_quota_bytesB\x11\n" +
+	"\x0f_max_file_bytesB\x13\n" +
+	"\x11_file_quota_bytesB\x19\n" +
+	"\x17_guest_file_quota_bytes\"G\n" +
 	"\x16UpdateSettingsResponse\x12-\n" +
 	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\x12\n" +
 	"\x10ListSinksRequest\">\n" +

@@ -365,9 +365,26 @@ type Settings struct {
 	// All guests from one address together have twice the rates of one account,
 	// and can add twice this quota in two days. The same holds for the accounts
 	// from one address on their first day.
-	QuotaBytes    int64 `protobuf:"varint,7,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	QuotaBytes int64 `protobuf:"varint,7,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`
+	// The size of the largest file that can be uploaded. The default is 100 MiB.
+	MaxFileBytes int64 `protobuf:"varint,8,opt,name=max_file_bytes,json=maxFileBytes,proto3" json:"max_file_bytes,omitempty"`
+	// The bytes that the files of an account may have in its first year. Each
+	// further year adds the same amount. The default is 10 GiB, and 0 means no
+	// limit. Operators can give an account a fixed quota instead. Without that,
+	// bots and the host program have no quota.
+	//
+	// A file counts from the start of its upload until its message or avatar is
+	// gone, or for a day if it is never used. An account with a quota can also
+	// have only 100,000 files for each year, and 1,000 unused uploads.
+	//
+	// On one day (UTC), an account can upload twice its quota. All guests from
+	// one address share this limit, and so do the accounts from one address on
+	// their first day.
+	FileQuotaBytes int64 `protobuf:"varint,9,opt,name=file_quota_bytes,json=fileQuotaBytes,proto3" json:"file_quota_bytes,omitempty"`
+	// The same for a guest. The default is 100 MiB.
+	GuestFileQuotaBytes int64 `protobuf:"varint,10,opt,name=guest_file_quota_bytes,json=guestFileQuotaBytes,proto3" json:"guest_file_quota_bytes,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Settings) Reset() {
@@ -445,6 +462,27 @@ func (x *Settings) GetLongerRetentionAllowed() bool {
 func (x *Settings) GetQuotaBytes() int64 {
 	if x != nil {
 		return x.QuotaBytes
+	}
+	return 0
+}
+
+func (x *Settings) GetMaxFileBytes() int64 {
+	if x != nil {
+		return x.MaxFileBytes
+	}
+	return 0
+}
+
+func (x *Settings) GetFileQuotaBytes() int64 {
+	if x != nil {
+		return x.FileQuotaBytes
+	}
+	return 0
+}
+
+func (x *Settings) GetGuestFileQuotaBytes() int64 {
+	if x != nil {
+		return x.GuestFileQuotaBytes
 	}
 	return 0
 }
@@ -540,7 +578,7 @@ const file_chat_v1_cluster_proto_rawDesc = "" +
 	"\x12GetSettingsRequest\"\x80\x01\n" +
 	"\x13GetSettingsResponse\x12-\n" +
 	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\x12:\n" +
-	"\x19host_starts_conversations\x18\x02 \x01(\bR\x17hostStartsConversations\"\xf2\x02\n" +
+	"\x19host_starts_conversations\x18\x02 \x01(\bR\x17hostStartsConversations\"\xf7\x03\n" +
 	"\bSettings\x12:\n" +
 	"\vedit_window\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"editWindow\x12>\n" +
@@ -550,7 +588,11 @@ const file_chat_v1_cluster_proto_rawDesc = "" +
 	"\x13registration_closed\x18\x05 \x01(\bR\x12registrationClosed\x128\n" +
 	"\x18longer_retention_allowed\x18\x06 \x01(\bR\x16longerRetentionAllowed\x12\x1f\n" +
 	"\vquota_bytes\x18\a \x01(\x03R\n" +
-	"quotaBytes\"^\n" +
+	"quotaBytes\x12$\n" +
+	"\x0emax_file_bytes\x18\b \x01(\x03R\fmaxFileBytes\x12(\n" +
+	"\x10file_quota_bytes\x18\t \x01(\x03R\x0efileQuotaBytes\x123\n" +
+	"\x16guest_file_quota_bytes\x18\n" +
+	" \x01(\x03R\x13guestFileQuotaBytes\"^\n" +
 	"\x06Server\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +

@@ -3684,6 +3684,31 @@ definitions:
           All guests from one address together have twice the rates of one account,
           and can add twice this quota in two days. The same holds for the accounts
           from one address on their first day.
+      maxFileBytes:
+        type: string
+        format: int64
+        description: The size of the largest file that can be uploaded. The default
+          is 100 MiB.
+      fileQuotaBytes:
+        type: string
+        format: int64
+        description: |-
+          The bytes that the files of an account may have in its first year. Each
+          further year adds the same amount. The default is 10 GiB, and 0 means no
+          limit. Operators can give an account a fixed quota instead. Without that,
+          bots and the host program have no quota.
+
+          A file counts from the start of its upload until its message or avatar is
+          gone, or for a day if it is never used. An account with a quota can also
+          have only 100,000 files for each year, and 1,000 unused uploads.
+
+          On one day (UTC), an account can upload twice its quota. All guests from
+          one address share this limit, and so do the accounts from one address on
+          their first day.
+      guestFileQuotaBytes:
+        type: string
+        format: int64
+        description: The same for a guest. The default is 100 MiB.
     description: |-
       Settings apply to the whole cluster. A duration of 0 means that there is no
       limit.

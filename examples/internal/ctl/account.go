@@ -32,7 +32,7 @@ func listLargestAccounts(ctx context.Context, c *call) error {
 }
 
 func printAccounts(c *call, accounts ...*adminpb.ManagedAccount) {
-	c.printRow(nil, "NAME", "KIND", "LAST LOGIN", "STORED", "DISPLAY NAME")
+	c.printRow(nil, "NAME", "KIND", "LAST LOGIN", "STORED", "FILES", "DISPLAY NAME")
 	for _, m := range accounts {
 		kind := formatEnum(m.Account.Kind)
 		if m.Account.Operator {
@@ -41,13 +41,18 @@ func printAccounts(c *call, accounts ...*adminpb.ManagedAccount) {
 		if m.Disabled {
 			kind += ", disabled"
 		}
-		stored := formatSize(m.StoredBytes)
-		if m.QuotaBytes != nil {
-			stored += ", quota " + formatQuota(*m.QuotaBytes)
-		}
-		c.printRow(m, m.Account.Name, kind, formatTimestamp(m.Account.LoginTime), stored,
+		c.printRow(m, m.Account.Name, kind, formatTimestamp(m.Account.LoginTime),
+			formatUsage(m.StoredBytes, m.QuotaBytes), formatUsage(m.FileBytes, m.FileQuotaBytes),
 			cmp.Or(m.Account.DisplayName, "-"))
 	}
+}
+
+// formatUsage adds the quota to a size, if the account has one of its own.
+func formatUsage(bytes int64, quota *int64) string {
+	if quota == nil {
+		return formatSize(bytes)
+	}
+	return formatSize(bytes) + ", quota " + formatQuota(*quota)
 }
 
 func createAccount(ctx context.Context, c *call) error {
@@ -71,8 +76,8 @@ func createAccount(ctx context.Context, c *call) error {
 }
 
 func updateAccount(ctx context.Context, c *call) error {
-	quota := c.settings.QuotaBytes
-	if c.kind == 0 && !c.password && c.operator == nil && c.disabled == nil && !c.endSessions && quota == nil {
+	if c.kind == 0 && !c.password && c.operator == nil && c.disabled == nil && !c.endSessions &&
+		c.settings.QuotaBytes == nil && c.settings.FileQuotaBytes == nil {
 		return c.wrapUsage(errors.New("no flag names a change"))
 	}
 	password, err := readPassword(ctx, c)
@@ -81,7 +86,8 @@ func updateAccount(ctx context.Context, c *call) error {
 	}
 	resp, err := c.cluster.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{
 		User: c.arguments[0], Kind: c.kind, Password: password,
-		Operator: c.operator, Disabled: c.disabled, EndSessions: c.endSessions, QuotaBytes: quota,
+		Operator: c.operator, Disabled: c.disabled, EndSessions: c.endSessions,
+		QuotaBytes: c.settings.QuotaBytes, FileQuotaBytes: c.settings.FileQuotaBytes,
 	})
 	if err == nil {
 		printAccounts(c, resp.Account)

@@ -56,7 +56,8 @@ var adminCommands = []adminCommand{
 	{"list-largest-accounts", "", "list the accounts that store the most", listLargestAccounts},
 	{"create-account", "NAME [--kind KIND] [--password] [--operator]",
 		"create the account of a person or a bot", createAccount},
-	{"update-account", "NAME [--kind KIND] [--password] [--operator] [--disabled] [--end-sessions] [--quota SIZE]",
+	{"update-account",
+		"NAME [--kind KIND] [--password] [--operator] [--disabled] [--end-sessions] [--quota SIZE] [--file-quota SIZE]",
 		"change or disable an account, or end its sessions", updateAccount},
 	{"create-token", "NAME [--label TEXT]", "print a new token for a bot", createToken},
 	{"delete-account", "NAME [--erase] [--yes]", "delete an account", deleteAccount},
@@ -77,7 +78,8 @@ var adminCommands = []adminCommand{
 	{"get-settings", "", "show the settings of the cluster", getSettings},
 	{"update-settings",
 		"[--edit-window TIME] [--delete-window TIME] [--retention TIME] " +
-			"[--longer-retention-allowed] [--guests-allowed] [--registration-closed] [--quota SIZE] [--yes]",
+			"[--longer-retention-allowed] [--guests-allowed] [--registration-closed] [--quota SIZE] " +
+			"[--max-file-size SIZE] [--file-quota SIZE] [--guest-file-quota SIZE] [--yes]",
 		"change settings of the cluster", updateSettings},
 	{"list-sinks", "", "show the progress of sinks, such as push notifications", listSinks},
 	{"get-cluster", "", "show the nodes and the findings of the cluster", getCluster},
@@ -173,11 +175,17 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 	addSwitch(&f.settings.GuestsAllowed, "guests-allowed", "let people chat as guests, without a registration")
 	addSwitch(&f.settings.RegistrationClosed, "registration-closed",
 		"let only operators create accounts with passwords")
-	s.Func("quota", "the `size` that an account may store, such as 500MiB; 0 for no limit;\n"+
-		"for one account also default, which is the quota of the cluster", func(text string) (err error) {
-		f.settings.QuotaBytes, err = parseQuota(text)
-		return err
-	})
+	addSize := func(field **int64, name, usage string) {
+		s.Func(name, usage, func(text string) (err error) {
+			*field, err = parseQuota(text)
+			return err
+		})
+	}
+	const quotaValues = "; 0 for no limit;\nfor one account also default, which is the quota of the cluster"
+	addSize(&f.settings.QuotaBytes, "quota", "the `size` that an account may store, such as 500MiB"+quotaValues)
+	addSize(&f.settings.FileQuotaBytes, "file-quota", "the `size` of all files of an account, such as 20GiB"+quotaValues)
+	addSize(&f.settings.GuestFileQuotaBytes, "guest-file-quota", "the `size` of all files of a guest; 0 for no limit")
+	addSize(&f.settings.MaxFileBytes, "max-file-size", "the `size` of the largest file, at most 5GiB")
 	addLimit(&f.settings.EditWindow, "edit-window", "the `time` in which authors can edit their messages")
 	addLimit(&f.settings.DeleteWindow, "delete-window", "the `time` in which authors can delete their messages")
 	addLimit(&f.settings.Retention, "retention", "the `time` after which messages are removed")

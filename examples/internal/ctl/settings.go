@@ -74,6 +74,9 @@ func printSettings(c *call, s *chatpb.Settings) {
 	c.printRow(nil, "guests-allowed", fmt.Sprint(s.GuestsAllowed))
 	c.printRow(nil, "registration-closed", fmt.Sprint(s.RegistrationClosed))
 	c.printRow(nil, "quota", formatQuota(s.QuotaBytes))
+	c.printRow(nil, "max-file-size", formatSize(s.MaxFileBytes))
+	c.printRow(nil, "file-quota", formatQuota(s.FileQuotaBytes))
+	c.printRow(nil, "guest-file-quota", formatQuota(s.GuestFileQuotaBytes))
 }
 
 // sizeUnits has the units of sizes. Each is 1,024 times the one before.

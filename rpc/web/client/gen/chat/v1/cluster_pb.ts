@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/v1/cluster.proto.
  */
 export const file_chat_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChVjaGF0L3YxL2NsdXN0ZXIucHJvdG8SB2NoYXQudjEiEgoQR2V0U3RhdHVzUmVxdWVzdCLOAQoRR2V0U3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoCRIbCgRyb2xlGAIgASgOMg0uY2hhdC52MS5Sb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgJEhUKDWFwcGxpZWRfaW5kZXgYBSABKAQSDQoFcmVhZHkYBiABKAgSDgoGZGV0YWlsGAcgASgJEiAKB3NlcnZlcnMYCCADKAsyDy5jaGF0LnYxLlNlcnZlchISCgpjbHVzdGVyX2lkGAkgASgJIhQKEkdldFNldHRpbmdzUmVxdWVzdCJdChNHZXRTZXR0aW5nc1Jlc3BvbnNlEiMKCHNldHRpbmdzGAEgASgLMhEuY2hhdC52MS5TZXR0aW5ncxIhChlob3N0X3N0YXJ0c19jb252ZXJzYXRpb25zGAIgASgIIoYCCghTZXR0aW5ncxIuCgtlZGl0X3dpbmRvdxgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIwCg1kZWxldGVfd2luZG93GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEiwKCXJldGVudGlvbhgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIWCg5ndWVzdHNfYWxsb3dlZBgEIAEoCBIbChNyZWdpc3RyYXRpb25fY2xvc2VkGAUgASgIEiAKGGxvbmdlcl9yZXRlbnRpb25fYWxsb3dlZBgGIAEoCBITCgtxdW90YV9ieXRlcxgHIAEoAyJDCgZTZXJ2ZXISCgoCaWQYASABKAkSDwoHYWRkcmVzcxgCIAEoCRINCgV2b3RlchgDIAEoCBINCgVhbGl2ZRgEIAEoCCp3CgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABIQCgxST0xFX09VVFNJREUQARIRCg1ST0xFX0ZPTExPV0VSEAISEgoOUk9MRV9DQU5ESURBVEUQAxIPCgtST0xFX0xFQURFUhAEEg8KC1JPTEVfRkFJTEVEEAUyngEKDkNsdXN0ZXJTZXJ2aWNlEkIKCUdldFN0YXR1cxIZLmNoYXQudjEuR2V0U3RhdHVzUmVxdWVzdBoaLmNoYXQudjEuR2V0U3RhdHVzUmVzcG9uc2USSAoLR2V0U2V0dGluZ3MSGy5jaGF0LnYxLkdldFNldHRpbmdzUmVxdWVzdBocLmNoYXQudjEuR2V0U2V0dGluZ3NSZXNwb25zZUIkWiJleGFtcGxlLmNvbS9jaGF0L3JwYy9jaGF0cGI7Y2hhdHBiYgZwcm90bzM", [file_google_protobuf_duration]);
+  fileDesc("ChVjaGF0L3YxL2NsdXN0ZXIucHJvdG8SB2NoYXQudjEiEgoQR2V0U3RhdHVzUmVxdWVzdCLOAQoRR2V0U3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoCRIbCgRyb2xlGAIgASgOMg0uY2hhdC52MS5Sb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgJEhUKDWFwcGxpZWRfaW5kZXgYBSABKAQSDQoFcmVhZHkYBiABKAgSDgoGZGV0YWlsGAcgASgJEiAKB3NlcnZlcnMYCCADKAsyDy5jaGF0LnYxLlNlcnZlchISCgpjbHVzdGVyX2lkGAkgASgJIhQKEkdldFNldHRpbmdzUmVxdWVzdCJdChNHZXRTZXR0aW5nc1Jlc3BvbnNlEiMKCHNldHRpbmdzGAEgASgLMhEuY2hhdC52MS5TZXR0aW5ncxIhChlob3N0X3N0YXJ0c19jb252ZXJzYXRpb25zGAIgASgIItgCCghTZXR0aW5ncxIuCgtlZGl0X3dpbmRvdxgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIwCg1kZWxldGVfd2luZG93GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEiwKCXJldGVudGlvbhgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIWCg5ndWVzdHNfYWxsb3dlZBgEIAEoCBIbChNyZWdpc3RyYXRpb25fY2xvc2VkGAUgASgIEiAKGGxvbmdlcl9yZXRlbnRpb25fYWxsb3dlZBgGIAEoCBITCgtxdW90YV9ieXRlcxgHIAEoAxIWCg5tYXhfZmlsZV9ieXRlcxgIIAEoAxIYChBmaWxlX3F1b3RhX2J5dGVzGAkgASgDEh4KFmd1ZXN0X2ZpbGVfcXVvdGFfYnl0ZXMYCiABKAMiQwoGU2VydmVyEgoKAmlkGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSDQoFdm90ZXIYAyABKAgSDQoFYWxpdmUYBCABKAgqdwoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASEAoMUk9MRV9PVVRTSURFEAESEQoNUk9MRV9GT0xMT1dFUhACEhIKDlJPTEVfQ0FORElEQVRFEAMSDwoLUk9MRV9MRUFERVIQBBIPCgtST0xFX0ZBSUxFRBAFMp4BCg5DbHVzdGVyU2VydmljZRJCCglHZXRTdGF0dXMSGS5jaGF0LnYxLkdldFN0YXR1c1JlcXVlc3QaGi5jaGF0LnYxLkdldFN0YXR1c1Jlc3BvbnNlEkgKC0dldFNldHRpbmdzEhsuY2hhdC52MS5HZXRTZXR0aW5nc1JlcXVlc3QaHC5jaGF0LnYxLkdldFNldHRpbmdzUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_google_protobuf_duration]);
 
 /**
  * @generated from message chat.v1.GetStatusRequest
@@ -212,6 +212,38 @@ export type Settings = Message<"chat.v1.Settings"> & {
    * @generated from field: int64 quota_bytes = 7;
    */
   quotaBytes: bigint;
+
+  /**
+   * The size of the largest file that can be uploaded. The default is 100 MiB.
+   *
+   * @generated from field: int64 max_file_bytes = 8;
+   */
+  maxFileBytes: bigint;
+
+  /**
+   * The bytes that the files of an account may have in its first year. Each
+   * further year adds the same amount. The default is 10 GiB, and 0 means no
+   * limit. Operators can give an account a fixed quota instead. Without that,
+   * bots and the host program have no quota.
+   *
+   * A file counts from the start of its upload until its message or avatar is
+   * gone, or for a day if it is never used. An account with a quota can also
+   * have only 100,000 files for each year, and 1,000 unused uploads.
+   *
+   * On one day (UTC), an account can upload twice its quota. All guests from
+   * one address share this limit, and so do the accounts from one address on
+   * their first day.
+   *
+   * @generated from field: int64 file_quota_bytes = 9;
+   */
+  fileQuotaBytes: bigint;
+
+  /**
+   * The same for a guest. The default is 100 MiB.
+   *
+   * @generated from field: int64 guest_file_quota_bytes = 10;
+   */
+  guestFileQuotaBytes: bigint;
 };
 
 /**
