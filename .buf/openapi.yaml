@@ -16,6 +16,12 @@ openapiOptions:
             Users: Login returns the token for the header Authorization of other calls. If the host program authenticates the
             users itself, for example with cookies, Register and Login fail with HOST_ACCOUNTS.
 
+            Files: PUT or POST /files?name=NAME&room_id=ID stores the body as a file, and returns an Attachment. It needs
+            Content-Length, and both parameters are optional. GET or HEAD /files/ID returns the file with the URI chat-file:ID,
+            and supports Range and If-None-Match. BatchGetFileURLs returns URLs that need no header.
+
+                curl -T photo.jpg -H "Authorization: Bearer $TOKEN" http://localhost:8080/chat/files/
+
             JSON: Numbers of 64 bits, such as seq, are strings. Fields that are 0, false or empty are omitted in responses. The
             comments use the names of the schema: operation_id is operationId in JSON.
 

@@ -160,9 +160,14 @@ func (s *Service) newAction(ctx context.Context, method string, req any) (Action
 	}
 	if r, ok := req.(interface{ GetAttachments() []*chatpb.Attachment }); ok {
 		a.Attachments = r.GetAttachments()
+		if err := s.describeStoredFiles(ctx, a.Attachments); err != nil {
+			return a, err
+		}
 	}
 	a.Target = s.targetName(req)
 	switch r := req.(type) {
+	case *chatpb.UploadFileRequest:
+		a.Attachments = []*chatpb.Attachment{{Name: r.Name, MediaType: r.MediaType, SizeBytes: r.SizeBytes}}
 	case *chatpb.CreateRoomRequest:
 		a.RoomName, _ = canonicalName("name", r.Name)
 	case *chatpb.JoinRoomRequest:

@@ -56,6 +56,8 @@ var methodAccess = map[string]access{
 	"/chat.v1.MessageService/BatchGetMessages":    accessRead,
 	"/chat.v1.MessageService/ListReactions":       accessRead,
 	"/chat.v1.MessageService/ListSavedMessages":   accessRead,
+	"/chat.v1.FileService/DownloadFile":           accessRead,
+	"/chat.v1.FileService/BatchGetFileURLs":       accessRead,
 	"/chat.v1.EventService/SendSignal":            accessRead,
 
 	// These methods need no leader; see authorizeOperator.

@@ -15,6 +15,7 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/transport"
 )
 
 // maxLeaderless is how long a node without a leader continues to accept session
@@ -82,6 +83,11 @@ func (s *Service) authenticateCall(ctx context.Context, method string) (context.
 			return nil, chaterr.ErrHostAccounts
 		}
 		return ctx, nil
+	}
+	if call, ok := transport.From[transport.DownloadCall](ctx); ok {
+		if uri, token, isSigned := call.SignedURL(); isSigned {
+			return s.authenticateFileURL(ctx, uri, token)
+		}
 	}
 	caller, err := s.authenticateCaller(ctx, access)
 	if access == accessRotate && errors.Is(err, chaterr.ErrUnauthenticated) && !s.isIdentifiedByHost(ctx) {

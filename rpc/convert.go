@@ -187,6 +187,7 @@ func toMessage(m state.Message) *chatpb.Message {
 	for _, a := range m.Attachments {
 		out.Attachments = append(out.Attachments, &chatpb.Attachment{
 			Uri: a.Uri, Name: a.Name, MediaType: a.MediaType, SizeBytes: a.SizeBytes, Sha256: a.Sha256, Data: a.Data,
+			ThumbnailUri: a.ThumbnailUri, Width: a.Width, Height: a.Height,
 		})
 	}
 	for _, r := range m.Reactions {

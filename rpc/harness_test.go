@@ -19,6 +19,7 @@ import (
 	gstatus "google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
 	"example.com/chat/internal/chaterr"
@@ -248,6 +249,10 @@ type testHost struct {
 	failed  chan struct{} // Options.Failed; closed by tests
 }
 
+type memoryBucket struct{ *buckettest.Memory }
+
+func (memoryBucket) Exists() error { return nil }
+
 // newTestHost starts a testHost, which stops at the end of the test.
 func newTestHost(t testing.TB, log *zap.Logger, opts ...grpc.ServerOption) *testHost {
 	t.Helper()
@@ -255,6 +260,7 @@ func newTestHost(t testing.TB, log *zap.Logger, opts ...grpc.ServerOption) *test
 	h := &testHost{fakeReplica: r, server: grpc.NewServer(opts...), network: simnet.New(0), failed: make(chan struct{})}
 	h.Service = New(Options{
 		Replica: r, Hub: r.hub, Signals: signals.New(signals.Options{Hub: r.hub}), Logger: log, Failed: h.failed, PublicDirectory: true,
+		Bucket: memoryBucket{buckettest.NewMemory()},
 		Status: func() *chatpb.GetStatusResponse {
 			return &chatpb.GetStatusResponse{NodeId: "n1", Role: chatpb.Role_ROLE_LEADER, Servers: []*chatpb.Server{{Id: "n1", Address: "n1:8443"}}}
 		},

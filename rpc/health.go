@@ -30,7 +30,7 @@ const maxWatches = 8192
 
 var clientServices = []*grpc.ServiceDesc{
 	&chatpb.AccountService_ServiceDesc, &chatpb.RoomService_ServiceDesc, &chatpb.MessageService_ServiceDesc,
-	&chatpb.EventService_ServiceDesc, &chatpb.ClusterService_ServiceDesc,
+	&chatpb.FileService_ServiceDesc, &chatpb.EventService_ServiceDesc, &chatpb.ClusterService_ServiceDesc,
 }
 
 // healthReports are the grpc.health.v1 servers that report the status of the

@@ -107,8 +107,8 @@ func TestServerOptions_SlowCalls(t *testing.T) {
 			wantStatus(t, method, begin(method).SendMsg(&healthpb.HealthListRequest{}), codes.OK, "")
 		}
 		time.Sleep(time.Second)
-		// with Subscribe, Watch, and twice Connect
-		if got, want := open.Load(), int32(guard.MaxSlowCalls+4); got != want {
+		// with Subscribe, Watch, and twice Connect and UploadFile
+		if got, want := open.Load(), int32(guard.MaxSlowCalls+6); got != want {
 			t.Errorf("%d calls are open, want %d", got, want)
 		}
 	})

@@ -116,7 +116,7 @@ type Replica interface {
 }
 
 // Options are the dependencies and settings of a [Service]. Replica, Hub,
-// Signals, Status and Logger are required.
+// Signals, Bucket, Status and Logger are required.
 type Options struct {
 	// Replica replicates the commands, and provides the state for reads.
 	Replica Replica
@@ -126,6 +126,9 @@ type Options struct {
 
 	// Signals exchanges presence and the signals of users with the other nodes.
 	Signals *signals.Exchange
+
+	// Bucket stores the content of files.
+	Bucket Bucket
 
 	// Authenticator returns the user who makes a call. If it is nil, callers
 	// need a session token from Login.
@@ -252,6 +255,10 @@ type Service struct {
 	firstCalls  *limit.Turns[string] // see authenticateHostUser
 	searchCache *search.Cache
 
+	uploads, downloads *transfers
+	filePacer          filePacer
+	damageLog          rate.Sometimes // see download.send
+
 	mu sync.Mutex // guards the fields below
 
 	// subscribeStreams and connectStreams count the open streams of each
@@ -317,6 +324,10 @@ func New(o Options) *Service {
 		unstoredLog:      rate.Sometimes{Interval: time.Minute},
 		scans:            limit.NewTurns[uint64](max(1, runtime.GOMAXPROCS(0)/2), 1, maxWaitingReads),
 		searchCache:      search.NewCache(searchCacheBytes),
+		uploads:          newTransfers(maxUploads),
+		downloads:        newTransfers(maxDownloads),
+		filePacer:        newFilePacer(),
+		damageLog:        rate.Sometimes{Interval: time.Minute},
 	}
 	s.refusal.Store(&refusal{started: make(chan struct{})})
 	return s
@@ -335,6 +346,7 @@ func (s *Service) Register(r grpc.ServiceRegistrar) {
 	chatpb.RegisterAccountServiceServer(w, accountService{Service: s})
 	chatpb.RegisterRoomServiceServer(w, roomService{Service: s})
 	chatpb.RegisterMessageServiceServer(w, messageService{Service: s})
+	chatpb.RegisterFileServiceServer(w, fileService{Service: s})
 	chatpb.RegisterEventServiceServer(w, eventService{Service: s})
 	chatpb.RegisterClusterServiceServer(w, clusterService{Service: s})
 }

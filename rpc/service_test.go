@@ -60,7 +60,7 @@ func TestMethodAccess_Reads(t *testing.T) {
 	methods := schemaMethods(t)
 	for name, m := range methods {
 		changes := m.Input().Fields().ByName("operation_id") != nil
-		if _, ok := methodAccess[name]; !ok && !changes && !m.IsStreamingServer() {
+		if _, ok := methodAccess[name]; !ok && !changes && !m.IsStreamingServer() && !m.IsStreamingClient() {
 			t.Errorf("%s is not in methodAccess", name)
 		}
 	}

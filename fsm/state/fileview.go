@@ -144,3 +144,7 @@ func (v *View) OrphanFiles(ids []string) ([]string, error) {
 	isNoOrphan := func(id string) bool { return !ValidFileID(id) || v.has(nameKey(keyFile, id)) }
 	return slices.DeleteFunc(slices.Clone(ids), isNoOrphan), v.err
 }
+
+// FileURLKey returns [File.URLKey] for a caller that is not known yet. It
+// returns nil if no file has the ID, which may be malformed.
+func (v *View) FileURLKey(id string) ([]byte, error) { return v.file(id).GetUrlKey(), v.err }

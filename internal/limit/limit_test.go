@@ -245,3 +245,18 @@ func TestTurns_IsWanted(t *testing.T) {
 		}
 	})
 }
+
+func TestShares_PerCaller(t *testing.T) {
+	s := NewShares[string](10)
+	s.PerCaller = 1
+	remove, _ := s.Add("a", nil)
+	if _, ok := s.Add("a", nil); ok {
+		t.Error("a caller has exceeded its limit")
+	}
+	remove()
+	for _, caller := range []string{"a", "b"} {
+		if _, ok := s.Add(caller, nil); !ok {
+			t.Errorf("%s was refused", caller)
+		}
+	}
+}

@@ -27,6 +27,10 @@ type Shares[K comparable] struct {
 	// first call of [Shares.Add].
 	Eviction Eviction
 
+	// PerCaller, unless it is 0, is the number of requests above which a caller
+	// is refused even if there is room. Set it before the first call of Add.
+	PerCaller int
+
 	max int
 
 	mu     sync.Mutex // guards the fields below
@@ -101,6 +105,8 @@ func (s *Shares[K]) add(caller K, r *request) (own *share[K], evicted *request) 
 		own = &share[K]{caller: caller}
 		s.shares[caller] = own
 		heap.Push(&s.sorted, own)
+	} else if own.requests.Len() == s.PerCaller {
+		return own, r
 	}
 	r.element = own.requests.PushBack(r)
 	s.count++

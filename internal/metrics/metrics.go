@@ -19,6 +19,8 @@ type State struct {
 	Committed, Applied               uint64
 	PendingProposals                 int
 	SubscribeStreams, ConnectStreams int
+	Uploads, Downloads               int
+	UploadedBytes, DownloadedBytes   uint64
 	LeaderChanges                    int
 	Backups                          uint64
 	SnapshotIndex                    uint64
@@ -121,6 +123,14 @@ func New(nodeID string, state func() State) *Metrics {
 		func(s State) float64 { return float64(s.SubscribeStreams) })
 	add(prometheus.GaugeValue, "chat_connect_streams", "Number of open streams on which clients send messages.",
 		func(s State) float64 { return float64(s.ConnectStreams) })
+	add(prometheus.GaugeValue, "chat_uploads", "Number of running uploads of files.",
+		func(s State) float64 { return float64(s.Uploads) })
+	add(prometheus.GaugeValue, "chat_downloads", "Number of running downloads of files.",
+		func(s State) float64 { return float64(s.Downloads) })
+	add(prometheus.CounterValue, "chat_uploaded_bytes_total", "Content of files that the node has received.",
+		func(s State) float64 { return float64(s.UploadedBytes) })
+	add(prometheus.CounterValue, "chat_downloaded_bytes_total", "Content of files that the node has sent.",
+		func(s State) float64 { return float64(s.DownloadedBytes) })
 	add(prometheus.GaugeValue, "chat_disk_free_bytes",
 		"Free space of the file system with the data directory; NaN if it is unknown.",
 		func(s State) float64 { return s.FreeDisk })

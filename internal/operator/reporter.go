@@ -166,6 +166,9 @@ func (r *Reporter) Gauges() metrics.State {
 		state.SnapshotIndex, state.SnapshotBytes = newest.Index, newest.Size
 	}
 	state.SubscribeStreams, state.ConnectStreams = o.Service.Streams()
+	uploads, downloads := o.Service.Transfers()
+	state.Uploads, state.UploadedBytes = uploads.Running, uploads.Bytes
+	state.Downloads, state.DownloadedBytes = downloads.Running, downloads.Bytes
 	for _, server := range s.Servers {
 		if state.Leading && server.Alive {
 			state.Lag[server.ID] = server.Lag

@@ -39,6 +39,32 @@ type SocketCall interface {
 	Detach() (end func(error))
 }
 
+// BlockingCall is the [grpc.ServerTransportStream] of a call over HTTP, whose
+// handler must not return while RecvMsg or SendMsg is running.
+type BlockingCall interface {
+	HTTPCall
+
+	// Interrupt makes the transfer of a file fail, also if it is blocked.
+	Interrupt()
+}
+
+// FileFrameBytes is the size of the parts in which files pass through a node.
+const FileFrameBytes = 64 << 10
+
+// DownloadCall is the [grpc.ServerTransportStream] of GET and HEAD /files/ID,
+// which call DownloadFile.
+type DownloadCall interface {
+	BlockingCall
+
+	// SignedURL returns the file and the token in the URL. ok is false if the
+	// URL has no token, so that the usual authentication applies.
+	SignedURL() (uri, token string, ok bool)
+
+	// SelectRange returns the bytes of a file that the request asks for. length
+	// is 0 if it needs none. Call SelectRange once, before the first frame.
+	SelectRange(file *chatpb.Attachment) (offset, length int64)
+}
+
 // From returns the transport of a call, if it has the type T.
 func From[T HTTPCall](ctx context.Context) (call T, ok bool) {
 	call, ok = grpc.ServerTransportStreamFromContext(ctx).(T)

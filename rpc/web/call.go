@@ -106,7 +106,7 @@ type transportStream struct {
 
 var (
 	_ grpc.ServerTransportStream = (*transportStream)(nil)
-	_ transport.HTTPCall         = (*transportStream)(nil)
+	_ transport.BlockingCall     = (*transportStream)(nil)
 )
 
 func (t *transportStream) Method() string                  { return t.method }
@@ -118,6 +118,9 @@ func (t *transportStream) SetTrailer(md metadata.MD) error { return addMetadata(
 // Package rpc calls it before the response begins. For HTTP/2, net/http turns
 // the header into a GOAWAY frame.
 func (t *transportStream) CloseConnection() { t.connection.header.Set("Connection", "close") }
+
+// Interrupt ends the writes of the response.
+func (t *transportStream) Interrupt() { t.connection.write.expire() }
 
 func addMetadata(to http.Header, md metadata.MD) error {
 	for k, values := range md {

@@ -102,6 +102,16 @@ func (l *deadline) reset(d time.Duration) {
 	}
 }
 
+// clear removes the deadline, also that of the http.Server.
+func (l *deadline) clear() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.timer != nil {
+		l.timer.Stop()
+	}
+	_ = l.set(time.Time{})
+}
+
 // expire ends the reads or writes now. net/http starts no timer for a time in
 // the past.
 func (l *deadline) expire() {

@@ -26,12 +26,15 @@
 //	POST /chat.v1.SERVICE/METHOD  the methods of the schema chat.v1
 //	GET  /events                  the events of the caller
 //	GET  /socket                  calls and events on one WebSocket
+//	PUT  /files                   stores a file; POST works too
+//	GET  /files/ID                returns a file
 //	GET  /client.js               the JavaScript client
 //	GET  /admin.js                its module for operators
 //	GET  /openapi.yaml            a description of the methods
 //
-// EventService.Connect is the only method that is missing, because browsers
-// cannot send streams. The calls of admin.js need [Options.RegisterAdmin].
+// Browsers cannot send streams. So EventService.Connect is missing, and /files
+// takes the place of FileService.UploadFile. The calls of admin.js need
+// [Options.RegisterAdmin].
 //
 // A method accepts and returns a JSON object. An error has an HTTP status, and
 // the same code and reason as in gRPC:
@@ -78,6 +81,30 @@
 //
 // When the node ends the stream, the last event has the type "end", and its
 // data has the code, reason and message of the error.
+//
+// # Files
+//
+// The body of an upload is the file itself. The response is an attachment,
+// whose URI "chat-file:ID" goes into a message:
+//
+//	curl -T photo.jpg -H "Authorization: Bearer $TOKEN" \
+//	  http://localhost:8080/chat/files/
+//	curl -OJ -H "Authorization: Bearer $TOKEN" \
+//	  http://localhost:8080/chat/files/ID
+//
+// FileService in the schema chat.v1 documents the routes. The stream
+// interceptor sees them as calls of UploadFile and DownloadFile.
+//
+// An <img> sends no token, so BatchGetFileURLs returns URLs that work for 10 to
+// 20 minutes without one. The interceptors and the Authenticator see that call,
+// and not the requests for these URLs. If your middleware refuses requests
+// without credentials, let downloads pass. They are still authenticated:
+//
+//	mux.Handle("/chat/", requireLogin(http.StripPrefix("/chat", api)))
+//	mux.Handle("GET /chat/files/", http.StripPrefix("/chat", api))
+//
+// When a user logs out of the host program, call Logout for that user, which
+// ends these URLs at once.
 //
 // # The WebSocket
 //
@@ -142,8 +169,9 @@
 // could exhaust the memory of a server without limits, so create the server
 // with [NewServer], and its listener with chat.LimitListener.
 //
-// Event streams last for hours. The WriteTimeout of a server does not end them,
-// but [http.TimeoutHandler] does, so do not put it around this handler.
+// Event streams last for hours, and the transfer of a file for minutes. The
+// timeouts of a server do not end them, but [http.TimeoutHandler] does, so do
+// not put it around this handler.
 // Middleware that wraps the [http.ResponseWriter] needs a method Unwrap; see
 // [http.ResponseController].
 //
@@ -179,6 +207,7 @@ import (
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/guard"
 	"example.com/chat/internal/transport"
+	"example.com/chat/rpc/chatpb"
 )
 
 // maxRequestSize is the maximum size of a request in bytes. It should be small,
@@ -274,10 +303,18 @@ func (s *serviceMux) RegisterService(d *grpc.ServiceDesc, service any) {
 		s.addSocketMethod(&socketMethod{path: path, service: service, unary: m.Handler})
 	}
 	for _, m := range d.Streams {
+		path := fmt.Sprintf("/%s/%s", d.ServiceName, m.StreamName)
+		switch path {
+		case chatpb.FileService_UploadFile_FullMethodName:
+			for _, pattern := range []string{"POST /files", "PUT /files", "PUT /files/{name...}"} {
+				s.mux.Handle(pattern, s.uploadHandler(path, m, service))
+			}
+		case chatpb.FileService_DownloadFile_FullMethodName:
+			s.mux.Handle("GET /files/{id}", s.downloadHandler(path, m, service))
+		}
 		if m.ClientStreams { // browsers cannot send streams
 			continue
 		}
-		path := fmt.Sprintf("/%s/%s", d.ServiceName, m.StreamName)
 		s.handleMethod(path, "application/connect+", streamUsage, prepareStream(s.streamHandler(path, m, service)))
 		if m.StreamName == "Subscribe" {
 			s.mux.Handle("GET /events", prepareStream(s.eventsHandler(path, m, service)))
@@ -297,7 +334,7 @@ const (
 // Content-Type before json or proto.
 func (s *serviceMux) handleMethod(path, mediaTypePrefix, usage string, method http.Handler) {
 	s.mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
-		mediaType, _, _ := strings.Cut(strings.ToLower(r.Header.Get("Content-Type")), ";")
+		mediaType := mediaTypeOf(r)
 		format := strings.TrimPrefix(mediaType, mediaTypePrefix)
 		switch {
 		case r.Method != http.MethodPost:
@@ -312,6 +349,12 @@ func (s *serviceMux) handleMethod(path, mediaTypePrefix, usage string, method ht
 			s.serveTracked(w, r, method)
 		}
 	})
+}
+
+// mediaTypeOf returns the Content-Type of a request without its parameters.
+func mediaTypeOf(r *http.Request) string {
+	mediaType, _, _ := strings.Cut(strings.ToLower(r.Header.Get("Content-Type")), ";")
+	return strings.TrimSpace(mediaType)
 }
 
 func isCompressed(r *http.Request) bool {
@@ -343,8 +386,9 @@ func (s *serviceMux) serveTracked(w http.ResponseWriter, r *http.Request, method
 
 func refuseUnknownPath(w http.ResponseWriter, r *http.Request) {
 	writeError(w, http.StatusNotFound, "%s %s does not exist. "+
-		"There are POST /chat.v1.SERVICE/METHOD, GET /events, GET /socket, GET /client.js and "+
-		"GET /openapi.yaml, which describes all methods. Only gRPC has EventService.Connect.", r.Method, r.URL.Path)
+		"There are POST /chat.v1.SERVICE/METHOD, GET /events, GET /socket, PUT /files, GET /files/ID, "+
+		"GET /client.js and GET /openapi.yaml, which describes all methods. "+
+		"Only gRPC has EventService.Connect and FileService.UploadFile.", r.Method, r.URL.Path)
 }
 
 // writeError writes an error of the handler itself, in the same format as the

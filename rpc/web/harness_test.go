@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/testenv"
 	"example.com/chat/rpc/web"
@@ -47,6 +48,7 @@ type testHost struct {
 	t       *testing.T
 	options testOptions
 	network *simnet.Net
+	bucket  *buckettest.Memory
 	errors  *observer.ObservedLogs // of all nodes; must be empty at the end
 	nodes   []*testNode
 }
@@ -64,7 +66,7 @@ func startHost(t *testing.T, o testOptions) *testHost {
 	t.Helper()
 	testenv.UseCheapHashes()
 	core, errors := observer.New(zap.ErrorLevel)
-	h := &testHost{t: t, options: o, network: simnet.New(0), errors: errors}
+	h := &testHost{t: t, options: o, network: simnet.New(0), bucket: buckettest.NewMemory(), errors: errors}
 	t.Cleanup(h.cleanUp)
 	count := max(o.nodes, 1)
 	var addrs []string
@@ -89,6 +91,7 @@ func (h *testHost) startNode(addr string, o chat.Options) {
 	testenv.MountDisk(o.DataDir)
 	t.Cleanup(func() { testenv.UnmountDisk(o.DataDir) })
 	o.Advertise, o.Dial, o.ClusterSecret = addr, h.network.Dialer(addr), bytes.Repeat([]byte("s"), 32)
+	o.Bucket = h.bucket
 	// tests send without pauses
 	o.Limits = chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1}
 	var serverOptions []grpc.ServerOption

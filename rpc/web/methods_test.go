@@ -161,6 +161,7 @@ func requests(room string) []proto.Message {
 		&chatpb.ReportMessageRequest{OperationId: id(), RoomId: room, Seq: 1, Reason: "spam"},
 		&chatpb.ListSavedMessagesRequest{},
 		&chatpb.SearchMessagesRequest{Sender: "alice"},
+		&chatpb.BatchGetFileURLsRequest{Uris: []string{"chat-file:none"}},
 		&chatpb.ExportAccountRequest{},
 		&chatpb.ListThreadsRequest{RoomId: room},
 		&chatpb.UpdateNotificationSettingsRequest{OperationId: id(), RoomId: room, NotificationSettings: &chatpb.NotificationSettings{Favorite: true}},
@@ -193,7 +194,7 @@ func unaryMethods() map[protoreflect.FullName]protoreflect.MethodDescriptor {
 	protoregistry.GlobalFiles.RangeFilesByPackage("chat.v1", func(f protoreflect.FileDescriptor) bool {
 		for i := range f.Services().Len() {
 			for j := range f.Services().Get(i).Methods().Len() {
-				if m := f.Services().Get(i).Methods().Get(j); !m.IsStreamingServer() {
+				if m := f.Services().Get(i).Methods().Get(j); !m.IsStreamingServer() && !m.IsStreamingClient() {
 					methods[m.Input().FullName()] = m
 				}
 			}

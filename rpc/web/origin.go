@@ -4,18 +4,23 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 )
 
 // exposedHeaders are the response headers that pages of other origins may read.
-const exposedHeaders = "Chat-Index, Grpc-Status, Grpc-Message, Grpc-Status-Details-Bin"
+const exposedHeaders = "Chat-Index, Grpc-Status, Grpc-Message, Grpc-Status-Details-Bin, " +
+	"Content-Disposition, Content-Range, ETag"
+
+// These are media types of HTML forms.
+const encodedForm, multipartForm = "application/x-www-form-urlencoded", "multipart/form-data"
 
 // checkOrigin refuses calls by pages of other origins, unless allow returns
 // true for the origin.
 //
 // Even pages of allowed origins cannot make calls with the cookies of a user.
-// No call has the Content-Type of an HTML form, so a browser first asks for
-// permission with OPTIONS, and the answer has no
-// Access-Control-Allow-Credentials.
+// A browser first asks for permission with OPTIONS, and the answer has no
+// Access-Control-Allow-Credentials. checkOrigin refuses the calls for which a
+// browser does not ask.
 func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -31,15 +36,27 @@ func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 			w.Header().Set("Access-Control-Allow-Origin", origin)
 			w.Header().Set("Access-Control-Expose-Headers", exposedHeaders)
 			if r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != "" {
-				w.Header().Set("Access-Control-Allow-Methods", "GET, POST")
+				w.Header().Set("Access-Control-Allow-Methods", "GET, POST, PUT")
 				w.Header().Set("Access-Control-Allow-Headers", r.Header.Get("Access-Control-Request-Headers"))
 				w.Header().Set("Access-Control-Max-Age", "7200")
 				w.WriteHeader(http.StatusNoContent)
 				return
 			}
+			if needsNoPreflight(r) && isOtherOrigin(r) {
+				writeError(w, http.StatusForbidden, "pages of other origins must send the header Authorization")
+				return
+			}
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// needsNoPreflight reports whether a request is a POST that an HTML form could
+// send. Browsers add cookies to it without asking, and an upload can have any
+// media type.
+func needsNoPreflight(r *http.Request) bool {
+	return r.Method == http.MethodPost && r.Header.Get("Authorization") == "" &&
+		slices.Contains([]string{"", "text/plain", encodedForm, multipartForm}, mediaTypeOf(r))
 }
 
 var originProtection = http.NewCrossOriginProtection()

@@ -18,9 +18,9 @@ const idleTimeout = 2 * time.Minute
 //     seconds. The TLS handshake has that time, too. Our clients wait as long,
 //     so a busy node gives up on none that still waits.
 //   - The client must read a response within 2 minutes. This limit does not end
-//     the event streams of [NewHandler].
+//     the event streams and the files of [NewHandler].
 //   - An HTTP/2 connection has at most 100 requests at a time, and frames of at
-//     most 16 KiB.
+//     most 16 KiB. The server buffers 256 KiB of a request, and 3 MiB in all.
 //   - A connection ends after 2 minutes without a request.
 //
 // To limit the number of connections too, serve on a listener from
@@ -39,7 +39,12 @@ func NewServer(handler http.Handler) *http.Server {
 		MaxHeaderBytes:    16 << 10,
 		ReadHeaderTimeout: 10 * time.Second,
 		WriteTimeout:      responseTimeout,
-		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: 100, MaxReadFrameSize: 16 << 10},
+		HTTP2: &http.HTTP2Config{
+			MaxConcurrentStreams: 100, MaxReadFrameSize: 16 << 10,
+			// By default, one upload that waits for the bucket would use up the
+			// window of its connection, and block all other calls on it.
+			MaxReceiveBufferPerStream: 256 << 10, MaxReceiveBufferPerConnection: 3 << 20,
+		},
 		// Zero would mean the value of ReadTimeout.
 		// TestServer_IdleTimeoutKeepsConns reports when Go is fixed and this
 		// field can be used.

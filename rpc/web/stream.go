@@ -74,12 +74,20 @@ func (s *serviceMux) streamHandler(path string, m grpc.StreamDesc, service any) 
 }
 
 // runStream calls the method with the interceptor of the host program.
-func (s *serviceMux) runStream(m grpc.StreamDesc, service any, stream *serverStream) error {
+func (s *serviceMux) runStream(m grpc.StreamDesc, service any, stream callStream) error {
 	if s.options.StreamInterceptor == nil {
 		return m.Handler(service, stream)
 	}
-	info := &grpc.StreamServerInfo{FullMethod: stream.Method(), IsServerStream: true}
+	info := &grpc.StreamServerInfo{
+		FullMethod: stream.Method(), IsClientStream: m.ClientStreams, IsServerStream: m.ServerStreams,
+	}
 	return grpcerr.NameHostRefusal(s.options.StreamInterceptor(service, stream, info, m.Handler))
+}
+
+// callStream is a stream that knows the full name of its method.
+type callStream interface {
+	grpc.ServerStream
+	Method() string
 }
 
 // serverStream is a grpc.ServerStream with one request.

@@ -170,13 +170,13 @@ func (c *conn) Write(b []byte) (n int, err error) {
 			return n, syscall.EPIPE
 		default:
 		}
-		written := c.out.write(b[n:], c.net.byteTime(c.local, c.remote), c.net.delay)
-		if n += written; written > 0 {
-			continue
-		}
 		deadline, deadlineChanged := c.currentDeadline(&c.writeDeadline)
 		if !deadline.IsZero() && !time.Now().Before(deadline) {
 			return n, os.ErrDeadlineExceeded
+		}
+		written := c.out.write(b[n:], c.net.byteTime(c.local, c.remote), c.net.delay)
+		if n += written; written > 0 {
+			continue
 		}
 		timer := time.NewTimer(timerDuration(0, deadline))
 		select {

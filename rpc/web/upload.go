@@ -1,0 +1,135 @@
+package web
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"connectrpc.com/connect"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/transport"
+	"example.com/chat/rpc/chatpb"
+)
+
+// discardTimeout limits the time in which net/http reads the rest of a refused
+// upload, which it does before it sends the error.
+const discardTimeout = 2 * time.Second
+
+// uploadHandler serves POST and PUT /files, as a call of UploadFile.
+func (s *serviceMux) uploadHandler(path string, m grpc.StreamDesc, service any) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		u := &uploadStream{body: r.Body}
+		u.call = &transportStream{method: path, header: w.Header(), trailer: http.Header{}}
+		ctx := newCallContext(r.Context(), r.Header, r.RemoteAddr, u.call)
+		u.serverStream = serverStream{
+			ServerTransportStream: u.call, ctx: grpc.NewContextWithServerTransportStream(ctx, uploadCall{u.call}),
+			send: func(m proto.Message) error {
+				u.attachment = m.(*chatpb.UploadFileResponse).Attachment
+				return nil
+			},
+		}
+		// An upload takes minutes, and package rpc ends one without progress.
+		c := u.call.connection
+		c.read.clear()
+		c.write.clear()
+		var err error
+		if u.first, err = parseUploadRequest(r); err == nil {
+			err = s.runStream(m, service, u)
+		}
+		c.extendWriteDeadline()
+		if err != nil {
+			if !u.hasEnded && r.ContentLength != 0 {
+				c.read.reset(discardTimeout)
+			}
+			writeStatus(w, r, err)
+			return
+		}
+		response, _ := protojson.Marshal(u.attachment) // cannot fail for UTF-8
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write(response) // fails if the caller has disconnected
+	})
+}
+
+// parseUploadRequest returns the first frame of an upload, or a status.
+func parseUploadRequest(r *http.Request) (*chatpb.UploadFileRequest, error) {
+	query, mediaType := r.URL.Query(), mediaTypeOf(r)
+	var err error
+	switch {
+	case r.ContentLength < 0:
+		err = grpcerr.Invalid("Content-Length", "is missing: the size must be known, so upload a file and not a stream")
+	case isCompressed(r):
+		err = grpcerr.Invalid("Content-Encoding", "is set: send the file without compression")
+	case mediaType == multipartForm:
+		err = grpcerr.Invalid("Content-Type", "is that of a form: send the file itself as the body, as curl -T does")
+	case mediaType == encodedForm: // the default of curl --data-binary
+		mediaType = ""
+	}
+	return &chatpb.UploadFileRequest{
+		Name:      toUTF8(cmp.Or(query.Get("name"), r.PathValue("name"))),
+		SizeBytes: uint64(r.ContentLength),
+		MediaType: toUTF8(mediaType),
+		RoomId:    toUTF8(query.Get("room_id")),
+	}, grpcerr.ToStatus(err)
+}
+
+func toUTF8(s string) string { return strings.ToValidUTF8(s, "\ufffd") }
+
+// writeStatus writes the error of a method as JSON.
+func writeStatus(w http.ResponseWriter, r *http.Request, err error) {
+	// The writer chooses a protocol by the Content-Type, which is that of a
+	// file here.
+	plain := &http.Request{Method: r.Method, URL: r.URL}
+	w.Header().Set("Cache-Control", "no-store")
+	_ = connect.NewErrorWriter().Write(w, plain, convertError(err)) // fails if the caller has disconnected
+}
+
+// uploadStream turns the body of a request into the frames of UploadFile.
+// net/http sends "100 Continue" at the first read of the body, which is after
+// the method has accepted the first frame.
+type uploadStream struct {
+	serverStream
+	call       *transportStream
+	first      *chatpb.UploadFileRequest // nil after RecvMsg
+	body       io.Reader
+	buffer     []byte // has the data of the last frame
+	hasEnded   bool   // the body was read to its end
+	attachment *chatpb.Attachment
+}
+
+func (u *uploadStream) RecvMsg(m any) error {
+	frame := m.(proto.Message).ProtoReflect().Interface().(*chatpb.UploadFileRequest)
+	if u.first != nil {
+		proto.Merge(frame, u.first)
+		u.first = nil
+		return nil
+	}
+	if u.buffer == nil {
+		u.buffer = make([]byte, transport.FileFrameBytes)
+	}
+	n, err := io.ReadFull(u.body, u.buffer)
+	frame.Data = u.buffer[:n]
+	u.hasEnded = errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	switch {
+	case u.hasEnded && n == 0:
+		return io.EOF
+	case err != nil && !u.hasEnded:
+		return status.Errorf(codes.Canceled, "receive the file: %v", err)
+	default:
+		return nil
+	}
+}
+
+// uploadCall is the transport of an upload.
+type uploadCall struct{ *transportStream }
+
+// Interrupt ends only the reads, so that the client still receives the error.
+func (u uploadCall) Interrupt() { u.connection.read.expire() }
