@@ -20,6 +20,7 @@ import (
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/node"
 	"example.com/chat/membership/cluster"
 )
 
@@ -36,6 +37,7 @@ type Options struct {
 // Replica has the methods of replica.Replica that a [Bucket] uses.
 type Replica interface {
 	View() (*state.View, error)
+	Servers() (servers []node.Server, version uint64, err error)
 	Linearizable(ctx context.Context) error
 	ProposeInternal(ctx context.Context, payload proto.Message) (*state.Result, error)
 }
@@ -146,7 +148,7 @@ func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[strin
 // node sees the wrong bucket. A restored cluster may read the bucket of its
 // predecessor.
 func (b *Bucket) checkComplete(ctx context.Context) error {
-	if err := b.Check(ctx); !errors.Is(err, errOtherCluster) {
+	if err := b.check(ctx, false); !errors.Is(err, errOtherCluster) {
 		return err
 	}
 	return nil

@@ -45,7 +45,8 @@ func newReplica(t *testing.T, clusterID string) *fakeReplica {
 	return r
 }
 
-func (r *fakeReplica) Linearizable(context.Context) error { return nil }
+func (r *fakeReplica) Servers() ([]node.Server, uint64, error) { return make([]node.Server, 3), 0, nil }
+func (r *fakeReplica) Linearizable(context.Context) error      { return nil }
 
 func (r *fakeReplica) ProposeInternal(_ context.Context, payload proto.Message) (*state.Result, error) {
 	r.mu.Lock()

@@ -87,7 +87,7 @@ func (b *Bucket) probe(ctx context.Context) {
 	b.mu.Lock()
 	failed := b.failure != nil
 	b.mu.Unlock()
-	err := b.Check(ctx)
+	err := b.check(ctx, false)
 	if err == nil && failed {
 		if err = b.put(ctx, probeKey, strings.NewReader("probe"), 5); err == nil {
 			err = b.delete(ctx, probeKey)
@@ -120,11 +120,14 @@ func (b *Bucket) Findings() []cluster.Finding {
 // Check returns nil if the node may change the bucket: the cluster owns it, and
 // it is the bucket that the other nodes use. Check asks the bucket each time.
 // Put and Delete call it themselves.
-func (b *Bucket) Check(ctx context.Context) error {
+func (b *Bucket) Check(ctx context.Context) error { return b.check(ctx, true) }
+
+// check is Check, also for callers that change nothing.
+func (b *Bucket) check(ctx context.Context, forChange bool) error {
 	if err := b.Exists(); err != nil {
 		return err
 	}
-	if b.claimed.Load() {
+	if b.claimed.Load() || !forChange && b.isAlone() {
 		s, err := b.read(ctx)
 		if err != nil {
 			return err
@@ -149,6 +152,14 @@ func (b *Bucket) Check(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// isAlone reports whether the cluster has one server. No other node confirms
+// its clock, so its start alone must not write a time into the log. And no
+// other node can see another bucket, so the new mark can wait for a change.
+func (b *Bucket) isAlone() bool {
+	servers, _, _ := b.options.Replica.Servers() // none after raft was shut down
+	return len(servers) == 1
 }
 
 // sight is what the state and the bucket say about each other.
