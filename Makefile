@@ -50,7 +50,7 @@ systems:
 RACE = $(GO) run ./internal/dev/retest $(GO) test -race -cpu 1 -timeout 30m
 race:
 	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/guard ./internal/limit ./internal/grpcdial \
-		./internal/admission ./internal/clock ./internal/maintenance ./internal/operator
+		./internal/admission ./internal/clock ./internal/maintenance ./internal/operator ./internal/bucketowner ./fsm/bucket/...
 
 # long has the tests that seldom find a defect, or take too long for the gate. A workflow runs it every night.
 long: long-test long-race bench bench-peers fuzz

@@ -33,6 +33,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -41,6 +42,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket"
 	"example.com/chat/rpc/web"
 )
 
@@ -82,10 +84,17 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	_, _ = rand.Read(tokenKey)
 	s := &shop{tokenKey: tokenKey, lastOrder: new(atomic.Uint64)}
 
+	// Several nodes need a directory that they share, or s3.Open.
+	files, err := bucket.OpenDir(filepath.Join(dir, "bucket"))
+	if err != nil {
+		return err
+	}
+
 	// Step 1: create the chat node. It does not use the network before Start.
 	node, err := chat.New(chat.Options{
 		NodeID:          "shop1",
-		DataDir:         dir,
+		DataDir:         filepath.Join(dir, "data"),
+		Bucket:          files,                    // for the photos of users
 		Advertise:       listener.Addr().String(), // other nodes connect to this address
 		BootstrapExpect: 1,                        // the number of nodes that form the cluster
 		ClusterSecret:   secret,

@@ -21,7 +21,8 @@ type flags struct {
 	secretFile, configFile          string
 	origins, proxies, metrics, push string
 	port, expect                    int
-	heartbeat                       time.Duration
+	bucket                          string
+	heartbeat, backupWindow         time.Duration
 	leave, readReplica              bool
 	verbose, stopWithStdin          bool
 	tls                             config.TLS
@@ -84,6 +85,13 @@ func (f *flags) addNodeFlags(s *flag.FlagSet) {
 	s.StringVar(&f.secretFile, "secret-file", "",
 		"the `file` with the cluster secret (default cluster.secret in the parent\n"+
 			"of --data-dir; created if it does not exist)")
+	s.StringVar(&f.bucket, "bucket", "", "store files at this `URL`, such as s3://BUCKET/PREFIX, or in a directory\n"+
+		"that all nodes share (default for a single node: cluster.bucket in the\nparent of --data-dir)")
+	s.Func("backup-window", "back up each second to the bucket, so that a restore can go back this\n"+
+		"`time`, such as 7d; deleted messages stay there up to twice as long", func(text string) (err error) {
+		f.backupWindow, err = config.ParseDuration(text)
+		return err
+	})
 	s.StringVar(&f.origins, "origins", "", "the `origins` of further web pages that may call this node, such as\n"+
 		"https://app.example, and of this node behind a proxy; separate several\norigins with commas")
 	s.StringVar(&f.proxies, "proxies", "", "the `addresses` of proxies that end TLS and set X-Forwarded-For, such as\n"+

@@ -96,6 +96,7 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	}
 	_, _ = fmt.Fprintf(out, "%s listens on %s and stores its data in %s; Ctrl-C stops it\n",
 		o.NodeID, cmp.Or(f.listen, o.Advertise), o.DataDir)
+	printBucket(o, out)
 	_, _ = fmt.Fprintf(out, "chat in the browser: %s\n", site.url())
 
 	err = watchNode(ctx, node, s.failed, o.DataDir, out)

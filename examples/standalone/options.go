@@ -29,6 +29,9 @@ func (f flags) nodeOptions() (o chat.Options, err error) {
 	if o.Advertise, err = f.advertisedAddress(); err != nil {
 		return o, err
 	}
+	if err := f.setBucket(&o); err != nil {
+		return o, err
+	}
 	if o.PeerTLS, err = f.tls.Config(); err != nil {
 		// This is no UsageError, because the files may be missing only until a
 		// tool has written them.

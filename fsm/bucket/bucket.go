@@ -15,8 +15,8 @@ import (
 
 // Bucket stores objects under keys. It must be private, because it receives the
 // files of users and, with a continuous backup, all messages and password
-// hashes. [CheckKey] describes the keys. A key is never the parent of another
-// key, as "a" would be of "a/b".
+// hashes. [CheckKey] describes the keys. Some services store them as a tree, so
+// beside a key such as "a/b" there is no key "a", "a-b" or "a.b".
 //
 // An implementation must be safe for concurrent use, also by several processes.
 // After Put or Delete has returned, each call of each process must see the

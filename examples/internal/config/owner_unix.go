@@ -39,3 +39,11 @@ func checkOwner(name string) error {
 	}
 	return nil
 }
+
+// IsMountPoint reports whether a directory exists, and is on another file
+// system than its parent.
+func IsMountPoint(dir string) bool {
+	var inside, parent syscall.Stat_t
+	return syscall.Stat(dir, &inside) == nil && syscall.Stat(filepath.Join(dir, ".."), &parent) == nil &&
+		inside.Dev != parent.Dev
+}

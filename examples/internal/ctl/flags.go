@@ -38,6 +38,8 @@ type flags struct {
 	port                        int
 	yes, ready, resetTime       bool
 
+	bucket string
+
 	users              string // name of a file
 	dryRun, skipErrors bool
 
@@ -60,6 +62,7 @@ func (c *call) defineFlags() {
 		"print nothing; the exit code is 0 if all nodes of --servers serve\nclients, and otherwise 1")
 	all.BoolVar(&c.resetTime, "reset-time", false,
 		"set the time of the log back to the clock of this machine; if the\nclock is behind, messages expire too early")
+	all.StringVar(&c.bucket, "bucket", "", "the bucket of the cluster: an S3 `URL` or a directory")
 	all.BoolVar(&c.yes, "yes", false, "execute the steps; without this flag, they are only shown")
 	all.BoolVar(&c.dryRun, "dry-run", false, "only check the file")
 	all.BoolVar(&c.skipErrors, "skip-errors", false,

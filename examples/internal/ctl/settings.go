@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
@@ -116,16 +117,10 @@ func formatSize(bytes int64) string {
 	return fmt.Sprint(bytes, " ", sizeUnits[unit])
 }
 
-// parseTimeLimit is time.ParseDuration, but also accepts a number of days.
 func parseTimeLimit(text string) (*durationpb.Duration, error) {
-	digits, hasUnit := strings.CutSuffix(text, "d")
-	// A number of days with 16 bits cannot overflow a Duration.
-	if n, err := strconv.ParseUint(digits, 10, 16); err == nil && hasUnit {
-		return durationpb.New(time.Duration(n) * day), nil
-	}
-	d, err := time.ParseDuration(text)
+	d, err := config.ParseDuration(text)
 	if err != nil {
-		return nil, errors.New("want a time such as 15m, 24h or 30d, or 0 for no limit")
+		return nil, fmt.Errorf("%w, or 0 for no limit", err)
 	}
 	return durationpb.New(d), nil
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"example.com/chat/rpc/client"
+
+	"example.com/chat/examples/internal/bucketurl"
 )
 
 // stopTimeout limits the graceful shutdown of a node process.
@@ -47,7 +49,7 @@ func (n *nodeProcess) start() error {
 	defer func() { _ = log.Close() }() // the process has its own descriptor
 	cmd := exec.Command(self, "--id", n.id, "--data-dir", n.dataDir, "--origins", n.cluster.origins)
 	// The input is a pipe, so the node also stops if this program is killed.
-	cmd.Args = append(cmd.Args, "--stop-with-stdin")
+	cmd.Args = append(cmd.Args, "--stop-with-stdin", "--bucket", bucketurl.Default(n.dataDir))
 	if n.seeds == "" {
 		cmd.Args = append(cmd.Args, "--config-file", n.cluster.configFile)
 	} else {

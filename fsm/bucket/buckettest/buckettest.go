@@ -119,13 +119,12 @@ func (s suite) checkSeek() {
 
 func (s suite) checkList() {
 	s.wantKeys("", "")
-	// A slash sorts after a dash and a dot, and before a digit.
-	keys := []string{"B", "a-1", "a.1", "a/1", "a/2/x", "a/3", "a0", "ab/1", "c"}
+	keys := []string{"B", "a/1", "a/2/x", "a/3", "a0", "ab/1", "abc/10", "abc/11", "abc/20", "c-1", "c.1"}
 	for _, key := range slices.Backward(keys) {
 		s.put(key, "x")
 	}
-	for _, prefix := range []string{"", "a", "a/", "a/2", "a/2/x", "ab", "d/"} {
-		for _, after := range []string{"", "a", "a.1", "a/", "a/1", "a/2", "a/2/x", "a0", "c"} {
+	for _, prefix := range []string{"", "a", "a/", "a/2", "a/2/x", "ab", "abc/", "d/"} {
+		for _, after := range []string{"", "a", "a/", "a/1", "a/2", "a/2/x", "a0", "abc", "abc/10", "abc/20", "c-1"} {
 			s.wantKeys(prefix, after, slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
 				return !strings.HasPrefix(key, prefix) || key <= after
 			})...)

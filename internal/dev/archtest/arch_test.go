@@ -49,7 +49,7 @@ var allowedImports = map[string][]string{
 	"internal/backup":      {"fsm", "fsm/bucket"},
 	"internal/raftlog":     {"internal/files", "internal/memdisk"},
 	"fsm":                  {"fsm/state", "fsm/fsmpb", "internal/files", "internal/memory"},
-	"fsm/offline":          {"internal/datadir", "fsm", "fsm/state", "internal/raftlog", "internal/files", "internal/node"},
+	"fsm/offline":          {"internal/datadir", "fsm", "fsm/state", "internal/raftlog", "internal/files", "internal/node", "fsm/bucket", "internal/bucketowner"},
 	"fsm/state":            {"fsm/fsmpb", "internal/cursor", "internal/viewcache"},
 	"internal/viewcache":   {},
 	"fsm/fsmpb":            {},
@@ -86,28 +86,31 @@ var allowedImports = map[string][]string{
 	"internal/bucketowner":  {"fsm/bucket", "fsm/state", "internal/node"},
 	"fsm/bucket":            {},
 	"fsm/bucket/buckettest": {"fsm/bucket"},
+	"fsm/bucket/s3":         {"fsm/bucket"},
 
 	// Examples.
 	"examples/standalone": {
 		"", "rpc/web", "examples/page", "examples/webpush", "examples/internal/cli", "examples/internal/ctl",
-		"examples/internal/demo", "examples/internal/config", "examples/internal/nearest",
+		"examples/internal/demo", "examples/internal/config", "examples/internal/nearest", "examples/internal/bucketurl",
 	},
 	"examples/internal/ctl": {
 		"fsm/offline", "rpc/admin",
 		"", "rpc/client", "rpc/chatpb", "rpc/adminpb", "examples/internal/cli", "examples/internal/config",
-		"examples/internal/nearest", "examples/internal/history",
+		"examples/internal/nearest", "examples/internal/history", "examples/internal/bucketurl",
 	},
 	"examples/internal/history": {"rpc/admin", "rpc/adminpb", "rpc/chatpb", "rpc/client"},
 	"examples/internal/demo": {
 		"rpc/admin",
 		"", "rpc/client", "rpc/web", "examples/page", "examples/internal/cli", "examples/internal/ctl",
-		"examples/internal/config",
+		"examples/internal/config", "examples/internal/bucketurl",
 	},
+	"examples/internal/bucketurl": {"fsm/bucket", "fsm/bucket/s3", "examples/internal/config"},
+
 	"examples/page":             {},
 	"examples/webhook":          {"", "rpc/client", "rpc/chatpb"},
 	"examples/webpush":          {"", "rpc/client"},
 	"examples/cli":              {"examples/internal/cli"},
-	"examples/embed":            {"", "rpc/client", "rpc/admin", "rpc/web", "examples/page"},
+	"examples/embed":            {"", "rpc/client", "rpc/admin", "rpc/web", "examples/page", "fsm/bucket"},
 	"examples/internal/cli":     {"rpc/client", "examples/internal/config", "examples/internal/nearest"},
 	"examples/internal/config":  {"examples/internal/nearest"},
 	"examples/internal/nearest": {},
@@ -127,6 +130,7 @@ var allowedImports = map[string][]string{
 	"internal/dev/proxytest":  {},
 	"internal/dev/readmetest": {},
 	"internal/dev/retest":     {},
+	"internal/dev/s3test":     {},
 	"internal/dev/simnet":     {},
 	"fsm/state/statetest":     {"fsm/fsmpb"},
 	"internal/dev/simtest":    {},
@@ -139,16 +143,20 @@ const (
 	gossipPkg = "github.com/hashicorp/memberlist"
 	boltPkg   = "go.etcd.io/bbolt"
 	pebblePkg = "github.com/cockroachdb/pebble/v2"
+	s3Pkg     = "github.com/minio/minio-go/v7"
 	grpcPkg   = "google.golang.org/grpc"
 )
 
 // forbiddenDependencies lists packages that a package must not import, not even
 // indirectly.
 var forbiddenDependencies = map[string][]string{
+	"":             {s3Pkg},
+	"fsm/offline":  {s3Pkg},
+	"rpc/chattest": {s3Pkg},
 	"rpc/client":   {raftPkg, gossipPkg, boltPkg, pebblePkg, "testing"},
 	"rpc/admin":    {boltPkg, pebblePkg},
 	"rpc/web":      {raftPkg, gossipPkg, boltPkg, pebblePkg, "testing"},
-	"examples/cli": {raftPkg, gossipPkg, boltPkg, pebblePkg, "testing"},
+	"examples/cli": {raftPkg, gossipPkg, boltPkg, pebblePkg, s3Pkg, "testing"},
 	"rpc":          {raftPkg, gossipPkg},
 	"fsm/state":    {raftPkg, gossipPkg, grpcPkg},
 	"fsm":          {gossipPkg, grpcPkg},

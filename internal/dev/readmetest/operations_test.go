@@ -86,6 +86,7 @@ var (
 	node     *chat.Node
 	operator *admin.Client
 	secret   []byte
+	files    chat.Bucket
 	file     *os.File
 	status   cluster.Status
 	steps    []cluster.Step

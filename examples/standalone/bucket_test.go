@@ -1,0 +1,49 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestSetBucket checks which bucket a node gets. No node may create a directory
+// of its own while it belongs to a cluster of several.
+func TestSetBucket(t *testing.T) {
+	fresh, grown := t.TempDir(), t.TempDir()
+	file := filepath.Join(fresh, "config.json")
+	if err := os.WriteFile(file, []byte(`{"bucket": "s3://chat/a", "backup-window": "7d"}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Mkdir(filepath.Join(grown, "cluster.bucket"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ parent, args, want string }{
+		{fresh, "", filepath.Join(fresh, "cluster.bucket") + " 0s"},
+		{fresh, "--join b:1", "<nil> 0s"},
+		{fresh, "--join a:1,b:1,c:1 --expect 3", "<nil> 0s"},
+		{grown, "--join b:1", filepath.Join(grown, "cluster.bucket") + " 0s"},
+		{grown, "--join b:1 --bucket " + fresh + " --backup-window 2h", fresh + " 2h0m0s"},
+		{grown, "--config-file " + file, fmt.Sprint("s3://chat/a/ ", 7*24*time.Hour)},
+		{fresh, "--join b:1 --backup-window 7d", "--backup-window needs --bucket"},
+		{fresh, "--bucket https://s3.example/chat", "--bucket: want a directory, s3://"},
+		{fresh, "--bucket s3:/chat", "--bucket: s3: invalid URL"},
+	} {
+		args := append(strings.Fields(c.args), "--id", "a", "--port", "1", "--data-dir", filepath.Join(c.parent, "a"))
+		f, err := parseFlags(args, io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o, err := f.nodeOptions()
+		got := fmt.Sprint(o.Bucket, " ", o.BackupWindow)
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.HasPrefix(got, c.want) {
+			t.Errorf("%q: got %q, want %q", c.args, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package s3
+
+import (
+	"errors"
+	"net/url"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"example.com/chat/fsm/bucket"
+)
+
+// location is the content of the URL of a bucket.
+type location struct {
+	name   string
+	prefix string // empty, or ends with a slash
+	host   string // of the service, perhaps with a port
+	secure bool
+	region string // empty if the service must be asked
+}
+
+// parseLocation reads the URL of a bucket. Somebody may have put credentials
+// into the URL, so errors quote no part of it.
+func parseLocation(text string) (location, error) {
+	if strings.Contains(text, "@") {
+		return location{}, errors.New("the URL must not contain credentials: " +
+			"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead")
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "s3" || u.Fragment != "" || u.Port() != "" ||
+		s3utils.CheckValidBucketName(u.Host) != nil {
+		return location{}, errors.New("invalid URL: want s3://BUCKET/PREFIX, " +
+			"and ?endpoint=https://HOST for a service other than Amazon's")
+	}
+	l := location{name: u.Host, prefix: strings.Trim(u.Path, "/"), host: "s3.amazonaws.com", secure: true}
+	if l.prefix != "" {
+		if bucket.CheckKey(l.prefix) != nil {
+			return l, errors.New("invalid prefix: want letters, digits, dots, dashes, underscores and slashes")
+		}
+		l.prefix += "/"
+	}
+	query, err := url.ParseQuery(u.RawQuery)
+	for name, values := range query {
+		if name != "endpoint" && name != "region" || len(values) > 1 {
+			err = errors.ErrUnsupported
+		}
+	}
+	if err != nil {
+		return l, errors.New("invalid parameters in the URL: want only endpoint and region, each at most once")
+	}
+	l.region = query.Get("region")
+	if query.Has("endpoint") {
+		e, err := url.Parse(query.Get("endpoint"))
+		if err != nil || e.Host == "" || e.Scheme != "http" && e.Scheme != "https" ||
+			strings.TrimSuffix(e.String(), "/") != e.Scheme+"://"+e.Host {
+			return l, errors.New("invalid endpoint: want https://HOST or http://HOST, perhaps with a port")
+		}
+		l.host, l.secure = e.Host, e.Scheme == "https"
+	}
+	return l, nil
+}

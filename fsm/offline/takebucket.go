@@ -1,0 +1,26 @@
+package offline
+
+import (
+	"context"
+	"errors"
+
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/internal/bucketowner"
+	"example.com/chat/internal/node"
+)
+
+// TakeBucket gives a bucket to the cluster with an ID, which the status of the
+// cluster shows. Use it if that cluster replaces the owner of the bucket, or if
+// its former bucket is lost. The cluster may be running: nodes that have this
+// bucket in their options use it within ten seconds.
+//
+// The former owner stores and deletes nothing more there. The new owner later
+// deletes the files that it does not know, and the backups of other clusters.
+// So never take the bucket of a cluster whose data you still need.
+func TakeBucket(ctx context.Context, b bucket.Bucket, clusterID string) (err error) {
+	defer addPrefix(&err, "chat")
+	if b == nil || clusterID == "" || len(clusterID) > node.MaxClusterID {
+		return errors.New("take the bucket: want a bucket, and the ID from the status of a cluster")
+	}
+	return bucketowner.Take(ctx, b, clusterID)
+}
