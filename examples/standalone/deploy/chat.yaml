@@ -56,7 +56,10 @@ spec:
             - {name: CHAT_SECRET_FILE, value: /secret/cluster}
             - {name: CHAT_ORIGINS, value: http://chat:8443} # add the origin of your Ingress, such as https://chat.example
             # - {name: CHAT_PROXIES, value: 10.0.0.0/24} # the addresses of your Ingress
+            # - {name: CHAT_BUCKET, value: "s3://my-bucket/chat?region=eu-west-1"} # for files
+            # - {name: CHAT_BACKUP_WINDOW, value: 7d} # for a continuous backup in the bucket
             - {name: CHAT_SERVERS, value: "localhost:8443"} # for kubectl exec chat-0 -- /standalone status
+          envFrom: [{secretRef: {name: chat-bucket, optional: true}}] # the credentials for the bucket
           ports: [{name: chat, containerPort: 8443}, {name: metrics, containerPort: 9100}]
           startupProbe: {httpGet: {path: /livez, port: chat}, periodSeconds: 5, failureThreshold: 720} # one hour
           readinessProbe: {httpGet: {path: /readyz, port: chat}, periodSeconds: 5}

@@ -16,6 +16,7 @@ spec:
     - name: chat
       image: registry.example/chat:1
       args: [node, --id=idle, --port=8443, --data-dir=/idle/chat] # the image has no sleep; this empty node listens only on localhost
+      envFrom: [{secretRef: {name: chat-bucket, optional: true}}] # the credentials for the bucket
       securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
       volumeMounts: [{name: data, mountPath: /data}, {name: idle, mountPath: /idle}]
   volumes: [{name: data, persistentVolumeClaim: {claimName: data-chat-0}}, {name: idle, emptyDir: {}}]
