@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"example.com/chat/fsm/bucket"
 )
 
 // validOptions returns the options of a node that forms a cluster with another
@@ -38,7 +40,7 @@ func TestOptions_Faults(t *testing.T) {
 			o.BatchAuthorizer = func(context.Context, []Action) ([]bool, error) { return nil, nil }
 		}, "BatchAuthorizer is set, but Authorizer is not"},
 		"a backup without a bucket":  {func(o *Options) { o.BackupWindow = time.Hour }, "BackupWindow is set, but Bucket is not"},
-		"a window in days":           {func(o *Options) { o.BackupWindow = 7 }, "BackupWindow 7ns"},
+		"a window in days":           {func(o *Options) { o.Bucket, o.BackupWindow = new(bucket.Dir), 7 }, "BackupWindow 7ns"},
 		"no node id":                 {func(o *Options) { o.NodeID = "" }, `NodeID "": want 1 to 64 letters`},
 		"a node id of 65 bytes":      {func(o *Options) { o.NodeID = strings.Repeat("x", 65) }, "NodeID"},
 		"a node id of 64 bytes":      {func(o *Options) { o.NodeID = strings.Repeat("x", 64) }, ""},

@@ -45,6 +45,9 @@ func newPodCluster(t *testing.T, pods int) *podCluster {
 		c.args = append(c.args, string(m[1]))
 	}
 	for _, m := range regexp.MustCompile(`{name: (CHAT_\w+), value: (.+)}`).FindAllSubmatch(text, -1) {
+		if string(m[1]) == "CHAT_BUCKET" { // there is no S3
+			m[2] = []byte(filepath.Join(c.dir, "bucket"))
+		}
 		c.env = append(c.env, fmt.Sprintf("%s=%s", m[1], m[2]))
 	}
 	for _, m := range regexp.MustCompile(`(\w+)Probe: {httpGet: {path: ([^,]+),`).FindAllSubmatch(text, -1) {
