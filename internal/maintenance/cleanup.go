@@ -40,9 +40,9 @@ type cleanupReplica interface {
 	ProposeInternal(context.Context, proto.Message) (*state.Result, error)
 }
 
-// Cleanup removes expired messages, reports, guests and held names, the data of
-// deleted rooms and of erased accounts, and what has ended with a right in a
-// room.
+// Cleanup removes expired messages, reports, guests, uploads and held names,
+// the data of deleted rooms and of erased accounts, and what has ended with a
+// right in a room.
 //
 // One command that removes millions of records would delay all other commands.
 // The leader therefore finds the data in its own state, and removes it with

@@ -1,6 +1,7 @@
-// Package maintenance does the periodic work of a node, in four services:
+// Package maintenance does the periodic work of a node, in five services:
 //
 //   - [Cleanup] removes expired messages, deleted rooms and erased accounts.
+//   - [Files] deletes the bytes of files that nothing refers to any more.
 //   - [Comparison] checks that all nodes have the same state.
 //   - [Disk] watches the free disk space and the files of the data directory.
 //   - [Purge] removes deleted text from these files.
@@ -41,6 +42,13 @@ type Options struct {
 	// ServerID is the ID of the node in the raft configuration.
 	ServerID string
 
+	// Bucket has the bytes of the files. nil means that [Files] deletes none.
+	Bucket Bucket
+
+	// BackupWindow is how far a restore from the bucket can go back. 0 means
+	// that there is no continuous backup.
+	BackupWindow time.Duration
+
 	// MinFreeDisk is the free disk space in bytes below which [Disk.Low]
 	// returns true. 0 means a tenth of the file system, from 64 MiB to 4 GiB,
 	// but at most half of the file system. A negative value means no limit.
@@ -51,10 +59,11 @@ type Options struct {
 	ComparisonInterval time.Duration
 }
 
-// Services are the four services of one node. They are safe for concurrent
+// Services are the five services of one node. They are safe for concurrent
 // use. Their goroutines are the Run methods of the services.
 type Services struct {
 	Cleanup    *Cleanup
+	Files      *Files
 	Comparison *Comparison
 	Disk       *Disk
 	Purge      *Purge
@@ -78,6 +87,7 @@ func New(o Options) *Services {
 		Disk:  &Disk{replica: o.Replica, dir: o.Dir, fsm: o.FSM, log: log, minFree: o.MinFreeDisk},
 		Purge: &Purge{replica: o.Replica, dir: o.Dir, fsm: o.FSM, log: log},
 	}
+	s.Files = &Files{cleanup: s.Cleanup, bucket: o.Bucket, backupWindow: o.BackupWindow}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -91,6 +101,7 @@ func (s *Services) Start() {
 		return
 	}
 	s.goroutines.Go(func() { s.Cleanup.Run(s.ctx) })
+	s.goroutines.Go(func() { s.Files.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Comparison.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Disk.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Purge.Run(s.ctx) })

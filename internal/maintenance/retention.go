@@ -21,10 +21,10 @@ const (
 	maxTrimsInFlight = 12
 )
 
-// removeExpiredData removes expired reports, guests, held names and operations,
-// and the expired messages of rooms that have a retention of their own. The
-// state has lists of all these, so the work does not depend on the size of the
-// state.
+// removeExpiredData removes expired reports, guests, uploads, held names and
+// operations, and the expired messages of rooms that have a retention of their
+// own. The state has lists of all these, so the work does not depend on the
+// size of the state.
 func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 	now, err := c.replica.ExpiryTime(ctx)
 	if err != nil {
@@ -34,6 +34,9 @@ func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 		return err
 	}
 	if err := c.deleteExpiredGuests(ctx, now); err != nil {
+		return err
+	}
+	if err := c.abandonExpiredUploads(ctx, now); err != nil {
 		return err
 	}
 	if err := c.releaseExpiredNames(ctx, now); err != nil {
@@ -69,6 +72,19 @@ func (c *Cleanup) deleteExpiredGuests(ctx context.Context, now time.Time) error 
 		err = c.propose(ctx, &state.ExpireGuest{Account: accounts[i]})
 	}
 	return err
+}
+
+// abandonExpiredUploads queues the files that were not used in time.
+func (c *Cleanup) abandonExpiredUploads(ctx context.Context, now time.Time) error {
+	for {
+		ids, err := readState(c, func(v *state.View) ([]string, error) { return v.ExpiredUploads(now.UnixMilli()) })
+		if err != nil || len(ids) == 0 {
+			return err
+		}
+		if err := c.propose(ctx, &state.AbandonFiles{Ids: ids}); err != nil {
+			return err
+		}
+	}
 }
 
 // releaseExpiredNames releases the names of the accounts that were deleted

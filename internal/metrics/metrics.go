@@ -25,6 +25,7 @@ type State struct {
 	Backups                          uint64
 	SnapshotIndex                    uint64
 	SnapshotBytes                    int64
+	Files, FileBytes                 int64
 	FreeDisk                         float64           // bytes; NaN if it is unknown
 	CertificateExpiry                float64           // seconds since 1970; NaN if it is unknown
 	Lag                              map[string]uint64 // entries by node ID; only on the leader
@@ -137,6 +138,10 @@ func New(nodeID string, state func() State) *Metrics {
 	add(prometheus.GaugeValue, "chat_certificate_expiry_timestamp_seconds",
 		"Earliest end of the node's certificate and of its authorities; NaN without a certificate.",
 		func(s State) float64 { return s.CertificateExpiry })
+	add(prometheus.GaugeValue, "chat_files", "Number of the files of all accounts, without deleted ones.",
+		func(s State) float64 { return float64(s.Files) })
+	add(prometheus.GaugeValue, "chat_files_bytes", "Total size of the files of all accounts, without deleted ones.",
+		func(s State) float64 { return float64(s.FileBytes) })
 	add(prometheus.GaugeValue, "chat_snapshot_index", "Index of the last log entry in the newest snapshot.",
 		func(s State) float64 { return float64(s.SnapshotIndex) })
 	add(prometheus.GaugeValue, "chat_snapshot_bytes",

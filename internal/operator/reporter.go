@@ -51,6 +51,9 @@ type Options struct {
 	Closed <-chan struct{}
 	// LowDisk reports whether the node has little free disk space.
 	LowDisk func() bool
+	// FileUsage returns the number and the total size of the stored files. It
+	// must not block.
+	FileUsage func() (files, bytes int64)
 	// Findings return the problems that further parts of the node have found.
 	// They must not block.
 	Findings []func() []cluster.Finding
@@ -165,6 +168,7 @@ func (r *Reporter) Gauges() metrics.State {
 	if newest, ok := o.FSM.Snapshots().Newest(); ok {
 		state.SnapshotIndex, state.SnapshotBytes = newest.Index, newest.Size
 	}
+	state.Files, state.FileBytes = o.FileUsage()
 	state.SubscribeStreams, state.ConnectStreams = o.Service.Streams()
 	uploads, downloads := o.Service.Transfers()
 	state.Uploads, state.UploadedBytes = uploads.Running, uploads.Bytes

@@ -35,11 +35,18 @@ const (
 // puts this URI into Attachment.uri, Attachment.thumbnail_uri or an avatar_uri.
 // A file that nothing refers to expires a day after its upload.
 //
-// Access: A user may download a file if the user may read a message or see an
-// avatar that refers to it. Before its first use, only the uploader may. The
-// access ends on all nodes as soon as the message is deleted, has expired, or
-// is edited so that it no longer has the file. A download that is running then
-// ends within ten seconds.
+// Use: Only the uploader can use a file, and only once: in one message, or as
+// one avatar. A second use fails with INVALID, so upload the file again.
+// Retries and edits keep the files of their message. An avatar must be a PNG,
+// JPEG, GIF, WebP or AVIF image of at most 5 MiB. When the host program posts
+// or imports a message, the uploader must be its sender.
+//
+// Access: A user may download a file if the user may read the message, has sent
+// it, or may see the avatar. Before its use, only the uploader may. The access
+// ends on all nodes as soon as the message is deleted, has expired, or is
+// edited so that it no longer has the file, and as soon as its sender is
+// erased. A download that is running then ends within ten seconds. Operators
+// can download the files of a report for as long as the report has them.
 //
 // HTTP: Browsers and curl cannot send streams, so the HTTP handler has further
 // routes. They have the rules of UploadFile and DownloadFile, and errors have
@@ -85,6 +92,8 @@ type FileServiceClient interface {
 	//     by default 100 MiB.
 	//   - QUOTA_EXCEEDED (RESOURCE_EXHAUSTED) if the files of the caller would
 	//     exceed their quota.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller has too many unused uploads,
+	//     or has uploaded too much today; see Settings.file_quota_bytes.
 	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	//   - OVERLOADED (RESOURCE_EXHAUSTED) if too many transfers are running.
 	//   - TRANSFER_STALLED (DEADLINE_EXCEEDED) if the content arrives too slowly.
@@ -187,11 +196,18 @@ func (c *fileServiceClient) BatchGetFileURLs(ctx context.Context, in *BatchGetFi
 // puts this URI into Attachment.uri, Attachment.thumbnail_uri or an avatar_uri.
 // A file that nothing refers to expires a day after its upload.
 //
-// Access: A user may download a file if the user may read a message or see an
-// avatar that refers to it. Before its first use, only the uploader may. The
-// access ends on all nodes as soon as the message is deleted, has expired, or
-// is edited so that it no longer has the file. A download that is running then
-// ends within ten seconds.
+// Use: Only the uploader can use a file, and only once: in one message, or as
+// one avatar. A second use fails with INVALID, so upload the file again.
+// Retries and edits keep the files of their message. An avatar must be a PNG,
+// JPEG, GIF, WebP or AVIF image of at most 5 MiB. When the host program posts
+// or imports a message, the uploader must be its sender.
+//
+// Access: A user may download a file if the user may read the message, has sent
+// it, or may see the avatar. Before its use, only the uploader may. The access
+// ends on all nodes as soon as the message is deleted, has expired, or is
+// edited so that it no longer has the file, and as soon as its sender is
+// erased. A download that is running then ends within ten seconds. Operators
+// can download the files of a report for as long as the report has them.
 //
 // HTTP: Browsers and curl cannot send streams, so the HTTP handler has further
 // routes. They have the rules of UploadFile and DownloadFile, and errors have
@@ -237,6 +253,8 @@ type FileServiceServer interface {
 	//     by default 100 MiB.
 	//   - QUOTA_EXCEEDED (RESOURCE_EXHAUSTED) if the files of the caller would
 	//     exceed their quota.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller has too many unused uploads,
+	//     or has uploaded too much today; see Settings.file_quota_bytes.
 	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	//   - OVERLOADED (RESOURCE_EXHAUSTED) if too many transfers are running.
 	//   - TRANSFER_STALLED (DEADLINE_EXCEEDED) if the content arrives too slowly.

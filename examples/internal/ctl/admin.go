@@ -183,7 +183,8 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 	}
 	const quotaValues = "; 0 for no limit;\nfor one account also default, which is the quota of the cluster"
 	addSize(&f.settings.QuotaBytes, "quota", "the `size` that an account may store, such as 500MiB"+quotaValues)
-	addSize(&f.settings.FileQuotaBytes, "file-quota", "the `size` of all files of an account, such as 20GiB"+quotaValues)
+	addSize(&f.settings.FileQuotaBytes, "file-quota",
+		"the `size` of all files of an account, such as 20GiB"+quotaValues)
 	addSize(&f.settings.GuestFileQuotaBytes, "guest-file-quota", "the `size` of all files of a guest; 0 for no limit")
 	addSize(&f.settings.MaxFileBytes, "max-file-size", "the `size` of the largest file, at most 5GiB")
 	addLimit(&f.settings.EditWindow, "edit-window", "the `time` in which authors can edit their messages")

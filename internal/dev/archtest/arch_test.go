@@ -41,7 +41,7 @@ var allowedImports = map[string][]string{
 	"membership":           {"internal/clock", "internal/node"},
 	"membership/cluster":   {},
 	"internal/replica":     {"internal/admission", "internal/clock", "internal/datadir", "internal/replication", "fsm", "fsm/state", "internal/raftlog", "internal/node", "internal/zaplog"},
-	"internal/maintenance": {"fsm", "fsm/state", "internal/datadir", "internal/node"},
+	"internal/maintenance": {"fsm", "fsm/bucket", "fsm/state", "internal/backup", "internal/bucketowner", "internal/datadir", "internal/node"},
 	"internal/admission":   {"fsm/state", "internal/limit"},
 	"internal/clock":       {"internal/node"},
 	"internal/replication": {},

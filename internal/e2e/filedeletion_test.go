@@ -1,0 +1,65 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// sendStoredFile sends a message with a file of five bytes, and returns its
+// URI.
+func sendStoredFile(ctx context.Context, c *client.Client, roomID string) string {
+	file := mustGet(c.Upload(ctx, strings.NewReader("bytes"), client.UploadOptions{}))
+	mustGet(c.Send(ctx, client.ToRoom(roomID), client.Draft{Attachments: []client.Attachment{file}}))
+	return file.URI
+}
+
+// TestFileDeletion deletes a message and a room with files while the bucket
+// hangs, and kills the leader. It expects that the access ends at once, that
+// the cleanup does not wait for the bucket, and that the bytes are gone a
+// minute after the bucket has returned.
+func TestFileDeletion(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c, ctx := chattest.New(t, 3), t.Context()
+		alice := c.Client("alice")
+		room, doomed := mustGet(alice.CreateRoom(ctx, "room")).ID, mustGet(alice.CreateRoom(ctx, "doomed")).ID
+		deleted := []string{sendStoredFile(ctx, alice, room), sendStoredFile(ctx, alice, doomed)}
+		kept := sendStoredFile(ctx, alice, room)
+
+		c.Bucket.Hang()
+		must(alice.Delete(ctx, room, 1))
+		must(alice.DeleteRoom(ctx, doomed))
+		for _, uri := range deleted {
+			if _, err := alice.Download(ctx, uri); !errors.Is(err, client.ErrNoSuchFile) {
+				t.Errorf("got %v, want %v", err, client.ErrNoSuchFile)
+			}
+		}
+		leader := c.Leader()
+		follower, registry := c.Others(leader)[0], prometheus.NewRegistry()
+		registry.MustRegister(follower.Collector())
+		time.Sleep(2*time.Minute + time.Second)
+		values, _ := gatherMetrics(t, registry)
+		files, bytes := values["chat_files "+follower.Name], values["chat_files_bytes "+follower.Name]
+		if files != 1 || bytes != 5 {
+			t.Errorf("got %v files of %v bytes, want 1 of 5", files, bytes)
+		}
+
+		leader.Kill()
+		c.Bucket.Heal()
+		time.Sleep(time.Minute + time.Second)
+		objects := c.Bucket.Objects("files/")
+		if _, ok := objects["files/"+strings.TrimPrefix(kept, "chat-file:")]; !ok || len(objects) != 1 {
+			t.Errorf("the bucket has %q, want only %s", objects, kept)
+		}
+	})
+}

@@ -1,0 +1,199 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/backup"
+	"example.com/chat/internal/bucketowner"
+	"example.com/chat/internal/chaterr"
+)
+
+const (
+	// parallelDeletions is the number of objects that are deleted at once.
+	parallelDeletions = 8
+
+	// One pass lists at most maxListedObjects. When the last object was listed,
+	// the next listing begins after listingPause.
+	maxListedObjects = 10_000
+	listingPause     = 24 * time.Hour
+)
+
+// Bucket has the methods of [bucketowner.Bucket] that [Files] uses.
+type Bucket interface {
+	bucket.Bucket
+	// Check returns nil if the cluster may change the bucket.
+	Check(context.Context) error
+}
+
+// Files deletes the bytes of the files that the state has queued, and finds
+// objects that the state does not know. It continues the work of [Cleanup] in
+// another goroutine, so that a bucket that hangs delays nothing else.
+type Files struct {
+	cleanup      *Cleanup
+	bucket       Bucket
+	backupWindow time.Duration
+
+	usage atomic.Pointer[state.FileUsage]
+
+	// Only Run uses the fields below.
+
+	lastListed  string // key after which the listing continues
+	nextListing time.Time
+}
+
+// Run makes a pass every minute while this node leads, until ctx ends.
+func (f *Files) Run(ctx context.Context) {
+	ticker := time.NewTicker(cleanupInterval)
+	defer ticker.Stop()
+	for awaitDisk(ctx, f.readUsage) && nextTick(ctx, ticker) {
+		if r := f.cleanup.replica; f.bucket == nil || !r.Leading() || r.Err() != nil {
+			continue
+		}
+		// A missing bucket is no fault, and that of another cluster is a
+		// finding.
+		if err := f.runPass(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, chaterr.ErrNoBucket) {
+			f.cleanup.log.Info("cannot delete files; trying again in a minute", zap.Error(bucketowner.Cause(err)))
+		}
+	}
+}
+
+// Usage returns the number and the total size of the files of all accounts. It
+// does not wait for the disk, so the result can be a minute old.
+func (f *Files) Usage() (files, bytes int64) {
+	if u := f.usage.Load(); u != nil {
+		return u.Files, u.Bytes
+	}
+	return 0, 0
+}
+
+func (f *Files) readUsage() {
+	u, err := readState(f.cleanup, func(v *state.View) (state.FileUsage, error) { return v.FileUsage(0) })
+	if err == nil { // a state that fails is a finding
+		f.usage.Store(&u)
+	}
+}
+
+func (f *Files) runPass(ctx context.Context) error {
+	return errors.Join(f.deleteQueued(ctx), f.listObjects(ctx))
+}
+
+// deleteQueued deletes the queued files that no restore can need.
+func (f *Files) deleteQueued(ctx context.Context) error {
+	now, err := f.cleanup.replica.ExpiryTime(ctx)
+	if err != nil {
+		return err
+	}
+	oldest := now.Add(-f.backupWindow)
+	readDeletable := func(v *state.View) ([]string, error) {
+		return v.DeletableFiles(oldest.UnixMilli(), now.UnixMilli())
+	}
+	ids, err := readState(f.cleanup, readDeletable)
+	if err == nil && len(ids) > 0 && f.backupWindow > 0 {
+		if oldest, err = f.limitByBases(ctx, oldest); err == nil {
+			ids, err = readState(f.cleanup, readDeletable)
+		}
+	}
+	for err == nil && len(ids) > 0 {
+		if err = f.deleteFiles(ctx, ids); err == nil {
+			ids, err = readState(f.cleanup, readDeletable)
+		}
+	}
+	return err
+}
+
+// limitByBases returns the start of the oldest complete base in the bucket, if
+// that is before a time. The backup keeps one base from before its window, and
+// those of earlier clusters can be restored, too.
+func (f *Files) limitByBases(ctx context.Context, oldest time.Time) (time.Time, error) {
+	clusters, err := backup.ListClusters(ctx, f.bucket)
+	if err != nil {
+		return oldest, err
+	}
+	for _, id := range clusters {
+		bases, err := backup.ListBases(ctx, f.bucket, id)
+		if err != nil {
+			return oldest, err
+		}
+		for _, base := range bases {
+			if base.Done && base.Start.Before(oldest) {
+				oldest = base.Start
+			}
+		}
+	}
+	return oldest, nil
+}
+
+// deleteFiles deletes objects, and then their records. An object that cannot be
+// deleted must not hold up the queue, so deleteFiles fails only if no deletion
+// succeeds.
+func (f *Files) deleteFiles(ctx context.Context, ids []string) error {
+	var deleted []string
+	for part := range slices.Chunk(ids, parallelDeletions) {
+		errs := make([]error, len(part))
+		var goroutines sync.WaitGroup
+		for i, id := range part {
+			goroutines.Go(func() { errs[i] = f.bucket.Delete(ctx, state.FileKeyPrefix+id) })
+		}
+		goroutines.Wait()
+		for i, err := range errs {
+			if err == nil {
+				deleted = append(deleted, part[i])
+			}
+		}
+		if len(deleted) == 0 {
+			return errs[0]
+		}
+	}
+	return f.cleanup.propose(ctx, &state.ForgetFiles{Ids: deleted})
+}
+
+// listObjects lists the next objects, and queues those without a record. If
+// that fails, the next listing finds them again.
+func (f *Files) listObjects(ctx context.Context) error {
+	if time.Now().Before(f.nextListing) {
+		return nil
+	}
+	var ids []string
+	for key, err := range f.bucket.List(ctx, state.FileKeyPrefix, f.lastListed) {
+		if err != nil {
+			return err
+		}
+		if ids = append(ids, strings.TrimPrefix(key, state.FileKeyPrefix)); len(ids) == maxListedObjects {
+			break
+		}
+	}
+	if len(ids) == maxListedObjects {
+		f.lastListed = state.FileKeyPrefix + ids[len(ids)-1]
+	} else {
+		f.lastListed, f.nextListing = "", time.Now().Add(listingPause)
+	}
+	return f.queueOrphans(ctx, ids)
+}
+
+// queueOrphans queues those of some objects that have no record, unless the
+// bucket is that of another cluster.
+func (f *Files) queueOrphans(ctx context.Context, ids []string) error {
+	orphans, err := readState(f.cleanup, func(v *state.View) ([]string, error) { return v.OrphanFiles(ids) })
+	if err != nil || len(orphans) == 0 { // Check can write to the log, which an idle cluster must not
+		return err
+	}
+	if err := f.bucket.Check(ctx); err != nil {
+		return err
+	}
+	for part := range slices.Chunk(orphans, state.MaxFileIDs) {
+		if err := f.cleanup.propose(ctx, &state.QueueOrphanFiles{Ids: part}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,166 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/chat/fsm"
+	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/fsm/state"
+	"example.com/chat/fsm/state/statetest"
+	"example.com/chat/internal/backup"
+	"example.com/chat/internal/chaterr"
+)
+
+const day = 24 * time.Hour
+
+// fileTest is a leader with a bucket in memory.
+type fileTest struct {
+	*fakeLeader
+	*buckettest.Memory
+	files    *Files
+	checkErr error
+	uploads  int
+}
+
+func newFileTest(t *testing.T, backupWindow time.Duration) *fileTest {
+	l, c := newFakeLeader(t)
+	f := &fileTest{fakeLeader: l, Memory: buckettest.NewMemory()}
+	f.files = &Files{cleanup: c, bucket: f, backupWindow: backupWindow}
+	return f
+}
+
+func (f *fileTest) Check(context.Context) error { return f.checkErr }
+
+func (f *fileTest) put(name string) {
+	if err := f.Put(f.t.Context(), state.FileKeyPrefix+name, strings.NewReader(""), 0); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *fileTest) upload() (id string) {
+	f.uploads++
+	id = statetest.FileID(f.uploads)
+	f.mustApply(&state.ReserveFile{Id: id})
+	f.put(id)
+	f.mustApply(&state.ConfirmFile{Id: id, Sha256: make([]byte, 32)})
+	return id
+}
+
+// sendFile returns the number of a new message with a file.
+func (f *fileTest) sendFile() uint64 {
+	attachments := []*state.Attachment{{Uri: state.FileScheme + f.upload()}}
+	return f.mustApply(&state.SendMessage{Target: state.ToRoom(f.room), Attachments: attachments}).Seq
+}
+
+func (f *fileTest) sendAndDelete() {
+	f.mustApply(&state.DeleteMessages{Room: f.room, Seqs: []uint64{f.sendFile()}})
+}
+
+// expectObjects makes a pass when some time has passed since the start of the
+// test, and checks its error and the number of files in the bucket.
+func (f *fileTest) expectObjects(after time.Duration, want int, wantErr error) {
+	f.t.Helper()
+	f.ahead = after
+	err := f.files.runPass(f.t.Context())
+	if got := len(f.Objects(state.FileKeyPrefix)); got != want || !errors.Is(err, wantErr) {
+		f.t.Errorf("after %v: got %d objects and %v, want %d and %v", after, got, err, want, wantErr)
+	}
+}
+
+// TestFiles_Failures: a file stays queued until its deletion is acknowledged,
+// and one that cannot be deleted does not hold up the others.
+func TestFiles_Failures(t *testing.T) {
+	f := newFileTest(t, 0)
+	const deleted = state.MaxFileIDs + 1
+	for range deleted {
+		f.sendAndDelete()
+	}
+	f.sendFile()
+	f.LoseAnswers()
+	f.expectObjects(time.Minute, deleted+1-parallelDeletions, buckettest.ErrLostAnswer)
+	f.Heal()
+	locked := statetest.FileID(1)
+	f.put(locked)
+	f.Intercept(func(_ context.Context, c buckettest.Call) error {
+		if c.Key == state.FileKeyPrefix+locked {
+			return chaterr.ErrBucketUnavailable
+		}
+		return nil
+	})
+	f.expectObjects(time.Minute, 2, chaterr.ErrBucketUnavailable)
+	f.Heal()
+	f.expectObjects(time.Minute, 1, nil)
+	if f.files.readUsage(); f.files.usage.Load().Files != 1 {
+		t.Errorf("the usage is %+v, want one file", f.files.usage.Load())
+	}
+}
+
+func TestFiles_UnusedUpload(t *testing.T) {
+	f := newFileTest(t, 0)
+	f.upload()
+	f.sendFile()
+	for i, after := range []time.Duration{day - time.Minute, day + time.Minute} {
+		f.ahead = after
+		if err := f.files.cleanup.removeExpiredData(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		f.expectObjects(after, 2-i, nil)
+	}
+}
+
+// TestFiles_BackupWindow: a file stays while any complete base is older than
+// its deletion.
+func TestFiles_BackupWindow(t *testing.T) {
+	f := newFileTest(t, day)
+	writeBase := func(cluster string, start time.Duration) backup.Base {
+		base, err := backup.WriteBase(t.Context(), f, cluster, time.Now().Add(start), func(io.Writer) (fsm.Position, error) {
+			return fsm.Position{Index: 1}, nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return base
+	}
+	f.sendAndDelete()
+	f.expectObjects(day-time.Minute, 1, nil) // a first base may be in progress
+
+	older := []backup.Base{writeBase("present", -time.Hour), writeBase("earlier", -2*time.Hour)}
+	writeBase("present", time.Hour)
+	for _, base := range older {
+		f.expectObjects(30*day, 1, nil)
+		if err := backup.DeleteBase(t.Context(), f, base); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f.expectObjects(30*day, 0, nil)
+}
+
+// TestFiles_Orphans lists more objects than one pass examines.
+func TestFiles_Orphans(t *testing.T) {
+	f := newFileTest(t, 0)
+	f.sendFile()
+	for i := range maxListedObjects {
+		f.put("a" + statetest.FileID(i)) // not the key of a file
+	}
+	f.put(strings.Repeat("z", 26))
+	for range 2 {
+		f.expectObjects(0, maxListedObjects+2, nil)
+	}
+	f.expectObjects(state.RestoreGrace-time.Minute, maxListedObjects+2, nil)
+	f.expectObjects(state.RestoreGrace+time.Minute, maxListedObjects+1, nil)
+}
+
+// TestFiles_OtherCluster: a cluster that was restored for a test does not queue
+// the newer files of the owner.
+func TestFiles_OtherCluster(t *testing.T) {
+	f := newFileTest(t, 0)
+	f.put(statetest.FileID(1))
+	f.checkErr = chaterr.ErrNoBucket
+	f.expectObjects(0, 1, f.checkErr)
+	f.expectObjects(2*state.RestoreGrace, 1, nil)
+}
