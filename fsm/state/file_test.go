@@ -368,3 +368,18 @@ func TestFile_RestoreGrace(t *testing.T) {
 	h.nowMS++
 	h.checkDeletable(unused, orphan)
 }
+
+// TestFile_TimeInFuture: after a restore has set the log time back, an upload
+// from the future expires, too.
+func TestFile_TimeInFuture(t *testing.T) {
+	h, alice, _, _ := newFileRoom(t)
+	now := h.nowMS
+	h.nowMS += 4 * RestoreGrace.Milliseconds()
+	id := h.upload(alice, "", 1)
+	if err := h.state.ResetForNewCluster(NewCluster{ID: "new", NowMS: now}); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := h.newView().ExpiredUploads(now); !slices.Equal(got, []string{id}) || err != nil {
+		t.Errorf("got %v, %v, want %s", got, err, id)
+	}
+}
