@@ -9,9 +9,16 @@ import (
 	"errors"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/bench/harness"
 )
 
 func setBatchAuthorizer(*chat.Options) {}
+
+func setBucket(*chat.Options, harness.Job) error { return nil }
+
+func runFiles(context.Context, *harness.Cluster) error {
+	return errors.New("-before cannot measure files")
+}
 
 func dialSocket(context.Context, string, string) (userConn, error) {
 	return nil, errors.New("-before cannot measure a WebSocket")

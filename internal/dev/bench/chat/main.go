@@ -39,7 +39,7 @@ func main() {
 		OpenGateway: openGateway,
 		Profiles: map[string]func(context.Context, *harness.Cluster) error{
 			"calls": runCalls, "storm": runStorm, "lines": runLines, "joins": runJoins, "import": runImport,
-			"large": runLarge, "long": runLong,
+			"large": runLarge, "long": runLong, "files": runFiles,
 		},
 	})
 }
@@ -49,7 +49,11 @@ var clusterSecret = bytes.Repeat([]byte("s"), 32)
 // startNode starts a node that serves gRPC on its main address. If the job has
 // a protocol, the node serves that on its second address, with TLS.
 func startNode(config harness.NodeConfig) (describe func(*harness.Usage), err error) {
-	node, err := chat.New(nodeOptions(config))
+	options := nodeOptions(config)
+	if err := setBucket(&options, config.Job); err != nil {
+		return nil, err
+	}
+	node, err := chat.New(options)
 	if err != nil {
 		return nil, err
 	}
