@@ -66,6 +66,7 @@ func deploy(t *testing.T, program string, p proxy) *deployment {
 	var settings map[string]any
 	must(t, json.Unmarshal([]byte(d.findInGuide(`(?m)^({"id".*)`)), &settings))
 	must(t, json.Unmarshal([]byte(d.findInGuide(`(?m)^({"origins".*)`)), &settings))
+	settings["bucket"] = filepath.Join(d.dir, "bucket")
 	nodeJSON, err := json.Marshal(settings)
 	must(t, err)
 	d.writeFile("node.json", string(nodeJSON))

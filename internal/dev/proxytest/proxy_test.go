@@ -87,6 +87,7 @@ func TestProxy(t *testing.T) {
 			logIn(t, d, "carol")
 			checkClientAddress(t, "carol", d.loginWithSocket)
 			d.checkTerminalClient()
+			d.checkFiles()
 		})
 	}
 }
