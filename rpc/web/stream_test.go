@@ -285,7 +285,7 @@ func TestHandler_Origins(t *testing.T) {
 			{"no origin", []string{"Origin", "null", "Sec-Fetch-Site", "cross-site"}, 403},
 			{"allowed origin", []string{"Origin", "https://app.example", "Sec-Fetch-Site", "cross-site"}, 200},
 			{"form", []string{"Content-Type", "text/plain"}, 415},
-			{"form of an allowed origin", []string{"Origin", "https://app.example", "Content-Type", "text/plain"}, 415},
+			{"form of an allowed origin", []string{"Origin", "https://app.example", "Content-Type", "text/plain"}, 403},
 		} {
 			header := append([]string{"Content-Type", "application/json", "Cookie", "session=cookie-of-alice"}, tt.header...)
 			res := h.do(c, "POST", h.url("chat.v1.RoomService/ListRooms"), strings.NewReader("{}"), header...)
@@ -299,7 +299,7 @@ func TestHandler_Origins(t *testing.T) {
 			if res.Header["Access-Control-Allow-Credentials"] != nil {
 				t.Errorf("%s: calls with cookies are allowed", tt.name)
 			}
-			if tt.want == 415 {
+			if strings.HasPrefix(tt.name, "form") {
 				continue
 			}
 			events := h.do(c, "GET", h.url("events"), nil, header...)
