@@ -26,6 +26,10 @@ const (
 	// renameAttempts limits how often Put creates the parents of an object,
 	// which a concurrent Delete removes if they are empty.
 	renameAttempts = 10
+	// syncBytes is the most data that Put writes without a sync. The kernel
+	// would otherwise collect gigabytes of large uploads, and the raft log on
+	// the same disk would wait for seconds while they are written.
+	syncBytes = 2 << 20
 )
 
 // Dir is a [Bucket] in a directory. Each object is a file whose path is its
@@ -85,8 +89,12 @@ func writeFile(path string, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	if _, err = io.Copy(f, r); err == nil {
-		err = f.Sync()
+	buffer := make([]byte, 64<<10)
+	for n := int64(syncBytes); err == nil && n == syncBytes; {
+		// The struct hides ReadFrom, which would allocate a smaller buffer.
+		if n, err = io.CopyBuffer(struct{ io.Writer }{f}, io.LimitReader(r, syncBytes), buffer); err == nil {
+			err = f.Sync()
+		}
 	}
 	return errors.Join(err, f.Close())
 }

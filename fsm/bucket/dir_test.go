@@ -102,3 +102,22 @@ func TestDir_Leftovers(t *testing.T) {
 		t.Errorf("the slow Put: %v", err)
 	}
 }
+
+// TestDir_SeveralSyncs: an object may end exactly where Put syncs, and is still
+// refused if its reader has more.
+func TestDir_SeveralSyncs(t *testing.T) {
+	const syncBytes = 2 << 20
+	d := openDir(t, t.TempDir())
+	content := strings.Repeat("x", syncBytes+1)
+	if err := d.Put(t.Context(), "a", strings.NewReader(content), syncBytes); err == nil {
+		t.Error("Put has accepted more bytes than its size")
+	}
+	for _, size := range []int{syncBytes, syncBytes + 1} {
+		if err := d.Put(t.Context(), "a", strings.NewReader(content[:size]), int64(size)); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := os.ReadFile(filepath.Join(d.String(), "a")); err != nil || len(got) != size {
+			t.Errorf("got %d bytes and %v, want %d", len(got), err, size)
+		}
+	}
+}
