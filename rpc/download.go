@@ -38,6 +38,9 @@ func (s fileService) DownloadFile(
 		return grpcerr.Invalid("uri", "does not begin with %s; load other URIs yourself", state.FileScheme)
 	}
 	err := s.runTransfer(stream.Context(), s.downloads, downloadMethod, func(t *transfer) error {
+		if err := t.pass(0); err != nil { // so that refused downloads have a rate, too
+			return err
+		}
 		if err := s.waitForNewestState(t.ctx); err != nil {
 			return err
 		}
@@ -204,6 +207,9 @@ func (d *download) sendContent(offset, length int64) error {
 				return errOtherContent
 			}
 		}
+		if err := d.pass(len(data)); err != nil {
+			return err
+		}
 		if err := d.sendFrame(&chatpb.DownloadFileResponse{Data: data}); err != nil {
 			return err
 		}
@@ -215,8 +221,5 @@ func (d *download) sendFrame(frame *chatpb.DownloadFileResponse) error {
 	if err := d.checkAgain(); err != nil {
 		return err
 	}
-	if err := d.waitForClient(func() error { return d.stream.Send(frame) }); err != nil {
-		return err
-	}
-	return d.pass(len(frame.Data))
+	return d.waitForClient(func() error { return d.stream.Send(frame) })
 }

@@ -1,9 +1,9 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -123,24 +123,24 @@ const (
 // the leader changes or is busy. If it fails, and any attempt may have had an
 // effect, its error wraps ErrUnknownOutcome.
 func repeatForLeader(ctx context.Context, limit time.Duration, attempt func() error) error {
-	isUnknown := false
-	for end := time.Now().Add(limit); ; {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var unknown error
+	for {
 		err := attempt()
-		isUnknown = isUnknown || errors.Is(err, chaterr.ErrUnknownOutcome)
-		if !errors.Is(err, chaterr.ErrNoLeader) && !errors.Is(err, chaterr.ErrUnknownOutcome) &&
-			!errors.Is(err, chaterr.ErrOverloaded) {
-			return err
+		switch {
+		case err == nil:
+			return nil
+		case errors.Is(err, chaterr.ErrUnknownOutcome):
+			unknown = err
+		case !errors.Is(err, chaterr.ErrNoLeader) && !errors.Is(err, chaterr.ErrOverloaded) &&
+			!errors.Is(err, chaterr.ErrRateLimited):
+			return cmp.Or(unknown, err)
 		}
 		select {
 		case <-time.After(electionPause):
-			if time.Now().Before(end) {
-				continue
-			}
 		case <-ctx.Done():
+			return cmp.Or(unknown, err)
 		}
-		if isUnknown && !errors.Is(err, chaterr.ErrUnknownOutcome) {
-			err = fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, err)
-		}
-		return err
 	}
 }

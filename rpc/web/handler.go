@@ -98,10 +98,10 @@
 // An <img> sends no token, so BatchGetFileURLs returns URLs that work for 10 to
 // 20 minutes without one. The interceptors and the Authenticator see that call,
 // and not the requests for these URLs. If your middleware refuses requests
-// without credentials, let downloads pass. They are still authenticated:
+// without credentials, let these requests pass. The handler checks their token:
 //
-//	mux.Handle("/chat/", requireLogin(http.StripPrefix("/chat", api)))
-//	mux.Handle("GET /chat/files/", http.StripPrefix("/chat", api))
+//	isFileURL := r.Method == "GET" && r.URL.Query().Has("token") &&
+//		strings.HasPrefix(r.URL.Path, "/chat/files/")
 //
 // When a user logs out of the host program, call Logout for that user, which
 // ends these URLs at once.
@@ -306,8 +306,9 @@ func (s *serviceMux) RegisterService(d *grpc.ServiceDesc, service any) {
 		path := fmt.Sprintf("/%s/%s", d.ServiceName, m.StreamName)
 		switch path {
 		case chatpb.FileService_UploadFile_FullMethodName:
-			for _, pattern := range []string{"POST /files", "PUT /files", "PUT /files/{name...}"} {
-				s.mux.Handle(pattern, s.uploadHandler(path, m, service))
+			for _, method := range []string{http.MethodPost, http.MethodPut} {
+				s.mux.Handle(method+" /files", s.uploadHandler(path, m, service))
+				s.mux.Handle(method+" /files/{name...}", s.uploadHandler(path, m, service))
 			}
 		case chatpb.FileService_DownloadFile_FullMethodName:
 			s.mux.Handle("GET /files/{id}", s.downloadHandler(path, m, service))

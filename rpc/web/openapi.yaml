@@ -217,7 +217,8 @@ tags:
 
       A stored file has the URI "chat-file:ID". A client uploads the file, and then
       puts this URI into Attachment.uri, Attachment.thumbnail_uri or an avatar_uri.
-      A file that nothing refers to expires a day after its upload.
+      Only the uploader can use a file, and only once. A file that nothing refers
+      to expires a day after its upload.
 
       Use: Only the uploader can use a file, and only once: in one message, or as
       one avatar. A second use fails with INVALID, so upload the file again.
@@ -237,12 +238,13 @@ tags:
       the same JSON form as those of the other methods.
 
       	POST or PUT /files?name=NAME&room_id=ID
-      	PUT /files/NAME?room_id=ID
+      	POST or PUT /files/NAME?room_id=ID
 
       The body is the content of the file, and not a form. Content-Length is
       required, and Content-Type is the media type. The parameters are optional.
       The response is the Attachment as JSON. With "Expect: 100-continue", a
-      refusal arrives before the body is sent.
+      refusal arrives before the body is sent. A page of another origin needs PUT
+      or the header Authorization.
 
       	GET or HEAD /files/ID
 

@@ -226,7 +226,8 @@ export const FileURLSchema: GenMessage<FileURL> = /*@__PURE__*/
  *
  * A stored file has the URI "chat-file:ID". A client uploads the file, and then
  * puts this URI into Attachment.uri, Attachment.thumbnail_uri or an avatar_uri.
- * A file that nothing refers to expires a day after its upload.
+ * Only the uploader can use a file, and only once. A file that nothing refers
+ * to expires a day after its upload.
  *
  * Use: Only the uploader can use a file, and only once: in one message, or as
  * one avatar. A second use fails with INVALID, so upload the file again.
@@ -246,12 +247,13 @@ export const FileURLSchema: GenMessage<FileURL> = /*@__PURE__*/
  * the same JSON form as those of the other methods.
  *
  * 	POST or PUT /files?name=NAME&room_id=ID
- * 	PUT /files/NAME?room_id=ID
+ * 	POST or PUT /files/NAME?room_id=ID
  *
  * The body is the content of the file, and not a form. Content-Length is
  * required, and Content-Type is the media type. The parameters are optional.
  * The response is the Attachment as JSON. With "Expect: 100-continue", a
- * refusal arrives before the body is sent.
+ * refusal arrives before the body is sent. A page of another origin needs PUT
+ * or the header Authorization.
  *
  * 	GET or HEAD /files/ID
  *
@@ -292,7 +294,8 @@ export const FileService: GenService<{
    *   - LIMIT (RESOURCE_EXHAUSTED) if the caller has too many unused uploads,
    *     or has uploaded too much today; see Settings.file_quota_bytes.
    *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-   *   - OVERLOADED (RESOURCE_EXHAUSTED) if too many transfers are running.
+   *   - OVERLOADED (RESOURCE_EXHAUSTED) if the account has 32 uploads or 128
+   *     downloads running, or if the node has four times as many.
    *   - TRANSFER_STALLED (DEADLINE_EXCEEDED) if the content arrives too slowly.
    *
    * Retry: from the beginning, on any node. Each attempt creates another file,
