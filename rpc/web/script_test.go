@@ -32,6 +32,7 @@ var tokenTime = flag.Duration("token-time", 0, "makes TestScript also talk for s
 //	go test -tags heavy ./rpc/web -run TestScript -token-time 10s
 func TestScript(t *testing.T) {
 	heavy.Only(t)
+	t.Parallel()
 	if _, err := exec.LookPath("node"); err != nil && os.Getenv("CHAT_BROWSER") != "required" {
 		t.Skip("no Node.js; install it with: apt-get install nodejs")
 	}

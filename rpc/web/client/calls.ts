@@ -1,27 +1,10 @@
-import { throwIfAborted } from "./abort.ts";
 import type { Client } from "./client.ts";
-import { retryable } from "./errors.ts";
 import type { Message } from "./gen/chat/v1/message_pb.ts";
 import type { Room } from "./gen/chat/v1/room_pb.ts";
 import { toTarget } from "./mirroredroom.ts";
 
 const pageSize = 500;
 const batchSize = 50; // limit of BatchGetMessages
-
-/**
- * repeat makes a call until it succeeds, however long the cluster is
- * unavailable. It throws if the cluster refuses the call, or if signal aborts.
- */
-export async function repeat<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await call();
-    } catch (err) {
-      throwIfAborted(signal);
-      if (!retryable(err)) throw err;
-    }
-  }
-}
 
 /**
  * listThreads returns the threads that the user follows in a room. If roomId is

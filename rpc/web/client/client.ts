@@ -1,12 +1,13 @@
-import { toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { createClient, type CallOptions, type Client as Service, type Transport } from "@connectrpc/connect";
 import { anySignal } from "./abort.ts";
 import { isAfter } from "./cursor.ts";
 import { EndpointList } from "./endpoints.ts";
 import { ChatError, reason } from "./errors.ts";
+import { exportRecords, exportZip } from "./export.ts";
+import { Files } from "./files.ts";
 import {
   AccountService,
-  ExportRecordSchema,
   type Account,
   type CreateGuestResponse,
   type LoginResponse,
@@ -166,6 +167,9 @@ export class Client {
   /** The methods for the status and the settings of the cluster. */
   readonly cluster: Service<typeof ClusterService>;
 
+  /** The methods that upload, show and download files. */
+  readonly files: Files;
+
   /**
    * sendSignal sends a short-lived notice, such as "typing", to the other
    * members of a room. They receive it in {@link EventOptions.onSignal}.
@@ -194,6 +198,7 @@ export class Client {
     this.rooms = createClient(RoomService, this.#transport);
     this.messages = createClient(MessageService, this.#transport);
     this.cluster = createClient(ClusterService, this.#transport);
+    this.files = new Files(this.#transport);
     this.sendSignal = createClient(EventService, this.#transport).sendSignal;
   }
 
@@ -277,12 +282,16 @@ export class Client {
    * applies to each page.
    */
   async export(o?: CallOptions): Promise<Blob> {
-    const parts: Blob[] = [];
-    for (let pageToken = ""; ;) {
-      const page = await this.accounts.exportAccount({ pageToken }, o);
-      parts.push(new Blob(page.records.map((record) => `${toJsonString(ExportRecordSchema, record)}\n`)));
-      if (!(pageToken = page.nextPageToken)) return new Blob(parts, { type: "application/jsonl" });
-    }
+    return (await exportRecords(this, o)).lines;
+  }
+
+  /**
+   * exportZip returns a ZIP archive with the result of export as account.jsonl,
+   * and with the avatar and the files of the user's messages as files/ID-NAME.
+   * missing.txt lists files that are damaged, or were deleted meanwhile.
+   */
+  exportZip(o?: CallOptions): Promise<Blob> {
+    return exportZip(this, o);
   }
 
   /**

@@ -15,12 +15,14 @@
  */
 export { Client, type EventOptions, type Options, type Subscription } from "./client.ts";
 export { reason, retryable } from "./errors.ts";
+export type { Files, ShowOptions, UploadOptions } from "./files.ts";
 export { findMentions, findRoomMentions, type Mentions } from "./mention.ts";
 export { Mirror, type MirrorOptions } from "./mirror.ts";
 export { isFollowed, threadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
 export type { Draft, DraftMentions } from "./outbox.ts";
 export type { TokenFunction } from "./renewal.ts";
 export { toKey, toRoom, toThread, toUser } from "./target.ts";
+export { isStoredFile, type TransferOptions } from "./transfer.ts";
 
 export { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 export {

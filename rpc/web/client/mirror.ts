@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { getMessages, listMessages, listThreads, repeat } from "./calls.ts";
+import { getMessages, listMessages, listThreads } from "./calls.ts";
 import type { Client, Subscription } from "./client.ts";
 import { reason } from "./errors.ts";
 import type { Account, Presence } from "./gen/chat/v1/account_pb.ts";
@@ -22,6 +22,7 @@ import {
 } from "./mirroredroom.ts";
 import { Outbox, type Draft, type DraftMentions } from "./outbox.ts";
 import { ProfileCache } from "./profiles.ts";
+import { repeat } from "./repeat.ts";
 import { RoomStore } from "./roomstore.ts";
 import { TypingTracker } from "./typing.ts";
 

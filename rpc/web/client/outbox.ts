@@ -1,6 +1,5 @@
 import { create, fromJsonString, toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
 import { throwIfAborted } from "./abort.ts";
-import { repeat } from "./calls.ts";
 import type { Client } from "./client.ts";
 import {
   MessageSchema,
@@ -10,6 +9,7 @@ import {
   type SendRequest,
 } from "./gen/chat/v1/message_pb.ts";
 import { targetKey, toTarget, type OutgoingMessage } from "./mirroredroom.ts";
+import { repeat } from "./repeat.ts";
 
 /**
  * Draft is the content of a new message. SendRequest in the schema describes

@@ -34,12 +34,11 @@ export async function* readStream(
   headers.set("Connect-Protocol-Version", "1");
   const init = { method: "POST", redirect: "error", headers, signal, body } as const;
   const response = await watchdog.request(`${baseUrl}/chat.v1.EventService/Subscribe`, init);
-  if (response.status !== 200)
-    throw new ConnectError(`HTTP ${response.status}`, deniedCodes[response.status] ?? Code.Unavailable);
+  if (response.status !== 200) throw statusError(response.status);
   if (!response.headers.get("Content-Type")?.startsWith(contentType))
     throw new ConnectError(`unsupported content type ${response.headers.get("Content-Type")}`);
   for await (const { flags, data } of splitMessages(watchdog.read(response, signal))) {
-    if (flags & endFlag) throw toError(data);
+    if (flags & endFlag) throw toError(JSON.parse(new TextDecoder().decode(data)).error ?? {});
     yield fromBinary(SubscribeResponseSchema, data);
   }
   throw new ConnectError("the stream was cut off");
@@ -63,13 +62,18 @@ async function* splitMessages(chunks: AsyncIterable<Uint8Array>) {
   }
 }
 
-interface EndMessage {
-  error?: { code?: string; message?: string; details?: { type: string; value: string }[] };
+/** statusError returns the error for a response that is not from a node. */
+export const statusError = (status: number) =>
+  new ConnectError(`HTTP ${status}`, deniedCodes[status] ?? Code.Unavailable);
+
+interface ErrorJson {
+  code?: string;
+  message?: string;
+  details?: { type: string; value: string }[];
 }
 
-/** toError decodes the last message. A healthy node always names an error. */
-function toError(data: Uint8Array): ConnectError {
-  const { code = "", message, details = [] } = (JSON.parse(new TextDecoder().decode(data)) as EndMessage).error ?? {};
+/** toError converts an error in JSON, as in the last message of a stream. */
+export function toError({ code = "", message, details = [] }: ErrorJson): ConnectError {
   const name = code.replace(/(?:^|_)(.)/g, (_, first: string) => first.toUpperCase()) as keyof typeof Code;
   const error = new ConnectError(message ?? "the stream has ended", Code[name] ?? Code.Unknown);
   error.details = details.map(({ type, value }) => ({ type, value: base64Decode(value) }));

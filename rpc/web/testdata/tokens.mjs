@@ -169,7 +169,8 @@ async function callLogout(path) {
   const chat = new Client({ endpoints: [server + path], token: user.issue(), fetch: baseFetch });
   const { signal } = new AbortController();
   const logout = () => chat.accounts.logout({ all: true });
-  await assert.rejects(chat.events({ signal, onLive: (live) => live && logout() }).next(), { reason: "UNAUTHENTICATED" });
+  const events = chat.events({ signal, onLive: (live) => live && logout() });
+  await assert.rejects(events.next(), { reason: "UNAUTHENTICATED" });
   await user.until(() => user.mirror.state === "live");
   await user.chat.logout();
   await user.until(() => user.mirror.state === "ended");

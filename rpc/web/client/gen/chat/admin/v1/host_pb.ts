@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/admin/v1/host.proto.
  */
 export const file_chat_admin_v1_host: GenFile = /*@__PURE__*/
-  fileDesc("ChhjaGF0L2FkbWluL3YxL2hvc3QucHJvdG8SDWNoYXQuYWRtaW4udjEivgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSGQoMZGlzcGxheV9uYW1lGAMgASgJSACIAQESEQoEZGF0YRgEIAEoCUgBiAEBEh0KBXJ1bGVzGAUgASgLMg4uY2hhdC52MS5SdWxlcxIPCgdtZW1iZXJzGAYgAygJEg4KBnVucmVhZBgHIAEoBEIPCg1fZGlzcGxheV9uYW1lQgcKBV9kYXRhIjEKEkVuc3VyZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiLwoQRmluZFJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIkQKC1Bvc3RSZXF1ZXN0EiUKB21lc3NhZ2UYASABKAsyFC5jaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgCIAEoCSIxCgxQb3N0UmVzcG9uc2USIQoHcmVjZWlwdBgBIAEoCzIQLmNoYXQudjEuUmVjZWlwdCJCChFVcGRhdGVQb3N0UmVxdWVzdBItCgZ1cGRhdGUYASABKAsyHS5jaGF0LnYxLlVwZGF0ZU1lc3NhZ2VSZXF1ZXN0IhQKElVwZGF0ZVBvc3RSZXNwb25zZSJCChNSZWFkTWVzc2FnZXNSZXF1ZXN0EisKBXF1ZXJ5GAEgASgLMhwuY2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkMKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEisKBHBhZ2UYASABKAsyHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIuYCChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSFAoMZGlyZWN0X3VzZXJzGAMgAygJEhQKDGRpc3BsYXlfbmFtZRgEIAEoCRINCgV0b3BpYxgFIAEoCRIPCgdtZW1iZXJzGAYgAygJEjAKCG1lc3NhZ2VzGAcgAygLMh4uY2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2USTQoNZGlzcGxheV9uYW1lcxgIIAMoCzI2LmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLgAgoPSW1wb3J0ZWRNZXNzYWdlEgoKAmlkGAEgASgJEg4KBnNlbmRlchgCIAEoCRIvCgtjcmVhdGVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLwoLdXBkYXRlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlcGx5X3RvGAUgASgJEhMKC3RocmVhZF9yb290GAYgASgJEjIKCXJlYWN0aW9ucxgHIAMoCzIfLmNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEigKC2F0dGFjaG1lbnRzGAogAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkidAoWSW1wb3J0TWVzc2FnZXNSZXNwb25zZRIPCgdyb29tX2lkGAEgASgJEg0KBWFkZGVkGAIgASgFEhAKCGV4aXN0aW5nGAMgASgFEigKBW5vdGVzGAQgAygLMhkuY2hhdC5hZG1pbi52MS5JbXBvcnROb3RlIlYKCkltcG9ydE5vdGUSDQoFaW5kZXgYASABKAUSKwoEa2luZBgCIAEoDjIdLmNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZUtpbmQSDAoEdGV4dBgDIAEoCSqKAQoOSW1wb3J0Tm90ZUtpbmQSIAocSU1QT1JUX05PVEVfS0lORF9VTlNQRUNJRklFRBAAEhwKGElNUE9SVF9OT1RFX0tJTkRfQ0xFQU5FRBABEhoKFklNUE9SVF9OT1RFX0tJTkRfRU1QVFkQAhIcChhJTVBPUlRfTk9URV9LSU5EX1JFRlVTRUQQAzLVBAoLSG9zdFNlcnZpY2USUQoKRW5zdXJlUm9vbRIgLmNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlcXVlc3QaIS5jaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXNwb25zZRJLCghGaW5kUm9vbRIeLmNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0Gh8uY2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlc3BvbnNlEloKDVJlbW92ZU1lbWJlcnMSIy5jaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USPwoEUG9zdBIaLmNoYXQuYWRtaW4udjEuUG9zdFJlcXVlc3QaGy5jaGF0LmFkbWluLnYxLlBvc3RSZXNwb25zZRJRCgpVcGRhdGVQb3N0EiAuY2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVxdWVzdBohLmNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlc3BvbnNlElcKDFJlYWRNZXNzYWdlcxIiLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBojLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVzcG9uc2USXQoOSW1wb3J0TWVzc2FnZXMSJC5jaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdBolLmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXNwb25zZUImWiRleGFtcGxlLmNvbS9jaGF0L3JwYy9hZG1pbnBiO2FkbWlucGJiBnByb3RvMw", [file_chat_v1_message, file_chat_v1_room, file_google_protobuf_timestamp]);
+  fileDesc("ChhjaGF0L2FkbWluL3YxL2hvc3QucHJvdG8SDWNoYXQuYWRtaW4udjEivgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSGQoMZGlzcGxheV9uYW1lGAMgASgJSACIAQESEQoEZGF0YRgEIAEoCUgBiAEBEh0KBXJ1bGVzGAUgASgLMg4uY2hhdC52MS5SdWxlcxIPCgdtZW1iZXJzGAYgAygJEg4KBnVucmVhZBgHIAEoBEIPCg1fZGlzcGxheV9uYW1lQgcKBV9kYXRhIjEKEkVuc3VyZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiLwoQRmluZFJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIkQKC1Bvc3RSZXF1ZXN0EiUKB21lc3NhZ2UYASABKAsyFC5jaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgCIAEoCSIxCgxQb3N0UmVzcG9uc2USIQoHcmVjZWlwdBgBIAEoCzIQLmNoYXQudjEuUmVjZWlwdCJCChFVcGRhdGVQb3N0UmVxdWVzdBItCgZ1cGRhdGUYASABKAsyHS5jaGF0LnYxLlVwZGF0ZU1lc3NhZ2VSZXF1ZXN0IhQKElVwZGF0ZVBvc3RSZXNwb25zZSJCChNSZWFkTWVzc2FnZXNSZXF1ZXN0EisKBXF1ZXJ5GAEgASgLMhwuY2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkMKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEisKBHBhZ2UYASABKAsyHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIi4KD1JlYWRGaWxlUmVxdWVzdBILCgN1cmkYASABKAkSDgoGb2Zmc2V0GAIgASgEIkkKEFJlYWRGaWxlUmVzcG9uc2USJwoKYXR0YWNobWVudBgBIAEoCzITLmNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAIgASgMIuYCChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSFAoMZGlyZWN0X3VzZXJzGAMgAygJEhQKDGRpc3BsYXlfbmFtZRgEIAEoCRINCgV0b3BpYxgFIAEoCRIPCgdtZW1iZXJzGAYgAygJEjAKCG1lc3NhZ2VzGAcgAygLMh4uY2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2USTQoNZGlzcGxheV9uYW1lcxgIIAMoCzI2LmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLgAgoPSW1wb3J0ZWRNZXNzYWdlEgoKAmlkGAEgASgJEg4KBnNlbmRlchgCIAEoCRIvCgtjcmVhdGVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLwoLdXBkYXRlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlcGx5X3RvGAUgASgJEhMKC3RocmVhZF9yb290GAYgASgJEjIKCXJlYWN0aW9ucxgHIAMoCzIfLmNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEigKC2F0dGFjaG1lbnRzGAogAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkidAoWSW1wb3J0TWVzc2FnZXNSZXNwb25zZRIPCgdyb29tX2lkGAEgASgJEg0KBWFkZGVkGAIgASgFEhAKCGV4aXN0aW5nGAMgASgFEigKBW5vdGVzGAQgAygLMhkuY2hhdC5hZG1pbi52MS5JbXBvcnROb3RlIlYKCkltcG9ydE5vdGUSDQoFaW5kZXgYASABKAUSKwoEa2luZBgCIAEoDjIdLmNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZUtpbmQSDAoEdGV4dBgDIAEoCSqKAQoOSW1wb3J0Tm90ZUtpbmQSIAocSU1QT1JUX05PVEVfS0lORF9VTlNQRUNJRklFRBAAEhwKGElNUE9SVF9OT1RFX0tJTkRfQ0xFQU5FRBABEhoKFklNUE9SVF9OT1RFX0tJTkRfRU1QVFkQAhIcChhJTVBPUlRfTk9URV9LSU5EX1JFRlVTRUQQAzKiBQoLSG9zdFNlcnZpY2USUQoKRW5zdXJlUm9vbRIgLmNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlcXVlc3QaIS5jaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXNwb25zZRJLCghGaW5kUm9vbRIeLmNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0Gh8uY2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlc3BvbnNlEloKDVJlbW92ZU1lbWJlcnMSIy5jaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USPwoEUG9zdBIaLmNoYXQuYWRtaW4udjEuUG9zdFJlcXVlc3QaGy5jaGF0LmFkbWluLnYxLlBvc3RSZXNwb25zZRJRCgpVcGRhdGVQb3N0EiAuY2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVxdWVzdBohLmNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlc3BvbnNlElcKDFJlYWRNZXNzYWdlcxIiLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBojLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVzcG9uc2USSwoIUmVhZEZpbGUSHi5jaGF0LmFkbWluLnYxLlJlYWRGaWxlUmVxdWVzdBofLmNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXNwb25zZRJdCg5JbXBvcnRNZXNzYWdlcxIkLmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0GiUuY2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1Jlc3BvbnNlQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z", [file_chat_v1_message, file_chat_v1_room, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message chat.admin.v1.EnsureRoomRequest
@@ -291,6 +291,58 @@ export const ReadMessagesResponseSchema: GenMessage<ReadMessagesResponse> = /*@_
   messageDesc(file_chat_admin_v1_host, 11);
 
 /**
+ * @generated from message chat.admin.v1.ReadFileRequest
+ */
+export type ReadFileRequest = Message<"chat.admin.v1.ReadFileRequest"> & {
+  /**
+   * "chat-file:ID".
+   *
+   * @generated from field: string uri = 1;
+   */
+  uri: string;
+
+  /**
+   * The number of bytes to skip, at most the size of the file.
+   *
+   * @generated from field: uint64 offset = 2;
+   */
+  offset: bigint;
+};
+
+/**
+ * Describes the message chat.admin.v1.ReadFileRequest.
+ * Use `create(ReadFileRequestSchema)` to create a new message.
+ */
+export const ReadFileRequestSchema: GenMessage<ReadFileRequest> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_host, 12);
+
+/**
+ * @generated from message chat.admin.v1.ReadFileResponse
+ */
+export type ReadFileResponse = Message<"chat.admin.v1.ReadFileResponse"> & {
+  /**
+   * The whole file, as its upload has described it.
+   *
+   * @generated from field: chat.v1.Attachment attachment = 1;
+   */
+  attachment?: Attachment | undefined;
+
+  /**
+   * The next 512 KiB, or less at the end of the file.
+   *
+   * @generated from field: bytes data = 2;
+   */
+  data: Uint8Array;
+};
+
+/**
+ * Describes the message chat.admin.v1.ReadFileResponse.
+ * Use `create(ReadFileResponseSchema)` to create a new message.
+ */
+export const ReadFileResponseSchema: GenMessage<ReadFileResponse> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_host, 13);
+
+/**
  * ImportMessagesRequest may have up to 4 MiB. It needs exactly one of room_id,
  * room_key, room_name and direct_users.
  *
@@ -379,7 +431,7 @@ export type ImportMessagesRequest = Message<"chat.admin.v1.ImportMessagesRequest
  * Use `create(ImportMessagesRequestSchema)` to create a new message.
  */
 export const ImportMessagesRequestSchema: GenMessage<ImportMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 12);
+  messageDesc(file_chat_admin_v1_host, 14);
 
 /**
  * ImportedMessage is a message of another chat.
@@ -480,7 +532,7 @@ export type ImportedMessage = Message<"chat.admin.v1.ImportedMessage"> & {
  * Use `create(ImportedMessageSchema)` to create a new message.
  */
 export const ImportedMessageSchema: GenMessage<ImportedMessage> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 13);
+  messageDesc(file_chat_admin_v1_host, 15);
 
 /**
  * ImportedReaction lists the users who have the same reaction to a message.
@@ -506,7 +558,7 @@ export type ImportedReaction = Message<"chat.admin.v1.ImportedReaction"> & {
  * Use `create(ImportedReactionSchema)` to create a new message.
  */
 export const ImportedReactionSchema: GenMessage<ImportedReaction> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 14);
+  messageDesc(file_chat_admin_v1_host, 16);
 
 /**
  * @generated from message chat.admin.v1.ImportMessagesResponse
@@ -547,7 +599,7 @@ export type ImportMessagesResponse = Message<"chat.admin.v1.ImportMessagesRespon
  * Use `create(ImportMessagesResponseSchema)` to create a new message.
  */
 export const ImportMessagesResponseSchema: GenMessage<ImportMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 15);
+  messageDesc(file_chat_admin_v1_host, 17);
 
 /**
  * ImportNote says why a message was not imported as it is.
@@ -580,7 +632,7 @@ export type ImportNote = Message<"chat.admin.v1.ImportNote"> & {
  * Use `create(ImportNoteSchema)` to create a new message.
  */
 export const ImportNoteSchema: GenMessage<ImportNote> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 16);
+  messageDesc(file_chat_admin_v1_host, 18);
 
 /**
  * ImportNoteKind says what has happened to a message with a note.
@@ -735,6 +787,19 @@ export const HostService: GenService<{
     methodKind: "unary";
     input: typeof ReadMessagesRequestSchema;
     output: typeof ReadMessagesResponseSchema;
+  },
+  /**
+   * ReadFile returns a part of any stored file that a message, an avatar or a
+   * report has. Compare the whole content with Attachment.sha256.
+   *
+   * Reasons: those of chat.v1.FileService.DownloadFile.
+   *
+   * @generated from rpc chat.admin.v1.HostService.ReadFile
+   */
+  readFile: {
+    methodKind: "unary";
+    input: typeof ReadFileRequestSchema;
+    output: typeof ReadFileResponseSchema;
   },
   /**
    * ImportMessages adds old messages to a room, with their senders, times,

@@ -1,0 +1,116 @@
+package web_test
+
+import (
+	"archive/zip"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/web"
+)
+
+// TestScript_Files runs testdata/files.mjs in Node.js. After a request for
+// /trap, the node that next transfers a megabyte is killed.
+func TestScript_Files(t *testing.T) {
+	heavy.Only(t)
+	t.Parallel()
+	if _, err := exec.LookPath("node"); err != nil && os.Getenv("CHAT_BROWSER") != "required" {
+		t.Skip("no Node.js; install it with: apt-get install nodejs")
+	}
+	c := chattest.New(t, 5, chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
+			user, err := checkExpiringToken(fmt.Sprint(metadata.ValueFromIncomingContext(ctx, "authorization")))
+			return chat.Identity{ID: user}, err
+		}
+	}))
+	export := filepath.Join(t.TempDir(), "export.zip")
+	args := []string{"testdata/files.mjs", export}
+	var isArmed atomic.Bool
+	var kills sync.WaitGroup
+	defer kills.Wait()
+	for _, n := range c.Nodes {
+		server, handler := httptest.NewUnstartedServer(nil), web.NewHandler(n, web.Options{})
+		spring := func() bool {
+			if !isArmed.Swap(false) {
+				return false
+			}
+			_ = server.Listener.Close() // The server is closed again at the end.
+			server.CloseClientConnections()
+			kills.Go(n.Kill)
+			return true
+		}
+		server.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/trap" {
+				isArmed.Store(true)
+				return
+			}
+			trap := &trappedTransfer{ResponseWriter: w, ReadCloser: r.Body, spring: spring}
+			if r.ContentLength > 0 {
+				r = r.Clone(r.Context())
+				r.Body = trap
+			}
+			handler.ServeHTTP(trap, r)
+		})
+		server.Start()
+		t.Cleanup(server.Close)
+		args = append(args, server.URL)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	if out, err := exec.CommandContext(ctx, "node", args...).CombinedOutput(); err != nil || isArmed.Load() {
+		t.Fatalf("%v; the trap is armed: %t\n%s", err, isArmed.Load(), out)
+	}
+
+	archive, err := zip.OpenReader(export)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer archive.Close()
+	if len(archive.File) != 2 || !strings.HasSuffix(archive.File[1].Name, "-grüße.txt") {
+		t.Fatalf("the export has %d files: %v", len(archive.File), archive.File)
+	}
+	for i, want := range []string{"chat-file:", "hello"} {
+		f, err := archive.File[i].Open()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := readAll(t, f); !strings.Contains(got, want) { // also checks the CRC
+			t.Errorf("%s has %q, want %q", archive.File[i].Name, got, want)
+		}
+	}
+}
+
+// trappedTransfer is the body of a request and the writer of its response. It
+// calls spring when more than a megabyte has passed, and fails if that is true.
+type trappedTransfer struct {
+	http.ResponseWriter
+	io.ReadCloser
+	spring func() bool
+	bytes  int
+}
+
+func (t *trappedTransfer) Unwrap() http.ResponseWriter { return t.ResponseWriter }
+func (t *trappedTransfer) Read(p []byte) (int, error)  { return t.count(t.ReadCloser.Read(p)) }
+func (t *trappedTransfer) Write(p []byte) (int, error) { return t.count(t.ResponseWriter.Write(p)) }
+
+func (t *trappedTransfer) count(n int, err error) (int, error) {
+	if t.bytes += n; t.bytes > 1<<20 && t.spring() {
+		return n, io.ErrClosedPipe
+	}
+	return n, err
+}
