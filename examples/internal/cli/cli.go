@@ -118,6 +118,7 @@ Examples:
   PROGRAM --servers localhost:8001 register alice
   PROGRAM --servers localhost:8001 login alice < password
   PROGRAM --servers localhost:8001 send bob hello there
+  PROGRAM --servers localhost:8001 upload bob cat.jpg look at this
   PROGRAM --servers localhost:8001 --json messages 5
 
 Completion of commands and names:
@@ -158,7 +159,7 @@ func execute(ctx context.Context, f flags, in *os.File, out io.Writer) (err erro
 	if display, ok := out.(*os.File); ok && isTerminal(display) {
 		s.out.setWidth(display)
 	}
-	line := strings.Join(f.command, " ")
+	line := joinWords(f.command)
 	if f.isOffline() {
 		return s.execute(ctx, line)
 	}

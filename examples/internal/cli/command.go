@@ -21,7 +21,8 @@ type command struct {
 	name  string
 	// params names the parameters, separated by spaces. [X] is optional, X...
 	// can be repeated, TEXT is the rest of the line, and [--x] is a flag. In an
-	// open conversation, #ROOM and NAME|#ROOM can be omitted.
+	// open conversation, #ROOM and NAME|#ROOM can be omitted. FILE and DIR are
+	// paths, which can be in quotes.
 	params      string
 	description string
 	kind        commandKind
@@ -62,12 +63,15 @@ func init() {
 		{"Account", "sessions", "", "list the devices on which you are logged in", reads, listSessions},
 		{"Account", "profile", "[KEY=VALUE...]",
 			"show or change your display name and privacy settings", changes, showProfile},
+		{"Account", "avatar", "[FILE] [--remove]",
+			"set your picture, an image of up to 5 MiB, or remove it", changes, setAvatar},
 		{"Account", "block", "[NAME] [--remove]", "block a user, and list the blocked ones", changes, blockUser},
 		{"Account", "delete_account", "[--erase]",
 			"delete your account; --erase also erases its messages and reactions; " +
 				"asks for the password unless you are a guest", changes, deleteAccount},
 		{"Account", "export", "FILE",
-			"write your profile, messages and other data to a new file, as lines of JSON", changes, exportAccount},
+			"write your profile, messages, files and other data to a new ZIP archive; " +
+				"a name that ends with .jsonl gets lines of JSON without the files", changes, exportAccount},
 		{"Account", "list", "[PATTERN] [PAGE] [PER_PAGE]",
 			"find a user by name; with a public directory, list users, and * matches any text", reads, listUsers},
 		{"Account", "presence", "NAME...", "show whether users are online", reads, showPresence},
@@ -82,6 +86,9 @@ func init() {
 			"show the latest messages, 10 by default, of one conversation or of all", reads, showMessages},
 		{"Conversations", "send", "NAME|#ROOM TEXT",
 			"send a message; the text - reads one message per line from standard input", changes, sendMessage},
+		{"Conversations", "upload", "NAME|#ROOM FILE [TEXT]",
+			"send a file; omit NAME in an open conversation, and put a FILE with spaces in quotes",
+			changes, uploadFile},
 		{"Conversations", "unread", "", "list the conversations with unread messages", reads, listUnread},
 		{"Conversations", "mentions", "[COUNT]", "show the messages that mention you", reads, showMentions},
 		{"Conversations", "thread", "ID [TEXT]",
@@ -115,6 +122,9 @@ func init() {
 		{"Messages", "saved", "", "show your saved messages", reads, showSaved},
 		{"Messages", "attachments", "NAME|#ROOM",
 			"show the messages with attachments", reads, filteredMessages(client.MessagesWithFiles)},
+		{"Messages", "download", "ID [DIR]",
+			"save the files of a message, or the file with a URI chat-file:..., in DIR or the current directory; " +
+				"never overwrites a file", changes, downloadFiles},
 		{"Messages", "read", "ID...", "mark messages and earlier ones as read", changes, markRead},
 		{"Messages", "report", "ID TEXT",
 			"report a message to the operators; the text is the reason", changes, reportMessage},
@@ -218,12 +228,12 @@ func (c command) parse(rest, open string) (in arguments, err error) {
 			in.json, rest = true, text
 		}
 	} else {
-		words := slices.DeleteFunc(strings.Fields(rest), func(w string) bool {
+		words := slices.DeleteFunc(strings.Split(rest, " "), func(w string) bool {
 			isJSON, isFlag := w == "--json", slices.Contains(params, "["+w+"]")
 			in.json, in.flag = in.json || isJSON, in.flag || isFlag
 			return isJSON || isFlag
 		})
-		rest = strings.Join(words, " ")
+		rest = strings.TrimSpace(strings.Join(words, " "))
 	}
 	for _, param := range params {
 		arg := ""
@@ -238,8 +248,10 @@ func (c command) parse(rest, open string) (in arguments, err error) {
 				return in, c.usageError()
 			}
 			continue
-		case open != "" && (param == "#ROOM" && !strings.HasPrefix(rest, "#") || param == "NAME|#ROOM" && rest == ""):
+		case open != "" && c.omitsConversation(param, rest):
 			arg = open
+		case isPath(param):
+			arg, rest = cutPath(rest)
 		default:
 			arg, rest = cutWord(rest)
 		}
@@ -253,6 +265,52 @@ func (c command) parse(rest, open string) (in arguments, err error) {
 		return in, c.usageError()
 	}
 	return in, nil
+}
+
+// omitsConversation reports whether param is a conversation, and the rest of a
+// line does not begin with one.
+func (c command) omitsConversation(param, rest string) bool {
+	// The name of a user cannot be told from a path.
+	if param == "#ROOM" || param == "NAME|#ROOM" && strings.Contains(c.params, "FILE") {
+		return !strings.HasPrefix(rest, roomMark)
+	}
+	return param == "NAME|#ROOM" && rest == ""
+}
+
+func isPath(param string) bool {
+	return slices.Contains([]string{"FILE", "DIR"}, strings.Trim(param, "[]"))
+}
+
+// cutPath is like cutWord, but the word can be in quotes.
+func cutPath(line string) (path, rest string) {
+	for _, quote := range []string{`"`, `'`} {
+		if quoted, ok := strings.CutPrefix(line+" ", quote); ok {
+			if path, rest, ok = strings.Cut(quoted, quote+" "); ok {
+				return path, strings.TrimSpace(rest)
+			}
+		}
+	}
+	return cutWord(line)
+}
+
+// joinWords returns the line for the arguments of the program. The shell has
+// removed the quotes of paths, so joinWords adds them again.
+func joinWords(words []string) string {
+	if len(words) == 0 {
+		return ""
+	}
+	c, _ := findCommand(words[0]) // execute reports an unknown command
+	params, line := strings.Fields(c.params), words[0]
+	for _, word := range words[1:] {
+		if len(params) > 0 && !strings.HasPrefix(word, "--") {
+			if isPath(params[0]) {
+				word = `"` + word + `"`
+			}
+			params = params[1:]
+		}
+		line += " " + word
+	}
+	return line
 }
 
 // cutWord returns the first word of a line and the text after it.

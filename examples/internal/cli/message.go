@@ -14,19 +14,9 @@ import (
 )
 
 func sendMessage(ctx context.Context, s *session, in arguments) error {
-	var to client.Target
-	if strings.HasPrefix(in.args[0], roomMark) {
-		r, err := s.findConversation(ctx, in.args[0])
-		if err != nil {
-			return err
-		}
-		to = client.ToRoom(r.ID)
-	} else {
-		user, err := s.findUser(ctx, in.args[0])
-		if err != nil {
-			return err
-		}
-		to = client.ToUser(user)
+	to, _, err := s.findTarget(ctx, in.args[0])
+	if err != nil {
+		return err
 	}
 	if in.args[1] != "-" || s.readLine == nil {
 		return s.send(ctx, to, in.args[0], client.Draft{Text: in.args[1]})
@@ -43,6 +33,17 @@ func sendMessage(ctx context.Context, s *session, in arguments) error {
 			return err
 		}
 	}
+}
+
+// findTarget returns the target for a name. roomID is empty for the name of a
+// user, because the first message creates the direct room.
+func (s *session) findTarget(ctx context.Context, name string) (to client.Target, roomID string, err error) {
+	if strings.HasPrefix(name, roomMark) {
+		r, err := s.findConversation(ctx, name)
+		return client.ToRoom(r.ID), r.ID, err
+	}
+	user, err := s.findUser(ctx, name)
+	return client.ToUser(user), "", err
 }
 
 // send sends a message and confirms it. name is the name of the conversation in

@@ -208,6 +208,9 @@ func (p printer) printMessage(m client.Message, r client.Room, user string, v vi
 		from, head = colourName(string(from)), "\x1b[2m"+head+"\x1b[0m"
 	}
 	text := p.messageText(m)
+	if len(storedFiles(m)) > 0 {
+		text += " (" + p.commandText("/download ") + p.messageID(viewAll, m, r) + ")"
+	}
 	if m.ThreadReplies > 0 {
 		text += " [thread: " + plural(m.ThreadReplies, "message") + "]"
 	}
@@ -238,7 +241,11 @@ func (p printer) messageText(m client.Message) string {
 		text = fmt.Sprintf("[re %d] %s", m.ReplyTo, text)
 	}
 	for _, a := range m.Attachments {
-		text += fmt.Sprintf(" [attachment %s]", cmp.Or(a.Name, a.URI))
+		if client.IsStoredFile(a.URI) {
+			text += fmt.Sprintf(" [file %s, %s]", a.SafeName(), FormatSize(int64(a.Size)))
+		} else {
+			text += fmt.Sprintf(" [attachment %s]", cmp.Or(a.Name, a.URI))
+		}
 	}
 	if m.Revision > 0 {
 		text += " (edited)"

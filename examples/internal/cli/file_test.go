@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+func TestFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.WriteFile("my  cat.gif", []byte("GIF89a......"), 0o600), os.Mkdir("in", 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		alice, bob := newTestUser(t, c), newTestUser(t, c)
+		alice.enter("register alice", "registered")
+		bob.enter("register bob", "registered")
+		alice.enter("upload bob my cat.gif", `there is no file "my"; a name with spaces needs quotes`)
+		alice.enter("upload bob in", "is a directory")
+		alice.enter(joinWords([]string{"upload", "bob", "my  cat.gif", "look", "here"}), "sent bob:1")
+		bob.enter("", "alice: look here [file my  cat.gif, 12 B] (/download alice:1)\n")
+		bob.enter("download alice:1 in", "saved in/my  cat.gif, 12 B\n")
+		bob.enter("download alice:1 in", "saved in/my  cat-2.gif, 12 B\n")
+		bob.enter("download alice:1 out", "the directory out does not exist")
+		bob.enter("query alice", "")
+		bob.enter("/upload 'my  cat.gif'", "[file my  cat.gif, 12 B] (/download alice:2)\n")
+		bob.enter("/avatar 'my  cat.gif'", "your picture is now my  cat.gif")
+		bob.enter("/export data.zip", "exported")
+		bob.enter("/avatar --remove", "you have no picture now")
+		alice.enter("delete bob:1", "deleted")
+		bob.enter("/download 1 in", "there is no such message")
+
+		// The sender chooses the name in the message.
+		f, err := os.Open("my  cat.gif")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		file, err := alice.client.Upload(t.Context(), f, client.UploadOptions{})
+		file.Name = "../.profile"
+		if err == nil {
+			_, err = alice.client.Send(t.Context(), client.ToUser("bob"), client.Draft{Attachments: []client.Attachment{file}})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Bucket.Fail(errors.New("down"))
+		bob.enter("/download 3 in", "the storage for files is unavailable")
+		c.Bucket.Heal()
+		bob.enter("/download 3 in", "saved in/profile")
+
+		p := bob.newProgress("downloading a", 0)
+		p.update(1, 100)
+		time.Sleep(answerTimeout)
+		p.update(25<<20, 100<<20)
+		bob.enter("", "downloading a: 25% of 100 MiB\n")
+	})
+	entries, err := os.ReadDir("in")
+	var names []string
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	if want := []string{"my  cat-2.gif", "my  cat.gif", "profile"}; err != nil || !slices.Equal(names, want) {
+		t.Errorf("got %q, %v, want %q", names, err, want)
+	}
+}

@@ -1,0 +1,83 @@
+package e2e
+
+import (
+	"archive/zip"
+	"bytes"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// TestTransfer_NodeIsKilled kills the leader while it receives a file, and then
+// the next leader while it sends the file.
+func TestTransfer_NodeIsKilled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, ctx := chattest.New(t, 3), t.Context()
+		alice, bob, leader := c.Client("alice"), c.Client("bob"), c.Leader()
+		content := bytes.Repeat([]byte("eleven byte"), 300_000) // more than the windows of gRPC
+		must(alice.Prefer(leader.Addr))
+		killOnce := func(sent, size int64) {
+			if sent > size/2 && leader.Node != nil {
+				leader.Kill()
+			}
+		}
+		file := mustGet(alice.Upload(ctx, bytes.NewReader(content), client.UploadOptions{OnProgress: killOnce}))
+		mustGet(alice.Send(ctx, client.ToUser("bob"), client.Draft{Attachments: []client.Attachment{file}}))
+		leader.Restart()
+		c.WaitStable()
+
+		leader = c.Leader()
+		must(bob.Prefer(leader.Addr))
+		download := mustGet(bob.Download(ctx, file.URI))
+		defer download.Close()
+		got := mustGet(io.ReadAll(io.LimitReader(download, 100_000)))
+		leader.Kill()
+		if got = append(got, mustGet(io.ReadAll(download))...); !bytes.Equal(got, content) {
+			t.Errorf("got %d other bytes", len(got))
+		}
+	})
+}
+
+// TestExportZip expects the files of a room that the user has left, and a note
+// about a file that the bucket has lost.
+func TestExportZip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, ctx := chattest.New(t, 1), t.Context()
+		alice := c.Client("alice")
+		upload := func(name, content string) (client.Attachment, string) {
+			a := mustGet(alice.Upload(ctx, strings.NewReader(content), client.UploadOptions{Name: name}))
+			return a, strings.TrimPrefix(a.URI, "chat-file:")
+		}
+		avatar, avatarID := upload("me.gif", "GIF89a......")
+		list, listID := upload("list.txt", "tea")
+		lost, lostID := upload("lost.txt", "milk")
+		mustGet(alice.UpdateAccount(ctx, client.AccountUpdate{AvatarURI: &avatar.URI}))
+		room := mustGet(alice.CreateRoom(ctx, "lobby"))
+		mustGet(c.Client("bob").JoinRoom(ctx, "lobby"))
+		draft := client.Draft{Attachments: []client.Attachment{list, lost, {URI: "https://example.com/a"}}}
+		mustGet(alice.Send(ctx, client.ToRoom(room.ID), draft))
+		must(alice.LeaveRoom(ctx, room.ID))
+		must(c.Bucket.Delete(ctx, "files/"+lostID))
+		if urls := mustGet(alice.FileURLs(ctx, slices.Repeat([]string{list.URI, "other"}, 60)...)); len(urls) != 1 {
+			t.Errorf("got the URLs %v", urls)
+		}
+
+		var archive bytes.Buffer
+		must(alice.ExportZip(ctx, &archive))
+		files := mustGet(zip.NewReader(bytes.NewReader(archive.Bytes()), int64(archive.Len())))
+		for name, want := range map[string]string{
+			"account.jsonl": list.URI, "missing.txt": lost.URI,
+			"files/" + avatarID + "-me.gif": "GIF89a", "files/" + listID + "-list.txt": "tea",
+		} {
+			if got, err := fs.ReadFile(files, name); !strings.Contains(string(got), want) {
+				t.Errorf("%s has %q, %v; want %q", name, got, err, want)
+			}
+		}
+	})
+}
