@@ -169,6 +169,20 @@ func (t *adminTest) checkRooms(alice, bot *client.Client) {
 	t.want("resolve-report "+report+" --resolution warned", "^done")
 	t.want("list-reports", "no reports")
 	t.want("list-reports --resolved", "is deleted\n.*an operator: warned")
+	t.want("download-report "+report, "has no files")
+	t.want("download-report 999", "list-reports shows the IDs")
+
+	content, dir := strings.Repeat("evidence", 100_000), t.TempDir() // two parts
+	file, err := bot.Upload(t.Context(), strings.NewReader(content), client.UploadOptions{Name: "a.txt"})
+	t.must(file, err)
+	receipt, err := bot.Send(t.Context(), client.ToRoom(room.ID), client.Draft{Attachments: []client.Attachment{file}})
+	t.must(receipt, err)
+	t.must(nil, alice.Report(t.Context(), room.ID, receipt.Seq, "spam"))
+	t.must(nil, bot.Delete(t.Context(), room.ID, receipt.Seq))
+	report = t.want("list-reports", `\[file a.txt, 781 KiB\]\n  admin download-report (\d+) saves`)
+	if saved, err := os.ReadFile(t.want("download-report "+report+" "+dir, `^saved (.*a.txt)\n$`)); string(saved) != content {
+		t.Errorf("the saved file has %d bytes, %v", len(saved), err)
+	}
 
 	private, err := alice.CreatePrivateRoom(t.Context(), "lobby")
 	t.must(private, err)

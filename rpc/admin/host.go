@@ -1,8 +1,11 @@
 package admin
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"io"
 	"iter"
 
 	"github.com/oklog/ulid/v2"
@@ -149,6 +152,35 @@ func (c *Client) History(ctx context.Context, target client.Target, q client.Que
 		resp, err := c.host.ReadMessages(ctx, &adminpb.ReadMessagesRequest{Query: req})
 		return resp.GetPage(), describe("read messages", err)
 	})
+}
+
+// Download writes the content of any stored file to w, such as a file of a
+// report, by its URI. The content is complete, and has the SHA-256 of the
+// upload, only if Download returns nil.
+//
+// To upload a file, use chat.Node.Client, and then [Client.PostAs] with the
+// same user.
+//
+// Errors: [client.ErrNoSuchFile], [client.ErrBucketUnavailable],
+// [client.ErrFileDamaged].
+func (c *Client) Download(ctx context.Context, uri string, w io.Writer) error {
+	hash := sha256.New()
+	for req := (&adminpb.ReadFileRequest{Uri: uri}); ; {
+		resp, err := c.host.ReadFile(ctx, req)
+		if err == nil {
+			_, err = io.MultiWriter(w, hash).Write(resp.Data)
+		}
+		if err != nil {
+			return describe("download", err)
+		}
+		if req.Offset += uint64(len(resp.Data)); req.Offset < resp.Attachment.GetSizeBytes() && len(resp.Data) > 0 {
+			continue
+		}
+		if !bytes.Equal(hash.Sum(nil), resp.Attachment.GetSha256()) {
+			return describe("download", client.ErrFileDamaged)
+		}
+		return nil
+	}
 }
 
 // ImportMessages adds up to 1,000 old messages to a room, with their senders,

@@ -682,6 +682,114 @@ func (x *ReadMessagesResponse) GetPage() *chatpb.ListMessagesResponse {
 	return nil
 }
 
+type ReadFileRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// "chat-file:ID".
+	Uri string `protobuf:"bytes,1,opt,name=uri,proto3" json:"uri,omitempty"`
+	// The number of bytes to skip, at most the size of the file.
+	Offset        uint64 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadFileRequest) Reset() {
+	*x = ReadFileRequest{}
+	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadFileRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadFileRequest) ProtoMessage() {}
+
+func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
+func (*ReadFileRequest) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ReadFileRequest) GetUri() string {
+	if x != nil {
+		return x.Uri
+	}
+	return ""
+}
+
+func (x *ReadFileRequest) GetOffset() uint64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+type ReadFileResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The whole file, as its upload has described it.
+	Attachment *chatpb.Attachment `protobuf:"bytes,1,opt,name=attachment,proto3" json:"attachment,omitempty"`
+	// The next 512 KiB, or less at the end of the file.
+	Data          []byte `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadFileResponse) Reset() {
+	*x = ReadFileResponse{}
+	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadFileResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadFileResponse) ProtoMessage() {}
+
+func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
+func (*ReadFileResponse) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ReadFileResponse) GetAttachment() *chatpb.Attachment {
+	if x != nil {
+		return x.Attachment
+	}
+	return nil
+}
+
+func (x *ReadFileResponse) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
 // ImportMessagesRequest may have up to 4 MiB. It needs exactly one of room_id,
 // room_key, room_name and direct_users.
 type ImportMessagesRequest struct {
@@ -719,7 +827,7 @@ type ImportMessagesRequest struct {
 
 func (x *ImportMessagesRequest) Reset() {
 	*x = ImportMessagesRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -731,7 +839,7 @@ func (x *ImportMessagesRequest) String() string {
 func (*ImportMessagesRequest) ProtoMessage() {}
 
 func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -744,7 +852,7 @@ func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ImportMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{12}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ImportMessagesRequest) GetRoomId() string {
@@ -853,7 +961,7 @@ type ImportedMessage struct {
 
 func (x *ImportedMessage) Reset() {
 	*x = ImportedMessage{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -865,7 +973,7 @@ func (x *ImportedMessage) String() string {
 func (*ImportedMessage) ProtoMessage() {}
 
 func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -878,7 +986,7 @@ func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedMessage.ProtoReflect.Descriptor instead.
 func (*ImportedMessage) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{13}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ImportedMessage) GetId() string {
@@ -984,7 +1092,7 @@ type ImportedReaction struct {
 
 func (x *ImportedReaction) Reset() {
 	*x = ImportedReaction{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -996,7 +1104,7 @@ func (x *ImportedReaction) String() string {
 func (*ImportedReaction) ProtoMessage() {}
 
 func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1009,7 +1117,7 @@ func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedReaction.ProtoReflect.Descriptor instead.
 func (*ImportedReaction) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{14}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ImportedReaction) GetKey() string {
@@ -1043,7 +1151,7 @@ type ImportMessagesResponse struct {
 
 func (x *ImportMessagesResponse) Reset() {
 	*x = ImportMessagesResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1055,7 +1163,7 @@ func (x *ImportMessagesResponse) String() string {
 func (*ImportMessagesResponse) ProtoMessage() {}
 
 func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1068,7 +1176,7 @@ func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ImportMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{15}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ImportMessagesResponse) GetRoomId() string {
@@ -1113,7 +1221,7 @@ type ImportNote struct {
 
 func (x *ImportNote) Reset() {
 	*x = ImportNote{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1125,7 +1233,7 @@ func (x *ImportNote) String() string {
 func (*ImportNote) ProtoMessage() {}
 
 func (x *ImportNote) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1138,7 +1246,7 @@ func (x *ImportNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportNote.ProtoReflect.Descriptor instead.
 func (*ImportNote) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{16}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ImportNote) GetIndex() int32 {
@@ -1199,7 +1307,15 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\x13ReadMessagesRequest\x122\n" +
 	"\x05query\x18\x01 \x01(\v2\x1c.chat.v1.ListMessagesRequestR\x05query\"I\n" +
 	"\x14ReadMessagesResponse\x121\n" +
-	"\x04page\x18\x01 \x01(\v2\x1d.chat.v1.ListMessagesResponseR\x04page\"\xdd\x03\n" +
+	"\x04page\x18\x01 \x01(\v2\x1d.chat.v1.ListMessagesResponseR\x04page\";\n" +
+	"\x0fReadFileRequest\x12\x10\n" +
+	"\x03uri\x18\x01 \x01(\tR\x03uri\x12\x16\n" +
+	"\x06offset\x18\x02 \x01(\x04R\x06offset\"[\n" +
+	"\x10ReadFileResponse\x123\n" +
+	"\n" +
+	"attachment\x18\x01 \x01(\v2\x13.chat.v1.AttachmentR\n" +
+	"attachment\x12\x12\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"\xdd\x03\n" +
 	"\x15ImportMessagesRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x19\n" +
 	"\broom_key\x18\n" +
@@ -1250,7 +1366,7 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\x1cIMPORT_NOTE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18IMPORT_NOTE_KIND_CLEANED\x10\x01\x12\x1a\n" +
 	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1c\n" +
-	"\x18IMPORT_NOTE_KIND_REFUSED\x10\x032\xd5\x04\n" +
+	"\x18IMPORT_NOTE_KIND_REFUSED\x10\x032\xa2\x05\n" +
 	"\vHostService\x12Q\n" +
 	"\n" +
 	"EnsureRoom\x12 .chat.admin.v1.EnsureRoomRequest\x1a!.chat.admin.v1.EnsureRoomResponse\x12K\n" +
@@ -1259,7 +1375,8 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\x04Post\x12\x1a.chat.admin.v1.PostRequest\x1a\x1b.chat.admin.v1.PostResponse\x12Q\n" +
 	"\n" +
 	"UpdatePost\x12 .chat.admin.v1.UpdatePostRequest\x1a!.chat.admin.v1.UpdatePostResponse\x12W\n" +
-	"\fReadMessages\x12\".chat.admin.v1.ReadMessagesRequest\x1a#.chat.admin.v1.ReadMessagesResponse\x12]\n" +
+	"\fReadMessages\x12\".chat.admin.v1.ReadMessagesRequest\x1a#.chat.admin.v1.ReadMessagesResponse\x12K\n" +
+	"\bReadFile\x12\x1e.chat.admin.v1.ReadFileRequest\x1a\x1f.chat.admin.v1.ReadFileResponse\x12]\n" +
 	"\x0eImportMessages\x12$.chat.admin.v1.ImportMessagesRequest\x1a%.chat.admin.v1.ImportMessagesResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (
@@ -1275,7 +1392,7 @@ func file_chat_admin_v1_host_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_admin_v1_host_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_chat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_chat_admin_v1_host_proto_goTypes = []any{
 	(ImportNoteKind)(0),                 // 0: chat.admin.v1.ImportNoteKind
 	(*EnsureRoomRequest)(nil),           // 1: chat.admin.v1.EnsureRoomRequest
@@ -1290,58 +1407,63 @@ var file_chat_admin_v1_host_proto_goTypes = []any{
 	(*UpdatePostResponse)(nil),          // 10: chat.admin.v1.UpdatePostResponse
 	(*ReadMessagesRequest)(nil),         // 11: chat.admin.v1.ReadMessagesRequest
 	(*ReadMessagesResponse)(nil),        // 12: chat.admin.v1.ReadMessagesResponse
-	(*ImportMessagesRequest)(nil),       // 13: chat.admin.v1.ImportMessagesRequest
-	(*ImportedMessage)(nil),             // 14: chat.admin.v1.ImportedMessage
-	(*ImportedReaction)(nil),            // 15: chat.admin.v1.ImportedReaction
-	(*ImportMessagesResponse)(nil),      // 16: chat.admin.v1.ImportMessagesResponse
-	(*ImportNote)(nil),                  // 17: chat.admin.v1.ImportNote
-	nil,                                 // 18: chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	(*chatpb.Rules)(nil),                // 19: chat.v1.Rules
-	(*chatpb.Room)(nil),                 // 20: chat.v1.Room
-	(*chatpb.SendRequest)(nil),          // 21: chat.v1.SendRequest
-	(*chatpb.Receipt)(nil),              // 22: chat.v1.Receipt
-	(*chatpb.UpdateMessageRequest)(nil), // 23: chat.v1.UpdateMessageRequest
-	(*chatpb.ListMessagesRequest)(nil),  // 24: chat.v1.ListMessagesRequest
-	(*chatpb.ListMessagesResponse)(nil), // 25: chat.v1.ListMessagesResponse
-	(*timestamppb.Timestamp)(nil),       // 26: google.protobuf.Timestamp
-	(*chatpb.Attachment)(nil),           // 27: chat.v1.Attachment
+	(*ReadFileRequest)(nil),             // 13: chat.admin.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),            // 14: chat.admin.v1.ReadFileResponse
+	(*ImportMessagesRequest)(nil),       // 15: chat.admin.v1.ImportMessagesRequest
+	(*ImportedMessage)(nil),             // 16: chat.admin.v1.ImportedMessage
+	(*ImportedReaction)(nil),            // 17: chat.admin.v1.ImportedReaction
+	(*ImportMessagesResponse)(nil),      // 18: chat.admin.v1.ImportMessagesResponse
+	(*ImportNote)(nil),                  // 19: chat.admin.v1.ImportNote
+	nil,                                 // 20: chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	(*chatpb.Rules)(nil),                // 21: chat.v1.Rules
+	(*chatpb.Room)(nil),                 // 22: chat.v1.Room
+	(*chatpb.SendRequest)(nil),          // 23: chat.v1.SendRequest
+	(*chatpb.Receipt)(nil),              // 24: chat.v1.Receipt
+	(*chatpb.UpdateMessageRequest)(nil), // 25: chat.v1.UpdateMessageRequest
+	(*chatpb.ListMessagesRequest)(nil),  // 26: chat.v1.ListMessagesRequest
+	(*chatpb.ListMessagesResponse)(nil), // 27: chat.v1.ListMessagesResponse
+	(*chatpb.Attachment)(nil),           // 28: chat.v1.Attachment
+	(*timestamppb.Timestamp)(nil),       // 29: google.protobuf.Timestamp
 }
 var file_chat_admin_v1_host_proto_depIdxs = []int32{
-	19, // 0: chat.admin.v1.EnsureRoomRequest.rules:type_name -> chat.v1.Rules
-	20, // 1: chat.admin.v1.EnsureRoomResponse.room:type_name -> chat.v1.Room
-	20, // 2: chat.admin.v1.FindRoomResponse.room:type_name -> chat.v1.Room
-	21, // 3: chat.admin.v1.PostRequest.message:type_name -> chat.v1.SendRequest
-	22, // 4: chat.admin.v1.PostResponse.receipt:type_name -> chat.v1.Receipt
-	23, // 5: chat.admin.v1.UpdatePostRequest.update:type_name -> chat.v1.UpdateMessageRequest
-	24, // 6: chat.admin.v1.ReadMessagesRequest.query:type_name -> chat.v1.ListMessagesRequest
-	25, // 7: chat.admin.v1.ReadMessagesResponse.page:type_name -> chat.v1.ListMessagesResponse
-	14, // 8: chat.admin.v1.ImportMessagesRequest.messages:type_name -> chat.admin.v1.ImportedMessage
-	18, // 9: chat.admin.v1.ImportMessagesRequest.display_names:type_name -> chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	26, // 10: chat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
-	26, // 11: chat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
-	15, // 12: chat.admin.v1.ImportedMessage.reactions:type_name -> chat.admin.v1.ImportedReaction
-	27, // 13: chat.admin.v1.ImportedMessage.attachments:type_name -> chat.v1.Attachment
-	17, // 14: chat.admin.v1.ImportMessagesResponse.notes:type_name -> chat.admin.v1.ImportNote
-	0,  // 15: chat.admin.v1.ImportNote.kind:type_name -> chat.admin.v1.ImportNoteKind
-	1,  // 16: chat.admin.v1.HostService.EnsureRoom:input_type -> chat.admin.v1.EnsureRoomRequest
-	3,  // 17: chat.admin.v1.HostService.FindRoom:input_type -> chat.admin.v1.FindRoomRequest
-	5,  // 18: chat.admin.v1.HostService.RemoveMembers:input_type -> chat.admin.v1.RemoveMembersRequest
-	7,  // 19: chat.admin.v1.HostService.Post:input_type -> chat.admin.v1.PostRequest
-	9,  // 20: chat.admin.v1.HostService.UpdatePost:input_type -> chat.admin.v1.UpdatePostRequest
-	11, // 21: chat.admin.v1.HostService.ReadMessages:input_type -> chat.admin.v1.ReadMessagesRequest
-	13, // 22: chat.admin.v1.HostService.ImportMessages:input_type -> chat.admin.v1.ImportMessagesRequest
-	2,  // 23: chat.admin.v1.HostService.EnsureRoom:output_type -> chat.admin.v1.EnsureRoomResponse
-	4,  // 24: chat.admin.v1.HostService.FindRoom:output_type -> chat.admin.v1.FindRoomResponse
-	6,  // 25: chat.admin.v1.HostService.RemoveMembers:output_type -> chat.admin.v1.RemoveMembersResponse
-	8,  // 26: chat.admin.v1.HostService.Post:output_type -> chat.admin.v1.PostResponse
-	10, // 27: chat.admin.v1.HostService.UpdatePost:output_type -> chat.admin.v1.UpdatePostResponse
-	12, // 28: chat.admin.v1.HostService.ReadMessages:output_type -> chat.admin.v1.ReadMessagesResponse
-	16, // 29: chat.admin.v1.HostService.ImportMessages:output_type -> chat.admin.v1.ImportMessagesResponse
-	23, // [23:30] is the sub-list for method output_type
-	16, // [16:23] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	21, // 0: chat.admin.v1.EnsureRoomRequest.rules:type_name -> chat.v1.Rules
+	22, // 1: chat.admin.v1.EnsureRoomResponse.room:type_name -> chat.v1.Room
+	22, // 2: chat.admin.v1.FindRoomResponse.room:type_name -> chat.v1.Room
+	23, // 3: chat.admin.v1.PostRequest.message:type_name -> chat.v1.SendRequest
+	24, // 4: chat.admin.v1.PostResponse.receipt:type_name -> chat.v1.Receipt
+	25, // 5: chat.admin.v1.UpdatePostRequest.update:type_name -> chat.v1.UpdateMessageRequest
+	26, // 6: chat.admin.v1.ReadMessagesRequest.query:type_name -> chat.v1.ListMessagesRequest
+	27, // 7: chat.admin.v1.ReadMessagesResponse.page:type_name -> chat.v1.ListMessagesResponse
+	28, // 8: chat.admin.v1.ReadFileResponse.attachment:type_name -> chat.v1.Attachment
+	16, // 9: chat.admin.v1.ImportMessagesRequest.messages:type_name -> chat.admin.v1.ImportedMessage
+	20, // 10: chat.admin.v1.ImportMessagesRequest.display_names:type_name -> chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	29, // 11: chat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
+	29, // 12: chat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
+	17, // 13: chat.admin.v1.ImportedMessage.reactions:type_name -> chat.admin.v1.ImportedReaction
+	28, // 14: chat.admin.v1.ImportedMessage.attachments:type_name -> chat.v1.Attachment
+	19, // 15: chat.admin.v1.ImportMessagesResponse.notes:type_name -> chat.admin.v1.ImportNote
+	0,  // 16: chat.admin.v1.ImportNote.kind:type_name -> chat.admin.v1.ImportNoteKind
+	1,  // 17: chat.admin.v1.HostService.EnsureRoom:input_type -> chat.admin.v1.EnsureRoomRequest
+	3,  // 18: chat.admin.v1.HostService.FindRoom:input_type -> chat.admin.v1.FindRoomRequest
+	5,  // 19: chat.admin.v1.HostService.RemoveMembers:input_type -> chat.admin.v1.RemoveMembersRequest
+	7,  // 20: chat.admin.v1.HostService.Post:input_type -> chat.admin.v1.PostRequest
+	9,  // 21: chat.admin.v1.HostService.UpdatePost:input_type -> chat.admin.v1.UpdatePostRequest
+	11, // 22: chat.admin.v1.HostService.ReadMessages:input_type -> chat.admin.v1.ReadMessagesRequest
+	13, // 23: chat.admin.v1.HostService.ReadFile:input_type -> chat.admin.v1.ReadFileRequest
+	15, // 24: chat.admin.v1.HostService.ImportMessages:input_type -> chat.admin.v1.ImportMessagesRequest
+	2,  // 25: chat.admin.v1.HostService.EnsureRoom:output_type -> chat.admin.v1.EnsureRoomResponse
+	4,  // 26: chat.admin.v1.HostService.FindRoom:output_type -> chat.admin.v1.FindRoomResponse
+	6,  // 27: chat.admin.v1.HostService.RemoveMembers:output_type -> chat.admin.v1.RemoveMembersResponse
+	8,  // 28: chat.admin.v1.HostService.Post:output_type -> chat.admin.v1.PostResponse
+	10, // 29: chat.admin.v1.HostService.UpdatePost:output_type -> chat.admin.v1.UpdatePostResponse
+	12, // 30: chat.admin.v1.HostService.ReadMessages:output_type -> chat.admin.v1.ReadMessagesResponse
+	14, // 31: chat.admin.v1.HostService.ReadFile:output_type -> chat.admin.v1.ReadFileResponse
+	18, // 32: chat.admin.v1.HostService.ImportMessages:output_type -> chat.admin.v1.ImportMessagesResponse
+	25, // [25:33] is the sub-list for method output_type
+	17, // [17:25] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_chat_admin_v1_host_proto_init() }
@@ -1356,7 +1478,7 @@ func file_chat_admin_v1_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_host_proto_rawDesc), len(file_chat_admin_v1_host_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   18,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,7 @@ const (
 	HostService_Post_FullMethodName           = "/chat.admin.v1.HostService/Post"
 	HostService_UpdatePost_FullMethodName     = "/chat.admin.v1.HostService/UpdatePost"
 	HostService_ReadMessages_FullMethodName   = "/chat.admin.v1.HostService/ReadMessages"
+	HostService_ReadFile_FullMethodName       = "/chat.admin.v1.HostService/ReadFile"
 	HostService_ImportMessages_FullMethodName = "/chat.admin.v1.HostService/ImportMessages"
 )
 
@@ -95,6 +96,11 @@ type HostServiceClient interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ReadMessages(ctx context.Context, in *ReadMessagesRequest, opts ...grpc.CallOption) (*ReadMessagesResponse, error)
+	// ReadFile returns a part of any stored file that a message, an avatar or a
+	// report has. Compare the whole content with Attachment.sha256.
+	//
+	// Reasons: those of chat.v1.FileService.DownloadFile.
+	ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (*ReadFileResponse, error)
 	// ImportMessages adds old messages to a room, with their senders, times,
 	// edits, reactions, replies and threads. A room takes imports until a user or
 	// the host program sends a message to it.
@@ -198,6 +204,16 @@ func (c *hostServiceClient) ReadMessages(ctx context.Context, in *ReadMessagesRe
 	return out, nil
 }
 
+func (c *hostServiceClient) ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (*ReadFileResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadFileResponse)
+	err := c.cc.Invoke(ctx, HostService_ReadFile_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *hostServiceClient) ImportMessages(ctx context.Context, in *ImportMessagesRequest, opts ...grpc.CallOption) (*ImportMessagesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ImportMessagesResponse)
@@ -275,6 +291,11 @@ type HostServiceServer interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ReadMessages(context.Context, *ReadMessagesRequest) (*ReadMessagesResponse, error)
+	// ReadFile returns a part of any stored file that a message, an avatar or a
+	// report has. Compare the whole content with Attachment.sha256.
+	//
+	// Reasons: those of chat.v1.FileService.DownloadFile.
+	ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error)
 	// ImportMessages adds old messages to a room, with their senders, times,
 	// edits, reactions, replies and threads. A room takes imports until a user or
 	// the host program sends a message to it.
@@ -335,6 +356,9 @@ func (UnimplementedHostServiceServer) UpdatePost(context.Context, *UpdatePostReq
 }
 func (UnimplementedHostServiceServer) ReadMessages(context.Context, *ReadMessagesRequest) (*ReadMessagesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReadMessages not implemented")
+}
+func (UnimplementedHostServiceServer) ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadFile not implemented")
 }
 func (UnimplementedHostServiceServer) ImportMessages(context.Context, *ImportMessagesRequest) (*ImportMessagesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ImportMessages not implemented")
@@ -468,6 +492,24 @@ func _HostService_ReadMessages_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _HostService_ReadFile_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadFileRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServiceServer).ReadFile(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HostService_ReadFile_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServiceServer).ReadFile(ctx, req.(*ReadFileRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _HostService_ImportMessages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ImportMessagesRequest)
 	if err := dec(in); err != nil {
@@ -516,6 +558,10 @@ var HostService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReadMessages",
 			Handler:    _HostService_ReadMessages_Handler,
+		},
+		{
+			MethodName: "ReadFile",
+			Handler:    _HostService_ReadFile_Handler,
 		},
 		{
 			MethodName: "ImportMessages",

@@ -50,9 +50,9 @@ func printAccounts(c *call, accounts ...*adminpb.ManagedAccount) {
 // formatUsage adds the quota to a size, if the account has one of its own.
 func formatUsage(bytes int64, quota *int64) string {
 	if quota == nil {
-		return formatSize(bytes)
+		return cli.FormatSize(bytes)
 	}
-	return formatSize(bytes) + ", quota " + formatQuota(*quota)
+	return cli.FormatSize(bytes) + ", quota " + formatQuota(*quota)
 }
 
 func createAccount(ctx context.Context, c *call) error {

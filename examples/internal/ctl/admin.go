@@ -74,6 +74,7 @@ var adminCommands = []adminCommand{
 	{"post", "ROOM TEXT [--sender NAME] [--type TYPE] [--data TEXT]", "send a message to any room", post},
 	{"read-messages", "ROOM", "show the last 100 messages of any room", readMessages},
 	{"list-reports", "[--resolved]", "list the open reports of the last 30 days", listReports},
+	{"download-report", "REPORT [DIR]", "save the files of a reported message", downloadReport},
 	{"resolve-report", "REPORT [--resolution TEXT]", "mark a report as resolved", resolveReport},
 	{"get-settings", "", "show the settings of the cluster", getSettings},
 	{"update-settings",

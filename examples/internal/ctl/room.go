@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
 
+	"example.com/chat/examples/internal/cli"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
@@ -200,6 +202,9 @@ func listReports(ctx context.Context, c *call) error {
 			}
 			c.printRow(nil, mark+describeMessage(message))
 		}
+		if len(filesOfReport(r)) > 0 {
+			c.printRow(nil, "  admin download-report "+r.Id+" saves the files")
+		}
 		if m.MessageDeleted {
 			c.printRow(nil, "  the message is deleted")
 		}
@@ -218,9 +223,61 @@ func describeMessage(m *chatpb.Message) string {
 	sender := cmp.Or(m.GetSender(), deletedUser)
 	words := []string{fmt.Sprintf("%s:%d %s: %s", m.GetRoomId(), m.GetSeq(), sender, m.GetText())}
 	for _, file := range m.GetAttachments() {
-		words = append(words, "[attachment "+file.Uri+"]")
+		if client.IsStoredFile(file.Uri) {
+			words = append(words, "[file "+file.Name+", "+cli.FormatSize(int64(file.SizeBytes))+"]")
+		} else {
+			words = append(words, "[attachment "+file.Uri+"]")
+		}
 	}
 	return strings.Join(words, " ")
+}
+
+// downloadReport saves the files of a reported message.
+func downloadReport(ctx context.Context, c *call) error {
+	report, err := findReport(ctx, c, c.arguments[0])
+	if err != nil {
+		return err
+	}
+	files := filesOfReport(report)
+	if len(files) == 0 {
+		c.printRow(nil, "the report has no files")
+	}
+	for _, file := range files {
+		path, err := cli.SaveFile(strings.Join(c.arguments[1:], ""), file, func(w io.Writer) error {
+			return c.cluster.Download(ctx, file.URI, w)
+		})
+		if err != nil {
+			return err
+		}
+		c.printRow(map[string]any{"uri": file.URI, "file": path}, "saved "+path)
+	}
+	return nil
+}
+
+// findReport returns an open or a resolved report.
+func findReport(ctx context.Context, c *call, id string) (*chatpb.Report, error) {
+	for _, resolved := range []bool{false, true} {
+		req := &adminpb.ListReportsRequest{Resolved: resolved}
+		reports, err := listAll(ctx, c.cluster.ListReports, req, &req.PageToken,
+			(*adminpb.ListReportsResponse).GetReports)
+		if err != nil {
+			return nil, err
+		}
+		if i := slices.IndexFunc(reports, func(m *adminpb.ManagedReport) bool { return m.Report.Id == id }); i >= 0 {
+			return reports[i].Report, nil
+		}
+	}
+	return nil, client.ErrNoSuchReport
+}
+
+// filesOfReport returns the URIs and names of the stored files and thumbnails
+// of a reported message. The messages around it have no attachments.
+func filesOfReport(r *chatpb.Report) (files []client.Attachment) {
+	for _, a := range r.Message.GetAttachments() {
+		file := client.AttachmentFromProto(a)
+		files = append(files, file, client.Attachment{URI: a.ThumbnailUri, Name: "thumbnail-" + file.SafeName()})
+	}
+	return slices.DeleteFunc(files, func(a client.Attachment) bool { return !client.IsStoredFile(a.URI) })
 }
 
 func resolveReport(ctx context.Context, c *call) error {

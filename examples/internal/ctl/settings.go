@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -75,7 +76,7 @@ func printSettings(c *call, s *chatpb.Settings) {
 	c.printRow(nil, "guests-allowed", fmt.Sprint(s.GuestsAllowed))
 	c.printRow(nil, "registration-closed", fmt.Sprint(s.RegistrationClosed))
 	c.printRow(nil, "quota", formatQuota(s.QuotaBytes))
-	c.printRow(nil, "max-file-size", formatSize(s.MaxFileBytes))
+	c.printRow(nil, "max-file-size", cli.FormatSize(s.MaxFileBytes))
 	c.printRow(nil, "file-quota", formatQuota(s.FileQuotaBytes))
 	c.printRow(nil, "guest-file-quota", formatQuota(s.GuestFileQuotaBytes))
 }
@@ -105,16 +106,7 @@ func formatQuota(bytes int64) string {
 	if bytes == 0 {
 		return "no limit"
 	}
-	return formatSize(bytes)
-}
-
-// formatSize rounds a size down to at most four digits.
-func formatSize(bytes int64) string {
-	unit := 0
-	for ; bytes >= 10_000 && unit < len(sizeUnits)-1; unit++ {
-		bytes >>= 10
-	}
-	return fmt.Sprint(bytes, " ", sizeUnits[unit])
+	return cli.FormatSize(bytes)
 }
 
 func parseTimeLimit(text string) (*durationpb.Duration, error) {
