@@ -1,8 +1,9 @@
 import { AccountKind, Client } from "/chat/client.js";
 import { showSaved } from "./collection.js";
-import { ask } from "./dialog.js";
+import { ask, showError } from "./dialog.js";
 import { $, setText } from "./dom.js";
 import { explain } from "./errors.js";
+import { chooseAvatar } from "./files.js";
 import { isGuest } from "./person.js";
 import { downloadData, editProfile, showBlocked } from "./privacy.js";
 import { continuePush, pushItem, stopPush } from "./push.js";
@@ -81,13 +82,17 @@ async function startSession(chat, account) {
 export function accountItems(app, hasOwnSession) {
   // The kind comes from the storage, because the mirror may still be loading.
   const hasPassword = hasOwnSession && remembered().kind !== AccountKind.GUEST;
+  const account = app.mirror.profile(app.me);
+  const mayChangeAvatar = account && !account.avatarFromHost;
   return [
     { label: "Saved messages", run: () => showSaved(app) },
     pushItem(app),
-    app.mirror.profile(app.me) && { label: "Profile and privacy…", run: () => editProfile(app) },
+    account && { label: "Profile and privacy…", run: () => editProfile(app) },
+    mayChangeAvatar && { label: "Change picture…", run: chooseAvatar },
+    mayChangeAvatar && account.avatarUri && { label: "Remove picture", run: () => removeAvatar(app) },
     { label: "Blocked users", run: () => showBlocked(app) },
     { label: "Download my data…", run: () => downloadData(app) },
-    app.mirror.profile(app.me)?.operator && {
+    account?.operator && {
       label: "Administration",
       run: () => location.assign(`admin/${location.search}`),
     },
@@ -98,6 +103,8 @@ export function accountItems(app, hasOwnSession) {
     hasOwnSession && !hasPassword && { label: "Log out…", run: () => confirmGuestLogout(app) },
   ];
 }
+
+const removeAvatar = ({ chat }) => chat.accounts.updateAccount({ avatarUri: "" }).catch(showError);
 
 const newPassword = {
   name: "password",

@@ -2,6 +2,7 @@ import { Client, Mirror, threadKey } from "/chat/client.js";
 import { accountItems, endSession, remembered, logIn } from "./account.js";
 import { $, isTouch, setText } from "./dom.js";
 import { explain } from "./errors.js";
+import { startFiles } from "./files.js";
 import { ViewHeaders } from "./header.js";
 import { openMenu } from "./menu.js";
 import { clearUnreadMark, countNotifying, formatUnread, nextUnmute, notifies } from "./notifications.js";
@@ -26,6 +27,7 @@ else logIn(session.endpoints);
  */
 function show(chat, me) {
   $("#app").hidden = false;
+  startFiles(chat);
   const mirror = new Mirror(chat, { user: me, rooms: 200, storage: sessionStorage });
   const app = { chat, mirror, me, roomId: "", open, settings: {}, hostStartsConversations: false };
   app.main = new View(app, $("#room"));

@@ -1,10 +1,10 @@
 import { MessageFilter, Order, timestampDate, toRoom } from "/chat/client.js";
 import { dayAndTime, h, iconButton, setText } from "./dom.js";
 import { explain } from "./errors.js";
+import { createFile } from "./files.js";
 import { openPanel } from "./panel.js";
 import { loadNames, nameElement, nameText, senderName } from "./person.js";
 import { describePlace } from "./room.js";
-import { fileLink } from "./text.js";
 
 const filters = {
   PINNED: ["Pinned messages", "Nothing is pinned. The menu of a message pins it for everybody."],
@@ -90,7 +90,7 @@ export function entry(app, m, { remove, content = [m.text], withPlace = m.roomId
     by,
     h("span", { dir: "auto" }, ...content),
   );
-  const e = h("li", {}, text, ...m.attachments.map((a) => h("p", {}, fileLink(a))));
+  const e = h("li", {}, text, ...m.attachments.map((a) => h("p", {}, createFile(a))));
   if (remove) {
     e.append(
       iconButton("close", "Remove from saved messages", async () => {

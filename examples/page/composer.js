@@ -2,6 +2,7 @@ import { findRoomMentions, MemberRole, timestampDate } from "/chat/client.js";
 import { lastOwn } from "./actions.js";
 import { $, avatar, h, iconButton, isTouch, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
+import { chooseFile } from "./files.js";
 import { hasID, senderName, shortName, typingText } from "./person.js";
 import { isDirect, may, title } from "./room.js";
 
@@ -48,6 +49,8 @@ export class Composer {
     this.view
       .$(".hint")
       .before(Object.assign(iconButton("send", "Send"), { type: "submit", className: "icon primary" }));
+    const attach = iconButton("attach", "Send a file", () => chooseFile("", (file) => this.#upload(file)));
+    this.#input.before(Object.assign(attach, { className: "icon attach" }));
     this.#form.onsubmit = (e) => {
       e.preventDefault();
       this.#submit();
@@ -79,7 +82,7 @@ export class Composer {
 
   draw() {
     const { room, mirrored, maySend } = this.view;
-    this.#input.disabled = !maySend;
+    this.#input.disabled = $(".attach", this.#form).disabled = !maySend;
     const placeholder = this.#describeInput();
     if (this.#input.placeholder !== placeholder) this.#input.placeholder = placeholder;
     setText(this.view.$(".typing"), typingText(this.app.mirror, mirrored.typing));
@@ -169,6 +172,28 @@ export class Composer {
     this.#setSubject(null);
     this.#input.value = "";
     this.#chosen.delete(key);
+  }
+
+  /** #upload sends a file as a message of its own, and shows the progress. */
+  async #upload(file) {
+    const { key, room } = this.view;
+    const bar = h("progress", { max: file.size || 1, value: 0, ariaLabel: `Upload of ${file.name}` });
+    const cancelled = new AbortController();
+    const cancel = iconButton("close", "Cancel the upload", () => cancelled.abort());
+    const row = h("div", { className: "upload" }, h("bdi", {}, file.name), bar, cancel);
+    this.view.$(".subject").before(row);
+    try {
+      const attachment = await this.app.chat.files.upload(file, {
+        roomId: room.threadRoot?.roomId ?? room.id,
+        signal: cancelled.signal,
+        onProgress: (bytes) => (bar.value = bytes),
+      });
+      this.app.mirror.send(key, { attachments: [attachment] });
+      if (key === this.view.key) this.view.messages.toEnd();
+    } catch (err) {
+      if (!cancelled.signal.aborted) setText(this.view.$(".hint"), `${file.name} was not sent. ${explain(err)}`);
+    }
+    row.remove();
   }
 
   #key(e) {

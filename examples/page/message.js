@@ -1,9 +1,10 @@
 import { timestampDate } from "/chat/client.js";
 import { dayAndTime, h, icon, setText, sync } from "./dom.js";
 import { explain } from "./errors.js";
+import { createFile } from "./files.js";
 import { formatUnread } from "./notifications.js";
 import { drawAvatar, drawName, nameText } from "./person.js";
-import { attachmentName, fileLink, render } from "./text.js";
+import { attachmentName, render } from "./text.js";
 
 export const time = new Intl.DateTimeFormat(undefined, { hour: "numeric", minute: "2-digit" });
 const onlyEmoji = /^[\p{Extended_Pictographic}\p{Emoji_Modifier}\u200d\ufe0f ]{1,12}$/u;
@@ -92,7 +93,13 @@ export function updateMessage(e, item, { mirror, me }) {
   parts.time.dateTime = date.toISOString();
   parts.text.replaceChildren(...(isDeleted ? ["Message deleted"] : render(m, mirror)));
   setText(parts.edited, [m.revision && !isDeleted && "edited", m.pinTime && "pinned"].filter(Boolean).join(", "));
-  parts.files.replaceChildren(...m.attachments.map((a) => h("li", {}, fileLink(a))));
+  sync(
+    parts.files,
+    [...m.attachments.entries()],
+    ([i, a]) => `${i} ${a.uri} ${a.name}`,
+    ([, a]) => h("li", {}, createFile(a)),
+    () => {},
+  );
   sync(
     parts.reactions,
     m.reactions,

@@ -26,6 +26,7 @@
 //	message.js        one message
 //	actions.js        the menu of a message
 //	composer.js       the field for new messages
+//	files.js          uploads, and the files of a message
 //	details.js        the panel with the settings of a room
 //	members.js        the members in that panel
 //	collection.js     the pinned messages in that panel
@@ -49,8 +50,9 @@
 //
 // If the page loaded pictures from any URI, a foreign server could learn who
 // reads the messages. So the page shows the picture of a user only if its URI
-// has the form avatars/NAME.EXTENSION. A host program with pictures serves this
-// directory beside the page, and sets the URIs.
+// names a file of the cluster, or has the form avatars/NAME.EXTENSION. A host
+// program with pictures of its own serves this directory beside the page, and
+// sets the URIs.
 package page
 
 import (
@@ -68,6 +70,7 @@ var files embed.FS
 // servers, pass their origins, such as "https://node1.example".
 func Handler(nodes ...string) http.Handler {
 	sources := []string{"'self'"}
+	images := strings.Join(append([]string{"'self'"}, nodes...), " ")
 	for _, origin := range nodes {
 		sources = append(sources, origin)
 		// A source with https does not allow a WebSocket with wss.
@@ -75,8 +78,8 @@ func Handler(nodes ...string) http.Handler {
 			sources = append(sources, "ws"+rest)
 		}
 	}
-	policy := "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
-		"connect-src " + strings.Join(sources, " ") +
+	policy := "default-src 'none'; script-src 'self'; style-src 'self'; img-src " + images +
+		"; connect-src " + strings.Join(sources, " ") +
 		"; frame-src 'self'; frame-ancestors 'self'; base-uri 'none'; form-action 'none'"
 	content := http.FileServerFS(files)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

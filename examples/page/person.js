@@ -1,12 +1,14 @@
-import { AccountKind, PresenceState, timestampDate } from "/chat/client.js";
+import { AccountKind, isStoredFile, PresenceState, timestampDate } from "/chat/client.js";
 import { avatar, dayAndTime, h, setText } from "./dom.js";
+import { createImage } from "./files.js";
 
 const maxWatched = 500; // the limit of Mirror.watchPresence
 const states = { [PresenceState.ONLINE]: "online", [PresenceState.AWAY]: "away", [PresenceState.OFFLINE]: "offline" };
 
 // Users choose the address of their picture. A foreign server would learn who
 // reads the chat, and another path of this server would receive requests with
-// the cookies of each reader. So the page loads pictures only from this path.
+// the cookies of each reader. So the page loads pictures only from the cluster,
+// and from this path.
 const picturePath = /^avatars\/[\w-]+\.\w+$/;
 
 /** kindLabels has the labels beside the names of guests and bots. */
@@ -105,7 +107,7 @@ const cleanName = (name) =>
  */
 export function drawAvatar(e, mirror, user) {
   const uri = mirror.profile(user)?.avatarUri ?? "";
-  const src = picturePath.test(uri) ? uri : "";
+  const src = picturePath.test(uri) || isStoredFile(uri) ? uri : "";
   const state = presenceState(mirror, user);
   if (e.dataset.presence !== state) e.dataset.presence = state;
   const label = displayName(mirror.profile(user)) || (user && shortName(mirror, user));
@@ -113,7 +115,8 @@ export function drawAvatar(e, mirror, user) {
   e.dataset.sign = `${user} ${src} ${label}`;
   e.replaceChildren();
   avatar(e, user, label);
-  if (src) e.append(h("img", { src, alt: "", onerror: ({ target }) => target.remove() }));
+  if (isStoredFile(src)) e.append(createImage(src, { alt: "" }, (img) => img.remove()));
+  else if (src) e.append(h("img", { src, alt: "", onerror: ({ target }) => target.remove() }));
 }
 
 /**

@@ -31,10 +31,10 @@ export function editProfile({ chat, mirror, me }) {
 /** downloadData saves the data of the user in a file. */
 export function downloadData({ chat, mirror, me }) {
   const text =
-    "The file has your profile, your rooms, and your own messages and reactions. In large rooms, this takes some time.";
+    "The archive has your profile, your rooms, and your own messages, files and reactions. This can take some time.";
   ask({ title: "Download my data", text, action: "Download" }, async () => {
-    const href = URL.createObjectURL(await chat.export());
-    h("a", { href, download: `chat-${shortName(mirror, me)}.jsonl` }).click();
+    const href = URL.createObjectURL(await chat.exportZip());
+    h("a", { href, download: `chat-${shortName(mirror, me)}.zip` }).click();
     // The address stays valid for a while, because the browser may ask the user
     // before the download.
     setTimeout(() => URL.revokeObjectURL(href), 60_000);

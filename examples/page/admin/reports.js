@@ -1,7 +1,9 @@
-import { ask } from "../dialog.js";
+import { isStoredFile } from "/chat/client.js";
+import { ask, showError } from "../dialog.js";
 import { h } from "../dom.js";
 import { bothNames } from "../person.js";
 import { isDirect } from "../room.js";
+import { attachmentName } from "../text.js";
 import { button, buttons, createPagedList, formatTime, heading, selectField, tag } from "./elements.js";
 
 const deletionText = "The message is deleted for everybody. Copies in reports remain. This cannot be undone.";
@@ -38,7 +40,9 @@ async function readReports({ admin, chat }, request, options) {
 function createReport(app, { report, room, createTime, messageDeleted, resolveTime, resolver, resolution }, reload) {
   const { message, context } = report;
   const place = isDirect(room) ? "a direct room" : h("bdi", {}, room.name || "a deleted room");
-  const around = [...context, message].sort((a, b) => Number(a.seq - b.seq)).map((m) => createCopy(m, m === message));
+  const around = [...context, message]
+    .sort((a, b) => Number(a.seq - b.seq))
+    .map((m) => createCopy(app, m, m === message));
   const parts = [
     h("h2", {}, userName(report.reporter), " has reported a message in ", place),
     h(
@@ -48,7 +52,7 @@ function createReport(app, { report, room, createTime, messageDeleted, resolveTi
       messageDeleted ? tag("message deleted") : "",
     ),
     report.reason && h("div", { className: "reason" }, h("small", {}, "Reason"), userText(report.reason)),
-    createCopy(message, true),
+    createCopy(app, message, true),
     context.length && h("details", {}, h("summary", {}, "Messages around it"), ...around),
     resolveTime &&
       h(
@@ -70,7 +74,7 @@ function createReport(app, { report, room, createTime, messageDeleted, resolveTi
  * createCopy shows a message of a report. It shows addresses as text and not as
  * links, because their servers would learn of the report.
  */
-function createCopy(m, isReported) {
+function createCopy({ chat }, m, isReported) {
   const other = [...m.attachments.map((a) => ["Attachment", `${a.name}\n${a.uri}`.trim()]), ["Data", m.data]].filter(
     ([, text]) => text,
   );
@@ -80,6 +84,9 @@ function createCopy(m, isReported) {
     h("p", {}, m.system ? "system" : userName(m.sender), h("small", {}, ` ${formatTime(m.createTime)}`)),
     userText(m.text),
     ...other.flatMap(([label, text]) => [h("small", {}, label), userText(text)]),
+    ...m.attachments
+      .filter((a) => isStoredFile(a.uri))
+      .map((a) => button(`Save ${attachmentName(a)}`, () => chat.files.save(a.uri).catch(showError))),
   );
 }
 

@@ -75,4 +75,13 @@ func TestPage_HostUsers(t *testing.T) {
 	if got := eval[string](t, ann, shown); got != "" {
 		t.Errorf("the page shows an ID: %s", got)
 	}
+
+	// A user with a cookie transfers a file.
+	setup.run(`document.cookie = "user=Xk3Pb";
+	  const { files } = new (await import("/chat/client.js")).Client({ user: "Xk3Pb" });
+	  const { uri } = await files.upload(new Blob(["tea"]));
+	  globalThis.texts = await (await files.download(uri)).text() + await (await fetch(await files.url(uri))).text()`)
+	if got := eval[string](t, setup, `texts`); got != "teatea" {
+		t.Errorf("the file and its URL have %q", got)
+	}
 }

@@ -59,8 +59,8 @@ func TestPage_Export(t *testing.T) {
 	ann.choose("#account", "Download my data")
 	ann.click("dialog button", "Download")
 	waitUntil(t, "the file has the account and the message", func() bool {
-		data, err := os.ReadFile(filepath.Join(dir, "chat-"+ann.name+".jsonl"))
-		return err == nil && strings.HasPrefix(string(data), `{"account":`) && strings.Contains(string(data), `"text":"my words"`)
+		data, err := os.ReadFile(filepath.Join(dir, "chat-"+ann.name+".zip")) // without compression
+		return err == nil && strings.Contains(string(data), `{"account":`) && strings.Contains(string(data), `"text":"my words"`)
 	})
 }
 

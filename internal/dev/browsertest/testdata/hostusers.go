@@ -16,6 +16,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/examples/page"
+	"example.com/chat/fsm/bucket"
 	"example.com/chat/rpc/web"
 )
 
@@ -31,9 +32,11 @@ func authenticate(ctx context.Context) (chat.Identity, error) {
 }
 
 func main() {
+	files, err := bucket.OpenDir(os.Args[1] + "-bucket")
+	check(err)
 	node, err := chat.New(chat.Options{
 		NodeID: "node-1", DataDir: os.Args[1], Advertise: "localhost:8443", BootstrapExpect: 1,
-		Authenticator: authenticate,
+		Authenticator: authenticate, Bucket: files,
 	})
 	check(err)
 	check(node.Start(context.Background()))
