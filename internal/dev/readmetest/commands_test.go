@@ -45,6 +45,7 @@ func TestCommands(t *testing.T) {
 	if out, err := exec.Command("go", "build", "-o", filepath.Join(s.dir, "standalone"), module+"/examples/standalone").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	s.runCurl()
 	servers := ""
 	for _, b := range readBlocks(t, standalone) {
 		if b.language == "text" {
@@ -87,6 +88,33 @@ func TestCommands(t *testing.T) {
 	slices.SortStableFunc(commands, func(a, b string) int { return position(a) - position(b) })
 	for _, line := range commands {
 		s.operate(line)
+	}
+}
+
+// runCurl runs the lines of curl in the guide, which send a file to bob. It
+// uses a single node, which has a bucket without a flag.
+func (s *shell) runCurl() {
+	s.t.Helper()
+	if _, err := exec.LookPath("curl"); err != nil {
+		s.t.Log("the lines of curl are not tested:", err)
+		return
+	}
+	s.startNode("./standalone --id single --port 8099 --data-dir single/data")()
+	defer s.kill(1)
+	script := s.replacePorts("set -e; API=http://localhost:8099/chat\n") + `echo meow > cat.jpg
+call() { curl -fsS -H 'Content-Type: application/json' -d '{"name": "'$2'", "password": "correct-horse"}' $API/chat.v1.AccountService/$1; }
+call Register alice; call Register bob
+TOKEN=$(call Login alice | sed -E 's/.*"token": *"([^"]*)".*/\1/')
+`
+	for _, b := range readBlocks(s.t, guide) {
+		if b.language == "sh" && strings.Contains(b.text, "curl") {
+			script += b.text
+		}
+	}
+	c := exec.CommandContext(s.t.Context(), "sh", "-c", script+"cmp cat.jpg copy.jpg")
+	c.Dir = s.dir
+	if out, err := c.CombinedOutput(); err != nil || !strings.Contains(string(out), `"receipt"`) {
+		s.t.Errorf("%s: %v\n%s", script, err, out)
 	}
 }
 

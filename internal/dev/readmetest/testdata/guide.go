@@ -7,8 +7,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"io"
 	"net"
 	"net/http"
+	"os"
 	"regexp"
 	"testing"
 	"testing/synctest"
@@ -18,6 +20,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/examples/page"
+	"example.com/chat/fsm/bucket"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -35,6 +38,9 @@ var (
 	node            *chat.Node
 	server          *grpc.Server
 	listener        net.Listener
+	alice, bob      *client.Client
+	message         client.Message
+	file            *os.File
 	secretFile      []byte
 	authorities     *x509.CertPool
 	cardNumber      *regexp.Regexp
