@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -17,6 +18,7 @@ import (
 // TestTransfer_NodeIsKilled kills the leader while it receives a file, and then
 // the next leader while it sends the file.
 func TestTransfer_NodeIsKilled(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := chattest.New(t, 3), t.Context()
 		alice, bob, leader := c.Client("alice"), c.Client("bob"), c.Leader()
