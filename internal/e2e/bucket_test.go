@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"errors"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -12,7 +13,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/internal/bucketowner"
+	"example.com/chat/fsm/offline"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
@@ -108,7 +109,7 @@ func TestBucket_Copy(t *testing.T) {
 		}
 		restartWithBucket(c, c.Nodes[0], c.Bucket)
 		expectBucketFindings(t, c, cluster.BucketDiffers, c.Nodes[0])
-		must(bucketowner.Take(t.Context(), c.Bucket, c.Nodes[0].Status().ClusterID))
+		must(offline.TakeBucket(t.Context(), c.Bucket, c.Nodes[0].Status().ClusterID))
 		time.Sleep(bucketCheckTime)
 		expectBucketFindings(t, c, cluster.BucketDiffers, c.Nodes[1:]...)
 	})
@@ -139,5 +140,55 @@ func TestBucket_Down(t *testing.T) {
 		b.Heal()
 		expectBucketFindings(t, c, cluster.BucketFails)
 		expectBucketFindings(t, c, cluster.BucketDiffers)
+	})
+}
+
+func uploadText(t *testing.T, cl *client.Client, text string) (client.Attachment, error) {
+	return cl.Upload(t.Context(), strings.NewReader(text), client.UploadOptions{Name: "a.txt"})
+}
+
+// TestBucket_Recover: a recovered cluster has the old files and stores new
+// ones, without a further step.
+func TestBucket_Recover(t *testing.T) {
+	heavy.Only(t)
+	var dir string
+	var old client.Attachment
+	b, parent := buckettest.NewMemory(), t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 2, chattest.WithOptions(func(i int, o *chat.Options) {
+			if o.Bucket = b; i == 0 {
+				o.DataDir = parent + "/n1"
+			}
+		}))
+		old, dir = mustGet(uploadText(t, c.Client("alice"), "old")), c.Nodes[0].Options.DataDir
+	})
+	mustGet(offline.Recover(t.Context(), dir, "n2"))
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.DataDir, o.Bucket = dir, b }))
+		alice := c.Client("alice")
+		mustGet(uploadText(t, alice, "new"))
+		download := mustGet(alice.Download(t.Context(), old.URI))
+		if got := mustGet(io.ReadAll(download)); string(got) != "old" {
+			t.Errorf("got %q, want the old file", got)
+		}
+		must(download.Close())
+	})
+}
+
+// TestBucket_StopDuringTransfers: uploads and downloads that wait for the
+// bucket delay a shutdown only by the five seconds that each transfer gets.
+func TestBucket_StopDuringTransfers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		alice := c.Client("alice")
+		file := mustGet(uploadText(t, alice, "first"))
+		c.Bucket.Hang()
+		go func() { _, _ = uploadText(t, alice, "second") }()
+		go func() { _, _ = alice.Download(t.Context(), file.URI) }()
+		time.Sleep(time.Second)
+		start := time.Now()
+		if c.Nodes[0].Stop(); time.Since(start) > 6*time.Second {
+			t.Errorf("the stop took %v of simulated time", time.Since(start))
+		}
 	})
 }
