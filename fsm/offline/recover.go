@@ -242,7 +242,7 @@ func (r *Recovery) newestConfiguration(d *datadir.Dir, checked fsm.CheckResult) 
 	if len(checked.Configuration.Servers) > 0 {
 		return checked.Configuration, nil
 	}
-	return d.Founders(), nil
+	return d.SnapshotServers(), nil
 }
 
 func (r *Recovery) lostIDs() (ids []string) {

@@ -16,8 +16,9 @@ var writeGolden = flag.Bool("write-golden", false, "replace testdata/node.json")
 func TestGolden(t *testing.T) {
 	want := Identity{
 		Format: identityFormat, NodeID: "a", Instance: "A", ServerID: "a/A", Promised: "1.a", ClusterID: "golden",
-		Servers:       []serverEntry{{ID: "a", Address: "a:1", Instance: "A", ServerID: "a/A", Level: 1}},
-		ExpiryLimitMS: 2, LeaderSeenMS: 3, Outdated: true,
+		Servers:         []serverEntry{{ID: "a", Address: "a:1", Instance: "A", ServerID: "a/A", Level: 1}},
+		SnapshotServers: []raftServer{{ServerID: "b/B", Address: "b:1", Voter: true}},
+		ExpiryLimitMS:   2, LeaderSeenMS: 3, Outdated: true,
 	}
 	if *writeGolden {
 		if err := writeIdentity(files.FS{FS: files.Disk}, "testdata", want); err != nil {

@@ -49,7 +49,11 @@ func (r *Replica) startRaft() error {
 			return
 		}
 		r.storage.SetRestart(r.requestRestart)
-		snapshots.OnDurable(r.storage.SetSnapshot)
+		snapshots.OnDurable(func(index, term uint64) error {
+			newest, _ := snapshots.Newest() // there is at least this one
+			serversErr := r.options.Dir.SetSnapshotServers(newest.Configuration)
+			return errors.Join(serversErr, r.storage.SetSnapshot(index, term))
+		})
 		timed := timedLog{r.storage, r.options.ObserveLogWrite, &r.logWriteStart}
 		logs := wrapped.WrapLogStore(timed, &r.logLimit.size, index)
 		recent := recentSnapshots{snapshots, func() {
