@@ -20,7 +20,8 @@ import (
 
 // adminCaller is the caller of a method of chat.admin.v1.
 type adminCaller struct {
-	name, address string // for the audit log
+	name, address string    // for the audit log
+	started       time.Time // of the call; a restore to this time undoes the call
 
 	// isTrusted is true for the host program, and for callers with the
 	// credentials of a node. These callers have no account.
@@ -53,7 +54,8 @@ func (s *Service) ForOperators(r grpc.ServiceRegistrar) grpc.ServiceRegistrar {
 func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(context.Context) (name, address string)) {
 	authorize := func(ctx context.Context, _ string) (context.Context, error) {
 		name, address := identify(ctx)
-		return context.WithValue(ctx, adminCallerKey{}, adminCaller{name, address, true}), s.waitLinearizable(ctx)
+		c := adminCaller{name: name, address: address, started: time.Now(), isTrusted: true}
+		return context.WithValue(ctx, adminCallerKey{}, c), s.waitLinearizable(ctx)
 	}
 	w := wrappingRegistrar{r, s, authorize}
 	adminpb.RegisterAdminServiceServer(w, adminService{Service: s})
@@ -86,7 +88,7 @@ func (s *Service) authorizeOperator(ctx context.Context, method string) (context
 		err = errNoOperator
 		s.logSecurity(ctx, noOperator, a.Name, zap.String("method", method))
 	}
-	c := adminCaller{name: a.Name}
+	c := adminCaller{name: a.Name, started: time.Now()}
 	if addr := s.clientAddressOf(ctx).addr; addr.IsValid() {
 		c.address = addr.Unmap().String()
 	}
@@ -131,6 +133,6 @@ func (s *Service) logChange(ctx context.Context, req proto.Message, err error) {
 	text, _ := protojson.Marshal(req) // cannot fail for a request that was validated
 	method := strings.TrimSuffix(string(proto.MessageName(req).Name()), "Request")
 	s.options.Logger.Named("audit").Info("an operator has called "+method,
-		zap.String(key, caller.name), zap.String("address", caller.address),
+		zap.String(key, caller.name), zap.String("address", caller.address), zap.Time("started", caller.started),
 		zap.Reflect("request", json.RawMessage(text)), zap.Error(err))
 }

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
+	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
@@ -136,8 +138,16 @@ func (s roomService) DeleteRoom(ctx context.Context, r *chatpb.DeleteRoomRequest
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.proposeCommand(ctx, r.OperationId, &state.DeleteRoom{Room: id})
-	return &chatpb.DeleteRoomResponse{}, err
+	started := time.Now()
+	if _, err = s.proposeCommand(ctx, r.OperationId, &state.DeleteRoom{Room: id}); err != nil {
+		return nil, err
+	}
+	// If this was a mistake, an operator needs the time for a restore. That is
+	// useful even if the name cannot be read.
+	caller := callerFromContext(ctx).Account
+	a, _ := s.readAccount(func(v *state.View) (state.Account, bool, error) { return v.Account(caller) })
+	s.logSecurity(ctx, roomDeleted, a.Name, zap.String("room", r.RoomId), zap.Time("started", started))
+	return &chatpb.DeleteRoomResponse{}, nil
 }
 
 func (s roomService) SetRole(ctx context.Context, r *chatpb.SetRoleRequest) (*chatpb.SetRoleResponse, error) {

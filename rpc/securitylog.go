@@ -23,6 +23,7 @@ var (
 	operatorLoggedIn = securityEvent{"an operator has logged in", 100}
 	passwordChanged  = securityEvent{"a user has changed the password", 100}
 	accountDeleted   = securityEvent{"a user has deleted the account", 10}
+	roomDeleted      = securityEvent{"a user has deleted a room", 100}
 
 	wrongPassword        = securityEvent{"refused a wrong name or password", 10}
 	guessesLimited       = securityEvent{"refused a login after too many wrong passwords", 10}
