@@ -128,8 +128,9 @@ type CheckResult struct {
 }
 
 // Check reads all data in the directory of an FSM that is not open. It changes
-// nothing. It calls report for each problem.
-func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult) {
+// nothing. It calls report for each problem, and progress from time to time
+// with the number of records that it has read in a state or a snapshot.
+func Check(dir string, log *zap.Logger, report func(error), progress func(records int64)) (result CheckResult) {
 	names, err := os.ReadDir(dir)
 	reportDir := func(path string, err error) {
 		result.Unreadable = append(result.Unreadable, path)
@@ -141,7 +142,7 @@ func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult)
 	for _, entry := range names {
 		path := filepath.Join(dir, entry.Name())
 		if strings.HasPrefix(entry.Name(), stateDirPrefix) && !strings.HasSuffix(path, tempSuffix) {
-			st, records, err := checkRecords(path, nil, log)
+			st, records, err := checkRecords(path, nil, log, progress)
 			if err != nil {
 				reportDir(path, err)
 				continue
@@ -168,7 +169,7 @@ func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult)
 		if result.Configuration, err = DecodeConfiguration(snap.manifest.Configuration); err != nil {
 			report(fmt.Errorf("%s: %w", path, err))
 		}
-		st, _, err := checkRecords(snap.stateDir(), snap.manifest, log)
+		st, _, err := checkRecords(snap.stateDir(), snap.manifest, log, progress)
 		if err != nil {
 			reportDir(path, err)
 			continue
@@ -183,7 +184,9 @@ func Check(dir string, log *zap.Logger, report func(error)) (result CheckResult)
 
 // checkRecords reads all records of a state. If m is not nil, it first compares
 // the state with this manifest.
-func checkRecords(dir string, m *fsmpb.Snapshot, log *zap.Logger) (st *state.State, records int, err error) {
+func checkRecords(
+	dir string, m *fsmpb.Snapshot, log *zap.Logger, progress func(records int64),
+) (st *state.State, records int, err error) {
 	if m != nil {
 		for _, f := range m.Files {
 			if info, err := os.Stat(filepath.Join(dir, f.Name)); err != nil {
@@ -205,7 +208,7 @@ func checkRecords(dir string, m *fsmpb.Snapshot, log *zap.Logger) (st *state.Sta
 	if st, err = state.Open(s.db, state.CurrentLevel); err != nil {
 		return nil, 0, err
 	}
-	records, err = state.Check(s.db)
+	records, err = state.Check(s.db, progress)
 	return st, records, err
 }
 
@@ -219,8 +222,8 @@ type Backup struct {
 }
 
 // CheckBackup reads a whole backup. It unpacks the backup in the directory tmp,
-// which must not exist, and removes tmp afterwards.
-func CheckBackup(r io.Reader, tmp string, log *zap.Logger) (b Backup, err error) {
+// which must not exist, and removes tmp afterwards. progress is as in [Check].
+func CheckBackup(r io.Reader, tmp string, log *zap.Logger, progress func(records int64)) (b Backup, err error) {
 	if err := os.Mkdir(tmp, 0o700); err != nil {
 		return b, err
 	}
@@ -234,6 +237,6 @@ func CheckBackup(r io.Reader, tmp string, log *zap.Logger) (b Backup, err error)
 		return b, err
 	}
 	b = Backup{ClusterID: m.ClusterId, Index: m.Index, Term: m.Term, Applied: m.AppliedIndex, Servers: c.Servers}
-	_, b.Records, err = checkRecords(tmp, m, log)
+	_, b.Records, err = checkRecords(tmp, m, log, progress)
 	return b, err
 }

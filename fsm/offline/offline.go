@@ -1,9 +1,11 @@
 // Package offline checks and repairs the data of a cluster without a running
-// node. Its functions work on backups, and on the data directories of stopped
-// nodes:
+// node. Its functions work on backups, on buckets, and on the data directories
+// of stopped nodes:
 //
 //   - [Verify] checks a backup or a data directory for damage.
 //   - [Restore] creates a new cluster from a backup.
+//   - [VerifyBucket] proves the continuous backup in a bucket.
+//   - [RestoreAt] creates a new cluster from any second of that backup.
 //   - [Recover] creates a new cluster from one node, after the permanent loss
 //     of the majority of the voters.
 //   - [Replay] tests an upgrade on a copy of a data directory.
@@ -41,6 +43,11 @@ var (
 	// ErrOtherCluster means that [Verify] has found files of two clusters in
 	// one data directory. Repair the node as if its directory were damaged.
 	ErrOtherCluster = chaterr.ErrOtherCluster
+
+	// ErrTimeNotInBackup means that the continuous backup does not have a time:
+	// the time is too old, in a gap or in the future, or the bucket has no
+	// backup. Choose one of the times that the text of the error names.
+	ErrTimeNotInBackup = chaterr.ErrTimeNotInBackup
 
 	// ErrQuorumAlive means that [Recover] has changed nothing, because another
 	// server accepts connections. Restart the voters that are down. If most

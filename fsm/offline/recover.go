@@ -149,7 +149,7 @@ func (r *Recovery) plan(d *datadir.Dir) (unreadable []string, err error) {
 	r.NodeID, r.OldClusterID = id.NodeID, id.ClusterID
 	err = r.addDamage(id.CheckNotOutdated(d.Path()))
 	report := func(problem error) { err = errors.Join(err, r.addDamage(problem)) }
-	checked := fsm.Check(d.StateDir(), zap.NewNop(), report)
+	checked := fsm.Check(d.StateDir(), zap.NewNop(), report, func(int64) {})
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -97,19 +98,27 @@ func replayLog(d *datadir.Dir, f *fsm.FSM) error {
 		if err := log.GetLog(i, entry); err != nil {
 			return fmt.Errorf("entry %d: %w", i, err)
 		}
-		// Raft passes only these two types to a state machine.
-		if entry.Type == raft.LogCommand || entry.Type == raft.LogConfiguration {
-			batch = append(batch, entry)
-		}
-		if len(batch) == replayBatch || i == last && len(batch) > 0 {
-			f.ApplyBatch(batch)
-			batch = nil
-			if err := f.Err(); err != nil {
+		if batch = append(batch, entry); len(batch) == replayBatch || i == last {
+			if err := applyEntries(f, batch); err != nil {
 				return err
 			}
+			batch = nil
 		}
 	}
 	return nil
+}
+
+// applyEntries applies entries as raft does, and skips those that the state
+// already contains. It overwrites the slice.
+func applyEntries(f *fsm.FSM, entries []*raft.Log) error {
+	// Raft passes only these two types to a state machine.
+	entries = slices.DeleteFunc(entries, func(e *raft.Log) bool {
+		return e.Type != raft.LogCommand && e.Type != raft.LogConfiguration
+	})
+	for batch := range slices.Chunk(entries, replayBatch) {
+		f.ApplyBatch(batch)
+	}
+	return f.Err()
 }
 
 // checkLogStart fails if entries are missing between the last one that the

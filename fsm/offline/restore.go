@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,13 +10,15 @@ import (
 	"time"
 
 	"example.com/chat/fsm"
+	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/state"
+	"example.com/chat/internal/bucketowner"
 	"example.com/chat/internal/datadir"
 	"example.com/chat/internal/node"
 	"example.com/chat/internal/raftlog"
 )
 
-// RestoreOptions describe the node that [Restore] creates.
+// RestoreOptions describe the node that [Restore] or [RestoreAt] creates.
 type RestoreOptions struct {
 	// NodeID, DataDir and Advertise are required. They have the same meaning as
 	// in the options of a node, which you then start with the same values.
@@ -26,13 +29,35 @@ type RestoreOptions struct {
 	// the finding LOG_TIME_AHEAD. Check the clock first: if it is behind,
 	// messages expire too early.
 	ResetTime bool
+
+	// TakeBucket makes the new cluster the owner of the bucket, as the last
+	// step. Set it if the new cluster replaces the old one, which then stores
+	// no more files and no backup. Without it, the bucket does not change, and
+	// the new cluster can only read its files: this is right for a test.
+	//
+	// If only this step fails, the data directory stays. Start the node, and
+	// call [TakeBucket].
+	TakeBucket bool
+
+	// Bucket is the bucket that [Restore] takes. [RestoreAt] uses its argument
+	// instead.
+	Bucket bucket.Bucket
+
+	// Progress receives the progress of the call. It may be nil.
+	Progress func(Progress)
 }
+
+// takeTimeout limits how long a restore tries to take the bucket.
+const takeTimeout = time.Minute
 
 // validate returns one error that describes all invalid options.
 func (o RestoreOptions) validate() (err error) {
 	defer addPrefix(&err, "chat: invalid options")
 	if o.DataDir == "" {
 		err = errors.New("DataDir is empty: want a directory that only this node uses")
+	}
+	if o.TakeBucket && o.Bucket == nil {
+		err = errors.Join(err, errors.New("Bucket is nil: TakeBucket needs the bucket of the cluster"))
 	}
 	return errors.Join(node.CheckID("NodeID", o.NodeID), err, node.CheckAddress("Advertise", o.Advertise))
 }
@@ -63,45 +88,89 @@ func Restore(backup io.Reader, o RestoreOptions) (err error) {
 		return err
 	}
 	defer addPrefix(&err, "chat: restore")
-	dir, err := datadir.ResolvePath(o.DataDir)
+	dir, err := o.emptyDir()
 	if err != nil {
 		return err
+	}
+	_, err = o.restore(context.Background(), dir, func(f *fsm.FSM) error {
+		return importState(f, progressFunc(o.Progress).loading(backup, fileSize(backup)))
+	})
+	return err
+}
+
+// fileSize returns the size of r in bytes if r is a file, and otherwise 0.
+func fileSize(r io.Reader) int64 {
+	if f, ok := r.(fs.File); ok {
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+			return info.Size()
+		}
+	}
+	return 0
+}
+
+// importState fills an empty state from a backup.
+func importState(f *fsm.FSM, backup io.Reader) error {
+	if err := f.Snapshots().Import(backup); err != nil {
+		return err
+	}
+	return f.InstallNewestSnapshot()
+}
+
+// emptyDir returns the real path of o.DataDir. It fails unless the directory is
+// missing or empty.
+func (o RestoreOptions) emptyDir() (string, error) {
+	dir, err := datadir.ResolvePath(o.DataDir)
+	if err != nil {
+		return "", err
 	}
 	if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
 		if datadir.DiskLocation(dir).IsLocked() {
-			return fmt.Errorf("%s: %w; do not move it before its node has stopped", dir, ErrDataDirInUse)
+			return "", fmt.Errorf("%s: %w; do not move it before its node has stopped", dir, ErrDataDirInUse)
 		}
-		return fmt.Errorf("%s: %w: not empty; stop its node first and then move it away, or choose another directory",
+		return "", fmt.Errorf(
+			"%s: %w: not empty; stop its node first and then move it away, or choose another directory",
 			dir, fs.ErrExist)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+		return "", err
 	}
-	c := newCluster{
+	return dir, nil
+}
+
+// restore creates a new cluster in dir, with the state that fill has loaded,
+// and returns its ID.
+func (o RestoreOptions) restore(ctx context.Context, dir string, fill func(*fsm.FSM) error) (id string, err error) {
+	c := &newCluster{
 		nodeID: o.NodeID, addr: o.Advertise, endSessions: true, resetTime: o.ResetTime,
-		fillState: func(f *fsm.FSM) (term uint64, err error) {
-			if err := f.Snapshots().Import(backup); err != nil {
-				return 0, err
-			}
-			return 0, f.InstallNewestSnapshot()
-		},
+		fillState: func(f *fsm.FSM) (term uint64, err error) { return 0, fill(f) },
 	}
 	newDir, err := c.createDir(dir)
 	if err != nil {
-		return err
+		return "", err
 	}
-	if err = os.Remove(dir); err == nil || errors.Is(err, fs.ErrNotExist) {
-		err = renameDir(newDir, dir)
+	if err = context.Cause(ctx); err == nil {
+		if err = os.Remove(dir); err == nil || errors.Is(err, fs.ErrNotExist) {
+			err = renameDir(newDir, dir)
+		}
 	}
 	if err != nil {
-		return errors.Join(err, os.RemoveAll(newDir))
+		return "", errors.Join(err, os.RemoveAll(newDir))
 	}
-	return nil
+	if !o.TakeBucket {
+		return c.id, nil
+	}
+	// The directory is complete, so it is too late for a cancellation.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeTimeout)
+	defer cancel()
+	if err := bucketowner.Take(ctx, o.Bucket, c.id); err != nil {
+		return c.id, fmt.Errorf("%w; %s is complete: start its node, and then take the bucket", err, dir)
+	}
+	return c.id, nil
 }
 
 // newCluster describes a cluster of one server that gets the state of an old
 // cluster. [Restore] and [Recover] differ only in where that state comes from.
 type newCluster struct {
-	id           string // empty to derive the ID from that of the old cluster
+	id           string // if it is empty, createDir derives it from the old ID
 	nodeID, addr string
 	endSessions  bool // end all sessions of the old cluster
 	resetTime    bool // see RestoreOptions.ResetTime
@@ -117,7 +186,7 @@ type newCluster struct {
 
 // createDir creates the data directory of the server beside dir, and returns
 // its path.
-func (c newCluster) createDir(dir string) (path string, err error) {
+func (c *newCluster) createDir(dir string) (path string, err error) {
 	if path, err = createReplacement(dir); err != nil {
 		return "", err
 	}
@@ -132,7 +201,7 @@ func (c newCluster) createDir(dir string) (path string, err error) {
 }
 
 // fillDir stores the cluster and its state in an empty data directory.
-func (c newCluster) fillDir(d *datadir.Dir) (err error) {
+func (c *newCluster) fillDir(d *datadir.Dir) (err error) {
 	if c.copyState != nil {
 		if err := c.copyState(d.StateDir()); err != nil {
 			return err

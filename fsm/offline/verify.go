@@ -30,6 +30,21 @@ type Verified struct {
 	Records   int // number of records in the state
 }
 
+// VerifyOption is an option of [Verify] and [VerifyBucket].
+type VerifyOption func(*verifyOptions)
+
+type verifyOptions struct{ progress progressFunc }
+
+// WithProgress makes the call report its progress to f.
+func WithProgress(f func(Progress)) VerifyOption { return func(o *verifyOptions) { o.progress = f } }
+
+func newVerifyOptions(options []VerifyOption) (o verifyOptions) {
+	for _, set := range options {
+		set(&o)
+	}
+	return o
+}
+
 // Verify reads all data in a backup, or in the data directory of a stopped
 // node, and changes nothing. To read a backup, Verify unpacks it temporarily in
 // the directory that contains the backup. That directory needs about as much
@@ -44,20 +59,21 @@ type Verified struct {
 // the state from the other nodes. This is safe as long as the majority of the
 // voters is undamaged, so repair one node after the other. Without such a
 // majority, keep all directories, and use [Recover].
-func Verify(path string) (_ Verified, err error) {
+func Verify(path string, options ...VerifyOption) (_ Verified, err error) {
 	defer addPrefix(&err, "chat")
 	info, err := os.Stat(path)
 	if err != nil {
 		return Verified{}, err
 	}
+	progress := newVerifyOptions(options).progress
 	if info.IsDir() {
-		return verifyDir(path)
+		return verifyDir(path, progress)
 	}
-	return verifyBackup(path)
+	return verifyBackup(path, progress)
 }
 
 // verifyDir reads the data directory of a stopped node.
-func verifyDir(dir string) (v Verified, err error) {
+func verifyDir(dir string, progress progressFunc) (v Verified, err error) {
 	report := func(problem error) { err = errors.Join(err, problem) }
 	at := datadir.DiskLocation(dir)
 	at.FS = files.FS{FS: files.NewWatched(at.FS.FS)}
@@ -73,7 +89,7 @@ func verifyDir(dir string) (v Verified, err error) {
 		report(e)
 	}
 
-	state := fsm.Check(datadir.StateDir(dir), zap.NewNop(), report)
+	state := fsm.Check(datadir.StateDir(dir), zap.NewNop(), report, progress.checking())
 	v.Applied, v.Snapshots, v.Records = state.Applied, state.Snapshots, state.Records
 	for _, clusterID := range state.Clusters {
 		// After a crash, a state that was never flushed has no cluster ID.
@@ -90,7 +106,7 @@ func verifyDir(dir string) (v Verified, err error) {
 
 // verifyBackup reads a backup. It unpacks the backup in a temporary directory
 // beside it.
-func verifyBackup(name string) (v Verified, err error) {
+func verifyBackup(name string, progress progressFunc) (v Verified, err error) {
 	v.Backup = true
 	f, err := os.Open(name)
 	if err != nil {
@@ -101,7 +117,8 @@ func verifyBackup(name string) (v Verified, err error) {
 	if err != nil {
 		return v, err
 	}
-	b, err := fsm.CheckBackup(f, filepath.Join(temp, "state"), zap.NewNop())
+	b, err := fsm.CheckBackup(progress.loading(f, fileSize(f)), filepath.Join(temp, "state"), zap.NewNop(),
+		progress.checking())
 	v.ClusterID, v.Applied, v.Records = b.ClusterID, b.Applied, b.Records
 	if err = errors.Join(err, os.RemoveAll(temp)); err != nil {
 		return v, fmt.Errorf("%s: %w", name, err)

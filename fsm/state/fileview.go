@@ -148,3 +148,16 @@ func (v *View) OrphanFiles(ids []string) ([]string, error) {
 // FileURLKey returns [File.URLKey] for a caller that is not known yet. It
 // returns nil if no file has the ID, which may be malformed.
 func (v *View) FileURLKey(id string) ([]byte, error) { return v.file(id).GetUrlKey(), v.err }
+
+// StoredFiles passes the ID of each file whose bytes the state needs to yield,
+// in ascending order, until yield returns false.
+func (v *View) StoredFiles(yield func(id string) bool) error {
+	v.scan([]byte{keyFile}, []byte{keyFile + 1}, func(k, value []byte) bool {
+		var f fsmpb.File
+		if !v.decode(k, value, &f) {
+			return false
+		}
+		return f.Status == fileReserved || f.Status == fileQueued || yield(string(k[len(k)-fileIDSize:]))
+	})
+	return v.err
+}

@@ -248,6 +248,10 @@ var (
 	// other servers. Make sure that none of these servers runs, and name them.
 	ErrServersNotNamed = errors.New("not all other servers are named")
 
+	// ErrTimeNotInBackup means that the continuous backup cannot restore a
+	// time. Choose one of the times that the error names.
+	ErrTimeNotInBackup = errors.New("the backup does not have that time")
+
 	// ErrCorrupt means that data on disk is damaged. The error names the file.
 	ErrCorrupt = errors.New("damaged data")
 

@@ -78,7 +78,10 @@ func TestFromStatus_Foreign(t *testing.T) {
 // Each error of chaterr that a node can send has a mapping.
 func TestMappings_Complete(t *testing.T) {
 	// Calls do not return these errors.
-	localOnly := map[string]bool{"ErrDataDirInUse": true, "ErrOtherNode": true, "ErrCorrupt": true, "ErrServersNotNamed": true}
+	localOnly := map[string]bool{
+		"ErrDataDirInUse": true, "ErrOtherNode": true, "ErrCorrupt": true, "ErrServersNotNamed": true,
+		"ErrTimeNotInBackup": true,
+	}
 	file, err := parser.ParseFile(token.NewFileSet(), "../chaterr/chaterr.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -49,7 +49,7 @@ var allowedImports = map[string][]string{
 	"internal/backup":      {"fsm", "fsm/bucket"},
 	"internal/raftlog":     {"internal/files", "internal/memdisk"},
 	"fsm":                  {"fsm/state", "fsm/fsmpb", "internal/files", "internal/memory"},
-	"fsm/offline":          {"internal/datadir", "fsm", "fsm/state", "internal/raftlog", "internal/files", "internal/node", "fsm/bucket", "internal/bucketowner"},
+	"fsm/offline":          {"internal/datadir", "fsm", "fsm/state", "internal/raftlog", "internal/files", "internal/node", "fsm/bucket", "internal/bucketowner", "internal/backup"},
 	"fsm/state":            {"fsm/fsmpb", "internal/cursor", "internal/viewcache"},
 	"internal/viewcache":   {},
 	"fsm/fsmpb":            {},

@@ -1,0 +1,145 @@
+package offline
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/internal/backup"
+	"example.com/chat/internal/bucketowner"
+)
+
+// TimeRange is a range of times that [RestoreAt] accepts.
+type TimeRange struct {
+	From, To  time.Time // both belong to the range
+	ClusterID string    // the cluster that ran at these times
+}
+
+// String returns both times in RFC 3339, in UTC.
+func (r TimeRange) String() string { return formatTime(r.From) + " to " + formatTime(r.To) }
+
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// never is a time after all others. All times of a catalog are milliseconds
+// since 1970. A restore of this time returns the newest state.
+const never = math.MaxInt64
+
+// catalog is what the keys in a bucket say about its continuous backup.
+type catalog struct {
+	clusters []*history // ordered by their starts
+
+	// nowMS is the latest time that is not in the future, for the clock of this
+	// machine or for that of the cluster.
+	nowMS int64
+}
+
+// readCatalog lists the backups of all clusters in a bucket.
+func readCatalog(ctx context.Context, b bucket.Bucket, progress progressFunc) (*catalog, error) {
+	b = retryingBucket{b}
+	c := &catalog{nowMS: toMS(time.Now())}
+	ids, err := backup.ListClusters(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	owner, err := bucketowner.Owner(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range ids {
+		h := &history{bucket: b, clusterID: id, progress: progress, startMS: never}
+		if err := h.list(ctx); err != nil {
+			return nil, err
+		}
+		if h.startMS == never {
+			continue
+		}
+		c.clusters, c.nowMS = append(c.clusters, h), max(c.nowMS, h.endMS)
+		if id == owner { // an idle cluster uploads nothing, but still runs
+			h.endMS = never
+		}
+	}
+	if len(c.clusters) == 0 {
+		return nil, fmt.Errorf("%w: the bucket has no continuous backup; check its address, "+
+			"and that the cluster had a backup window", ErrTimeNotInBackup)
+	}
+	slices.SortFunc(c.clusters, func(a, b *history) int { return cmp.Compare(a.startMS, b.startMS) })
+	return c, nil
+}
+
+// toMS rounds up, so that no change before t is after the result.
+func toMS(t time.Time) int64 { return t.Add(time.Millisecond - 1).UnixMilli() }
+
+// clusterAt returns the cluster that ran at a time, or else the last one that
+// had run before, or nil. While two clusters ran, the newer one had replaced
+// the older one.
+func (c *catalog) clusterAt(timeMS int64) (found *history) {
+	for _, h := range c.clusters {
+		if h.startMS <= timeMS && (found == nil || h.endMS >= min(timeMS, found.endMS)) {
+			found = h
+		}
+	}
+	return found
+}
+
+// find returns the newest base from which a time can be restored, and its
+// cluster. The error says why there is none, and names the possible times.
+func (c *catalog) find(timeMS int64) (*history, base, error) {
+	h := c.clusterAt(timeMS)
+	if timeMS != never && timeMS > c.nowMS {
+		return nil, base{}, c.withRanges(fmt.Errorf("%w: it is in the future", ErrTimeNotInBackup))
+	}
+	if h == nil {
+		return nil, base{}, c.withRanges(fmt.Errorf("%w: the backup begins later", ErrTimeNotInBackup))
+	}
+	if s, ok := h.baseFor(timeMS); ok {
+		return h, s, nil
+	}
+	return nil, base{}, c.withRanges(h.explain(timeMS))
+}
+
+// withRanges adds the times that can be restored to an error.
+func (c *catalog) withRanges(err error) error {
+	var texts []string
+	for _, r := range c.ranges() {
+		texts = append(texts, r.String())
+	}
+	if len(texts) == 0 {
+		return fmt.Errorf("%w; no time can be restored", err)
+	}
+	return fmt.Errorf("%w; these times can be restored: %s", err, strings.Join(texts, ", "))
+}
+
+// ranges returns the times that find accepts, in their order. The answer of
+// find changes only at a few times, so ranges tries each of them.
+func (c *catalog) ranges() (ranges []TimeRange) {
+	changes := []int64{c.nowMS + 1}
+	for _, h := range c.clusters {
+		changes = append(changes, h.startMS, min(h.endMS, c.nowMS)+1)
+		for _, s := range h.bases {
+			changes = append(changes, s.Time.UnixMilli(), min(s.untilMS, c.nowMS)+1)
+		}
+	}
+	slices.Sort(changes)
+	changes = slices.Compact(changes)
+	for i, from := range changes[:len(changes)-1] {
+		h := c.clusterAt(from)
+		if h == nil {
+			continue
+		}
+		if _, ok := h.baseFor(from); !ok {
+			continue
+		}
+		r := TimeRange{From: time.UnixMilli(from), To: time.UnixMilli(changes[i+1] - 1), ClusterID: h.clusterID}
+		if n := len(ranges); n > 0 && ranges[n-1].ClusterID == r.ClusterID && ranges[n-1].To.UnixMilli() == from-1 {
+			ranges[n-1].To = r.To
+		} else {
+			ranges = append(ranges, r)
+		}
+	}
+	return ranges
+}

@@ -1,0 +1,148 @@
+package offline
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"example.com/chat/fsm"
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/backup"
+	"example.com/chat/internal/bucketowner"
+)
+
+// fillBucket returns a bucket with objects whose keys are right. Each entry has
+// the time of the second with its index. The words of objects are:
+//
+//	A:      the next words are for cluster A
+//	A!      the same, and A is the owner
+//	5@7     a base with entry 5 that was written at second 7
+//	5@7?    the same, but incomplete
+//	6-8     a log object
+//	6-8+    the same after a gap
+func fillBucket(t *testing.T, objects string) *buckettest.Memory {
+	ctx, b, cluster := t.Context(), buckettest.NewMemory(), ""
+	for word := range strings.FieldsSeq(objects) {
+		var first, last uint64
+		var separator rune
+		_, _ = fmt.Sscanf(word, "%d%c%d", &first, &separator, &last) // fails for a cluster
+		switch suffix := word[len(word)-1]; separator {
+		case '@':
+			s := backup.Base{ClusterID: cluster, Start: second(float64(last)), Random: "x"}
+			if suffix == '?' {
+				must(0, b.Put(ctx, s.Prefix()+"part-00000000", strings.NewReader(""), 0))
+				continue
+			}
+			must(backup.WriteBase(ctx, b, cluster, s.Start, func(io.Writer) (fsm.Position, error) {
+				return fsm.Position{Index: first}, nil
+			}))
+		case '-':
+			var entries []*raft.Log
+			for i := first; i <= last; i++ {
+				entries = append(entries, &raft.Log{Index: i, Data: must(state.EncodeEntry(second(float64(i)).UnixMilli(), nil))})
+			}
+			end := first - 1
+			if suffix == '+' {
+				end = 0
+			}
+			must(backup.WriteLog(ctx, b, cluster, end, entries))
+		default:
+			if cluster = word[:1]; suffix == '!' {
+				must(0, bucketowner.Take(ctx, b, cluster))
+			}
+		}
+	}
+	return b
+}
+
+// describeRanges returns ranges in seconds, such as "A 1 5.001, B 7 now".
+func describeRanges(ranges []TimeRange) string {
+	var texts []string
+	for _, r := range ranges {
+		to := fmt.Sprint(r.To.Sub(second(0)).Seconds())
+		if r.To.Year() > 1999 {
+			to = "now"
+		}
+		texts = append(texts, fmt.Sprint(r.ClusterID, " ", r.From.Sub(second(0)).Seconds(), " ", to))
+	}
+	return strings.Join(texts, ", ")
+}
+
+func TestCatalog(t *testing.T) {
+	for name, tt := range map[string]struct {
+		objects, ranges string
+		at              float64 // a time that cannot be restored
+		want            error
+		text            string
+	}{
+		"only a base":           {"A! 1@2", "A 2 now", 1, ErrTimeNotInBackup, "begins later"},
+		"the future":            {"A! 1@1 2-3", "A 1 now", 4e9, ErrTimeNotInBackup, "future"},
+		"a log before the base": {"A! 2-3 4-6 5@5", "A 5 now", 4, ErrTimeNotInBackup, "no complete base"},
+		"overlaps":              {"A! 1@1 2-3 6-7 3-8 9-9", "A 1 now", 0, ErrTimeNotInBackup, ""},
+		"a gap":                 {"A! 1@1 2-3 7-9+ 8@8", "A 1 3.001, A 8 now", 5, ErrTimeNotInBackup, "entries 4 to 6"},
+		"a gap, and then idle":  {"A! 1@1 2-3 8@9", "A 1 3.001, A 9 now", 5, ErrTimeNotInBackup, "entries 4 to 8"},
+		"a gap without a base":  {"A! 1@1 2-3 7-9+ 8@8?", "A 1 3.001", 10, ErrTimeNotInBackup, "reached is 1999-01-01T00:00:03.001Z"},
+		"a missing object":      {"A! 1@1 2-3 7-9", "A 1 3.001", 8, ErrCorrupt, "entries 4 to 6"},
+		"the first is missing":  {"A! 1@1 7-9", "A 1 1", 8, ErrCorrupt, "entries 2 to 6"},
+		"an incomplete base":    {"A! 1@1 2-3 3@4? 4-5", "A 1 now", 0, ErrTimeNotInBackup, ""},
+		"a restore":             {"B: 1@1 2-9 A! 4@20 5-25", "B 1 19.999, A 20 now", 0, ErrTimeNotInBackup, ""},
+		"it has not started":    {"A: 1@1 2-9 B!", "A 1 now", 0, ErrTimeNotInBackup, ""},
+		"it has no base yet":    {"A: 1@1 2-9 B! 4@20?", "A 1 19.999", 21, ErrTimeNotInBackup, "cluster B has no complete base"},
+		"both ran":              {"A: 1@1 2-22 B! 4@20", "A 1 19.999, B 20 now", 0, ErrTimeNotInBackup, ""},
+		"the old one is back":   {"A! 1@1 2-9 10-40 B: 4@20 5-25", "A 1 19.999, B 20 25.001, A 25.002 now", 0, ErrTimeNotInBackup, ""},
+		"two restores":          {"A: 1@1 2-9 B: 4@20 5-25 C! 9@30", "A 1 19.999, B 20 29.999, C 30 now", 0, ErrTimeNotInBackup, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := must(readCatalog(t.Context(), fillBucket(t, tt.objects), nil))
+			ranges := c.ranges()
+			if got := describeRanges(ranges); got != tt.ranges {
+				t.Fatalf("got the ranges %q, want %q", got, tt.ranges)
+			}
+			_, _, err := c.find(toMS(second(tt.at)))
+			expectError(t, err, tt.want, tt.text, ranges[0].String())
+			h, _, err := c.find(never)
+			if last := ranges[len(ranges)-1]; (err == nil) != strings.HasSuffix(tt.ranges, "now") || err == nil && h.clusterID != last.ClusterID {
+				t.Errorf("the newest state: got %v", err)
+			}
+		})
+	}
+	_, err := RestoreAt(t.Context(), fillBucket(t, "A!"), time.Time{}, RestoreOptions{NodeID: "a", Advertise: "a:1", DataDir: t.TempDir()})
+	expectError(t, err, ErrTimeNotInBackup, "no continuous backup")
+}
+
+// racingBucket omits a key from the first listing that would have it, as if the
+// object were stored during that listing.
+type racingBucket struct {
+	bucket.Bucket
+	omitted string
+}
+
+func (b *racingBucket) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		for key, err := range b.Bucket.List(ctx, prefix, after) {
+			if key == b.omitted {
+				b.omitted = "none"
+			} else if !yield(key, err) {
+				return
+			}
+		}
+	}
+}
+
+func TestCatalog_UploadDuringListing(t *testing.T) {
+	missed := backup.LogObject{ClusterID: "A", First: 4, Last: 5, Time: second(5)}
+	b := &racingBucket{fillBucket(t, "A! 1@1 2-3 4-5 6-7"), missed.Key()}
+	if c := must(readCatalog(t.Context(), b, nil)); b.omitted != "none" || !slices.ContainsFunc(c.clusters[0].log,
+		func(o backup.LogObject) bool { return o.Key() == missed.Key() }) {
+		t.Errorf("got the log %v", c.clusters[0].log)
+	}
+}

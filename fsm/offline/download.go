@@ -1,0 +1,53 @@
+package offline
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"time"
+
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/internal/backup"
+)
+
+// One attempt to download an object may take downloadTimeout. The pause between
+// two attempts doubles from a second up to maxDownloadPause.
+const downloadTimeout, maxDownloadPause = 5 * time.Minute, 16 * time.Second
+
+// retryingBucket repeats downloads that fail or hang, because a restore can
+// take hours and make a million requests.
+type retryingBucket struct{ bucket.Bucket }
+
+// Open downloads a whole object of the backup.
+func (b retryingBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
+	for pause := time.Second; ctx.Err() == nil; pause *= 2 {
+		data, err := b.download(ctx, key)
+		if err == nil {
+			return downloaded{bytes.NewReader(data)}, nil
+		} else if errors.Is(err, fs.ErrNotExist) || pause > maxDownloadPause {
+			return nil, err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+	return nil, context.Cause(ctx)
+}
+
+func (b retryingBucket) download(ctx context.Context, key string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
+	defer cancel()
+	r, err := b.Bucket.Open(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = r.Close() }() // opened for reading
+	return io.ReadAll(io.LimitReader(r, backup.MaxObjectSize))
+}
+
+type downloaded struct{ *bytes.Reader }
+
+func (downloaded) Close() error { return nil }

@@ -1,0 +1,117 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"example.com/chat/fsm"
+	"example.com/chat/fsm/bucket"
+)
+
+// Restored describes the cluster that [RestoreAt] has created.
+type Restored struct {
+	OldClusterID string // the cluster that ran at the restored time
+	NewClusterID string
+
+	// LastEntry and LastTime are the index and the time of the last log entry
+	// in the restored state.
+	LastEntry uint64
+	LastTime  time.Time
+
+	// ConfirmedEntry is the last log entry at which the nodes of the old
+	// cluster had compared their states, or 0. The restored state had the same
+	// hash there. Later entries are confirmed only by their checksums.
+	ConfirmedEntry uint64
+
+	// Newest reports that the backup of the old cluster has no later change.
+	// Either the cluster was idle after LastTime, or it uploaded nothing more.
+	Newest bool
+
+	// Damage describes the damaged objects that other objects have replaced.
+	// The result is still complete.
+	Damage []string
+}
+
+// RestoreAt creates a new cluster of one node from the continuous backup in a
+// bucket. The zero time restores the newest state. In all other respects
+// RestoreAt is [Restore], so read its comment. The directory needs up to twice
+// the space of the state, and the call up to 400 MiB of memory besides that of
+// a node.
+//
+// The new cluster has each change that was acknowledged before t, and none that
+// was sent at t or later. The clock of the old cluster counts, in whole
+// milliseconds. So the time of a message restores the moment before this
+// message. An idle cluster uploads nothing, so each time between the last
+// upload and now restores the newest state; see [Restored.Newest].
+//
+// After earlier restores, a bucket has the backups of several clusters.
+// RestoreAt takes the cluster that ran at t. If a restore was a mistake, you
+// can therefore still restore each time before it.
+//
+// Files stay in the bucket, so start the new nodes with the same bucket. They
+// can read it in any case, and change it with [RestoreOptions.TakeBucket].
+// Without that option, RestoreAt only reads, and the old cluster may continue.
+//
+// RestoreAt fails with [ErrTimeNotInBackup], or with [ErrCorrupt] if an object
+// that it needs is damaged or missing. Both errors name the times that can be
+// restored. If ctx ends, RestoreAt removes what it has created.
+func RestoreAt(ctx context.Context, b bucket.Bucket, t time.Time, o RestoreOptions) (_ Restored, err error) {
+	o.Bucket = b
+	if err := o.validate(); err != nil {
+		return Restored{}, err
+	}
+	timeMS, prefix := int64(never), "chat: restore the newest state"
+	if !t.IsZero() {
+		timeMS, prefix = toMS(t), "chat: restore "+formatTime(t)
+	}
+	defer addPrefix(&err, prefix)
+	if b == nil {
+		return Restored{}, errNoBucket
+	}
+	dir, err := o.emptyDir()
+	if err != nil {
+		return Restored{}, err
+	}
+	c, err := readCatalog(ctx, b, o.Progress)
+	if err != nil {
+		return Restored{}, err
+	}
+	for {
+		r, err := o.restoreFrom(ctx, c, timeMS, dir)
+		if !errors.Is(err, errUnusableBase) {
+			return r, err
+		}
+	}
+}
+
+var errNoBucket = errors.New("the bucket is nil: want the bucket of the cluster")
+
+// restoreFrom makes one attempt, with the best base that is left.
+func (o RestoreOptions) restoreFrom(ctx context.Context, c *catalog, timeMS int64, dir string) (r Restored, err error) {
+	h, s, err := c.find(timeMS)
+	if err != nil {
+		return r, err
+	}
+	r.NewClusterID, err = o.restore(ctx, dir, func(f *fsm.FSM) error {
+		if err := h.load(ctx, f, s, math.MaxUint64, timeMS, func() {}); err != nil {
+			return err
+		}
+		// Damage may have ended the log before the time.
+		if _, best, err := c.find(timeMS); err != nil {
+			return err
+		} else if best.Base != s.Base {
+			return errUnusableBase
+		}
+		r = Restored{
+			OldClusterID: h.clusterID, LastEntry: f.Applied(), LastTime: time.UnixMilli(f.TimeMS()),
+			ConfirmedEntry: f.Comparison().Verified, Newest: h.endsBefore(timeMS),
+		}
+		for _, damage := range h.damage {
+			r.Damage = append(r.Damage, damage.Error())
+		}
+		return nil
+	})
+	return r, err
+}

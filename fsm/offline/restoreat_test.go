@@ -1,0 +1,295 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/fsm"
+	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/backup"
+	"example.com/chat/internal/bucketowner"
+	"example.com/chat/internal/dev/heavy"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// second returns a time of the tests. Their clusters ran in 1999, which is also
+// the past for the clock of synctest.
+func second(n float64) time.Time {
+	return time.Date(1999, 1, 1, 0, 0, 0, 0, time.UTC).Add(time.Duration(n*1000+0.5) * time.Millisecond)
+}
+
+// fakeCluster has a real state, and uploads its backup as a test says.
+type fakeCluster struct {
+	t      *testing.T
+	bucket *buckettest.Memory
+	state  *fsm.FSM
+	log    []*raft.Log       // the entry with index 1 is the first
+	hashes map[uint64]uint64 // of the state after each entry
+	end    uint64            // of the log in the bucket
+}
+
+// newFakeCluster forms a cluster, and writes its first base at second 1.
+func newFakeCluster(t *testing.T) (*fakeCluster, backup.Base) {
+	c := &fakeCluster{t: t, bucket: buckettest.NewMemory(), state: must(openState(t.TempDir())), hashes: map[uint64]uint64{}}
+	t.Cleanup(func() { must(0, c.state.Close()) })
+	c.commit(0, &state.FormCluster{ClusterId: "old"})
+	return c, c.writeBase(1)
+}
+
+// commit applies an entry with one command, and returns its index.
+func (c *fakeCluster) commit(at float64, payload proto.Message) uint64 {
+	command := must(state.NewCommand(state.Actor{}, nil, payload))
+	e := &raft.Log{Index: uint64(len(c.log) + 1), Term: 1}
+	e.Data = must(state.EncodeEntry(second(at).UnixMilli(), []*state.Command{command}))
+	must(0, state.Err(must(fsm.Results(c.state.Apply(e)))[0]))
+	c.log, c.hashes[e.Index] = append(c.log, e), c.state.Comparison().Hash
+	return e.Index
+}
+
+// change commits some change at each second, and returns the last index.
+func (c *fakeCluster) change(seconds ...float64) (index uint64) {
+	for _, at := range seconds {
+		index = c.commit(at, &state.RemoveServers{ServerIds: []string{fmt.Sprintf("n%d/1", len(c.log))}})
+	}
+	return index
+}
+
+// compare commits a comparison of states, and returns the index of its mark.
+func (c *fakeCluster) compare(at float64) uint64 {
+	mark := c.commit(at, &state.MarkState{})
+	c.commit(at, &state.VerifyState{Index: mark, Hash: c.state.Comparison().MarkHash})
+	return mark
+}
+
+// elect appends the entry of a new leader, which no state receives.
+func (c *fakeCluster) elect() {
+	c.log = append(c.log, &raft.Log{Index: uint64(len(c.log) + 1), Term: 1, Type: raft.LogNoop})
+}
+
+// upload writes the new entries as one object.
+func (c *fakeCluster) upload() backup.LogObject { return c.uploadFrom(c.end + 1) }
+
+func (c *fakeCluster) uploadFrom(first uint64) backup.LogObject {
+	o := must(backup.WriteLog(c.t.Context(), c.bucket, "old", c.end, c.log[first-1:]))
+	c.end = o.Last
+	return o
+}
+
+func (c *fakeCluster) writeBase(at float64) backup.Base {
+	s := must(c.state.Snapshot())
+	defer s.Release()
+	must(0, s.Persist(must(c.state.Snapshots().Create(1, uint64(len(c.log)), 1, raft.Configuration{}, 1, nil))))
+	return must(backup.WriteBase(c.t.Context(), c.bucket, "old", second(at), c.state.WriteBase))
+}
+
+// damage changes a bit in the last object with a prefix, and returns its key.
+func (c *fakeCluster) damage(prefix string) string {
+	objects := c.bucket.Objects(prefix)
+	key := slices.Max(slices.Collect(maps.Keys(objects)))
+	data := slices.Clone(objects[key])
+	data[len(data)/2] ^= 1
+	must(0, c.bucket.Put(c.t.Context(), key, strings.NewReader(string(data)), int64(len(data))))
+	return key
+}
+
+func (c *fakeCluster) options() RestoreOptions {
+	return RestoreOptions{NodeID: "a", Advertise: "a:1", DataDir: filepath.Join(c.t.TempDir(), "a")}
+}
+
+// expectRestore expects that a time leads to the state after an entry.
+func (c *fakeCluster) expectRestore(at time.Time, entry uint64) Restored {
+	c.t.Helper()
+	o := c.options()
+	r, err := RestoreAt(c.t.Context(), c.bucket, at, o)
+	if err != nil || r.LastEntry != entry || r.OldClusterID != "old" {
+		c.t.Fatalf("%v: got %+v, %v, want entry %d", at, r, err, entry)
+	}
+	if got := must(Replay(o.DataDir)).Hash; got != c.hashes[entry] {
+		c.t.Errorf("%v: got the hash %x, want %x", at, got, c.hashes[entry])
+	}
+	return r
+}
+
+// expectFailure expects an error with all texts, and that nothing is left.
+func (c *fakeCluster) expectFailure(ctx context.Context, at time.Time, want error, texts ...string) {
+	c.t.Helper()
+	o := c.options()
+	o.TakeBucket = true
+	_, err := RestoreAt(ctx, c.bucket, at, o)
+	expectError(c.t, err, want, texts...)
+	if left := must(os.ReadDir(filepath.Dir(o.DataDir))); len(left) > 0 || len(c.bucket.Objects("owner")) > 0 {
+		c.t.Errorf("the call has left the files %v, or has taken the bucket", left)
+	}
+}
+
+func expectError(t *testing.T, err, want error, texts ...string) {
+	t.Helper()
+	if !errors.Is(err, want) || slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(err.Error(), s) }) {
+		t.Errorf("got %v, want %v with %q", err, want, texts)
+	}
+}
+
+// A restore ends exactly before its time, also within an object, and with
+// objects that overlap.
+func TestRestoreAt(t *testing.T) {
+	c, _ := newFakeCluster(t)
+	c.change(2, 3)
+	c.upload()
+	c.elect()
+	mark := c.compare(4)
+	c.uploadFrom(2) // a deposed leader
+	before := c.change(5, 5.999)
+	last := c.change(6, 7)
+	c.uploadFrom(3)
+	objects := c.bucket.Objects("")
+	if r := c.expectRestore(second(6), before); r.ConfirmedEntry != mark || r.Newest || !r.LastTime.Equal(second(5.999)) {
+		t.Errorf("got %+v, want the confirmed entry %d", r, mark)
+	}
+	if !reflect.DeepEqual(c.bucket.Objects(""), objects) {
+		t.Error("the bucket has changed without TakeBucket")
+	}
+	if !heavy.Enabled {
+		return
+	}
+	c.expectRestore(second(1), 1)
+	c.expectRestore(second(6).Add(time.Microsecond), before+1)
+	c.elect()
+	c.writeBase(8) // its last entry is not in its state
+	next := c.change(9)
+	c.upload()
+	c.expectRestore(second(8.5), last)
+	if r := c.expectRestore(second(3600), next); !r.Newest {
+		t.Errorf("got %+v, want the newest state", r)
+	}
+}
+
+func TestRestoreAt_TakeBucket(t *testing.T) {
+	heavy.Only(t)
+	c, base := newFakeCluster(t)
+	o := c.options()
+	var steps []string
+	o.TakeBucket, o.Progress = true, func(p Progress) { steps = append(steps, p.String()) }
+	c.change(2, 3)
+	c.upload()
+	r := must(RestoreAt(t.Context(), c.bucket, time.Time{}, o))
+	if owner := must(bucketowner.Owner(t.Context(), c.bucket)); owner != r.NewClusterID || owner != must(Verify(o.DataDir)).ClusterID {
+		t.Errorf("got the owner %q, want %q", owner, r.NewClusterID)
+	}
+	if !slices.Contains(steps, "loading the state: 0 of 0 MiB (100 %)") || !slices.Contains(steps, "applying the log: 2 of 2 entries (100 %)") {
+		t.Errorf("got the progress %q", steps)
+	}
+
+	var file strings.Builder
+	for part, err := range backup.ReadBase(t.Context(), c.bucket, base) {
+		file.Write(must(part, err))
+	}
+	o.DataDir = c.options().DataDir
+	if err := Restore(strings.NewReader(file.String()), o); err == nil {
+		t.Error("Restore accepts TakeBucket without a bucket")
+	}
+	o.Bucket = c.bucket
+	must(0, Restore(strings.NewReader(file.String()), o))
+	if owner := must(bucketowner.Owner(t.Context(), c.bucket)); owner != must(Verify(o.DataDir)).ClusterID {
+		t.Errorf("after Restore: got the owner %q", owner)
+	}
+}
+
+func TestRestoreAt_Damage(t *testing.T) {
+	heavy.Only(t)
+	c, first := newFakeCluster(t)
+	c.change(2)
+	c.upload()
+	newer := c.writeBase(3)
+	reachable := c.change(4)
+	c.upload()
+	c.change(5)
+	middle := c.upload()
+	last := c.change(6)
+	tail := c.upload()
+
+	c.damage(newer.Prefix())
+	if r := c.expectRestore(time.Time{}, last); len(r.Damage) != 1 {
+		t.Errorf("got %+v, want a damaged base", r)
+	}
+	must(0, backup.DeleteBase(t.Context(), c.bucket, newer))
+	c.expectFailure(t.Context(), time.Time{}, ErrCorrupt, c.damage(tail.Key()), "can be reached is 1999-01-01T00:00:05.001Z")
+	c.expectFailure(t.Context(), second(7), ErrCorrupt, c.damage(middle.Key()), "can be reached is 1999-01-01T00:00:04.001Z")
+	c.expectRestore(second(4.001), reachable)
+	last = c.change(7)
+	c.uploadFrom(middle.First)
+	if r := c.expectRestore(time.Time{}, last); len(r.Damage) != 1 {
+		t.Errorf("got %+v, want a damaged log object", r)
+	}
+	c.expectFailure(t.Context(), time.Time{}, ErrCorrupt, c.damage(first.Prefix()), "no time can be restored")
+}
+
+// A base from a leader whose state had diverged has right checksums. Only the
+// hashes in the log show it, and an older base then leads to the right state.
+func TestRestoreAt_WrongHash(t *testing.T) {
+	heavy.Only(t)
+	c, first := newFakeCluster(t)
+	diverged, _ := newFakeCluster(t)
+	c.change(2)
+	diverged.change(2.5)
+	diverged.bucket = c.bucket
+	wrong := diverged.writeBase(3)
+	c.upload()
+	_, err := VerifyBucket(t.Context(), c.bucket)
+	expectError(t, err, ErrCorrupt, wrong.Prefix()+" differs")
+	last := c.compare(4) + 1
+	c.upload()
+	if r := c.expectRestore(time.Time{}, last); len(r.Damage) != 1 {
+		t.Errorf("got %+v, want a damaged base", r)
+	}
+	must(0, backup.DeleteBase(t.Context(), c.bucket, first))
+	c.expectFailure(t.Context(), time.Time{}, ErrCorrupt, "to the hash of the cluster")
+}
+
+// A bucket that fails is not damage, and a short failure ends no restore.
+func TestRestoreAt_BucketFails(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c, base := newFakeCluster(t)
+		last := c.change(2)
+		failure := errors.New("connection reset")
+		for _, prefix := range []string{base.Prefix() + "part", c.upload().Key()} {
+			failUntil := func(end time.Time, fail func(context.Context) error) {
+				c.bucket.Intercept(func(ctx context.Context, call buckettest.Call) error {
+					if strings.HasPrefix(call.Key, prefix) && time.Now().Before(end) {
+						return fail(ctx)
+					}
+					return nil
+				})
+			}
+			failUntil(time.Now().Add(10*time.Second), func(context.Context) error { return failure })
+			c.expectRestore(time.Time{}, last)
+			failUntil(time.Now().Add(time.Hour), func(context.Context) error { return failure })
+			if _, err := VerifyBucket(t.Context(), c.bucket); !errors.Is(err, failure) || errors.Is(err, ErrCorrupt) {
+				t.Errorf("got %v, want only the error of the bucket", err)
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			failUntil(time.Now().Add(time.Hour), func(ctx context.Context) error { cancel(); return ctx.Err() })
+			c.expectFailure(ctx, time.Time{}, context.Canceled)
+		}
+	})
+}

@@ -1,0 +1,194 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/chat/fsm"
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/fsm/state"
+	"example.com/chat/internal/backup"
+)
+
+// VerifiedBucket describes the continuous backup that [VerifyBucket] has read.
+type VerifiedBucket struct {
+	// Ranges are the times that can be restored, in their order.
+	Ranges []TimeRange
+
+	// The fields below describe the newest state. They have the same meanings
+	// as in [Restored].
+	ClusterID                 string
+	LastEntry, ConfirmedEntry uint64
+	LastTime                  time.Time
+
+	Files int // number of files that the newest state refers to
+}
+
+// VerifyBucket proves that the continuous backup in a bucket can be restored.
+// It loads each base, applies the whole log, and compares the hashes of the
+// states with those in the log and in the next base. Then it checks that the
+// bucket has each file of the newest state, without downloading the files.
+//
+// VerifyBucket changes nothing in the bucket, and the cluster may run
+// meanwhile. It takes about as long as two or three restores, and needs the
+// space for one of them in [os.TempDir].
+//
+// The error lists all problems. It wraps [ErrCorrupt] if objects are damaged or
+// missing, and [ErrTimeNotInBackup] if the newest state cannot be restored for
+// another reason. In both cases, [VerifiedBucket.Ranges] has the times that are
+// left. An earlier gap in the backup is no error, and only divides the ranges.
+func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption) (v VerifiedBucket, err error) {
+	defer addPrefix(&err, "chat: verify the bucket")
+	if b == nil {
+		return v, errNoBucket
+	}
+	c, err := readCatalog(ctx, b, newVerifyOptions(options).progress)
+	if err != nil {
+		return v, err
+	}
+	var problems []error
+	for _, h := range c.clusters {
+		check := &historyCheck{history: h, problems: map[backup.Base][]error{}}
+		if h == c.clusterAt(never) {
+			check.result = &v
+		}
+		found, err := check.run(ctx)
+		if err != nil {
+			return VerifiedBucket{}, err
+		}
+		problems = append(problems, found...)
+	}
+	v.Ranges = c.ranges()
+	if _, _, err := c.find(never); err != nil && len(problems) == 0 {
+		return v, fmt.Errorf("the newest state cannot be restored: %w", err)
+	}
+	return v, errors.Join(problems...)
+}
+
+// historyCheck verifies the backup of one cluster, base after base.
+type historyCheck struct {
+	*history
+	result *VerifiedBucket // nil unless the cluster has the newest state
+
+	// problems has the damage in each base, and in the log up to the next base.
+	problems map[backup.Base][]error
+	// hashes has the hash at the index of a base, as the log has produced it
+	// from the base before.
+	hashes map[uint64]uint64
+}
+
+// run returns the problems of the backup. Its error means that the check itself
+// has failed.
+func (c *historyCheck) run(ctx context.Context) (problems []error, err error) {
+	c.hashes = map[uint64]uint64{}
+	for i := 0; i < len(c.bases); i++ {
+		s := c.bases[i].Base
+		err := c.checkBase(ctx, i)
+		c.problems[s], c.damage = append(c.problems[s], c.damage...), nil
+		if errors.Is(err, errUnusableBase) {
+			i = max(i-2, -1) // the base before it has to reach further now
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	// The cluster may have deleted a base and its log meanwhile, because they
+	// have left the window. It deletes the base first.
+	left, err := backup.ListBases(ctx, c.bucket, c.clusterID)
+	c.bases = slices.DeleteFunc(c.bases, func(s base) bool { return !slices.Contains(left, s.Base) })
+	for _, s := range left {
+		problems = append(problems, c.problems[s]...)
+	}
+	return problems, err
+}
+
+// checkBase restores the base with the number i, and the log up to the next
+// base.
+func (c *historyCheck) checkBase(ctx context.Context, i int) (err error) {
+	dir, err := os.MkdirTemp("", "chat-verify-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	f, err := openState(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	s, last := c.bases[i], uint64(math.MaxUint64)
+	if i+1 < len(c.bases) {
+		last = c.bases[i+1].Index
+	}
+	damageBefore := len(c.damage)
+	if err := c.load(ctx, f, s, last, never, func() {
+		if hash, ok := c.hashes[s.Index]; ok && hash != f.Comparison().Hash {
+			c.damage = append(c.damage, newProblem("base %s differs from the state that the log leads to", s.Prefix()))
+		}
+	}); err != nil {
+		return err
+	}
+	switch s = c.bases[i]; { // damage may have changed it
+	case s.lastEntry >= last:
+		c.hashes[last] = f.Comparison().Hash
+	case s.untilMS != never && len(c.damage) == damageBefore:
+		if err := c.explainEnd(s); errors.Is(err, ErrCorrupt) {
+			c.damage = append(c.damage, err)
+		}
+	}
+	if c.result == nil || i+1 < len(c.bases) {
+		return nil
+	}
+	*c.result = VerifiedBucket{
+		ClusterID: c.clusterID, LastEntry: f.Applied(), ConfirmedEntry: f.Comparison().Verified,
+		LastTime: time.UnixMilli(f.TimeMS()),
+	}
+	return c.checkFiles(ctx, f)
+}
+
+// maxNamedFiles is the number of missing files that an error names.
+const maxNamedFiles = 10
+
+// checkFiles looks for the files of a state in the bucket. Both have them in
+// the order of their IDs, so one listing is enough.
+func (c *historyCheck) checkFiles(ctx context.Context, f *fsm.FSM) (err error) {
+	view, err := f.View()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, view.Close()) }()
+	next, stop := iter.Pull2(c.bucket.List(ctx, state.FileKeyPrefix, ""))
+	defer stop()
+	report := c.progress.step("checking the files", "files", 0)
+	var named []string
+	var listErr error
+	missing, listed, more := 0, "", true
+	err = view.StoredFiles(func(id string) bool {
+		key := state.FileKeyPrefix + id
+		for more && listErr == nil && listed < key {
+			listed, listErr, more = next()
+		}
+		if listed != key {
+			if missing++; missing <= maxNamedFiles {
+				named = append(named, key)
+			}
+		}
+		c.result.Files++
+		report(int64(c.result.Files))
+		return listErr == nil
+	})
+	if err = errors.Join(err, listErr); err == nil && missing > 0 {
+		c.damage = append(c.damage, newProblem("the bucket lacks %d of the %d files of the newest state: %s",
+			missing, c.result.Files, strings.Join(named, ", ")))
+	}
+	return err
+}
+
+func newProblem(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrCorrupt, fmt.Sprintf(format, args...))
+}

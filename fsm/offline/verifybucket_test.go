@@ -1,0 +1,60 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/backup"
+	"example.com/chat/internal/dev/heavy"
+)
+
+func TestVerifyBucket(t *testing.T) {
+	heavy.Only(t)
+	ctx := t.Context()
+	c, oldest := newFakeCluster(t)
+	c.change(2)
+	early := c.upload()
+	c.change(3)
+	middle := c.upload()
+	c.change(4)
+	c.upload()
+	newer := c.writeBase(5)
+	c.change(6, 7) // the leader loses these entries
+	c.writeBase(8)
+	mark := c.compare(9)
+	c.uploadFrom(mark)
+	temp := t.TempDir()
+	t.Setenv("TMPDIR", temp)
+	expect := func(ranges string, want error, texts ...string) VerifiedBucket {
+		t.Helper()
+		v, err := VerifyBucket(ctx, c.bucket)
+		expectError(t, err, want, texts...)
+		if got := describeRanges(v.Ranges); got != ranges || len(must(os.ReadDir(temp))) > 0 {
+			t.Errorf("got the ranges %q, want %q and no temporary files", got, ranges)
+		}
+		return v
+	}
+	if v := expect("old 1 5, old 8 now", nil); v.ConfirmedEntry != mark || v.LastEntry != mark+1 || !v.LastTime.Equal(second(9)) {
+		t.Errorf("got %+v", v)
+	}
+	expect("old 1 4.001, old 8 now", ErrCorrupt, c.damage(newer.Prefix()))
+	must(0, backup.DeleteBase(ctx, c.bucket, newer))
+	expect("old 1 2.001, old 8 now", ErrCorrupt, c.damage(middle.Key()))
+	must(0, c.bucket.Delete(ctx, middle.Key()))
+	expect("old 1 2.001, old 8 now", ErrCorrupt, "lacks the log entries 3 to 3")
+
+	// The oldest base leaves the window while its log is being read.
+	var expired atomic.Bool
+	c.bucket.Intercept(func(_ context.Context, call buckettest.Call) error {
+		if strings.HasPrefix(call.Key, early.Key()) && !expired.Swap(true) {
+			return errors.Join(backup.DeleteBase(ctx, c.bucket, oldest), c.bucket.Delete(ctx, early.Key()))
+		}
+		return nil
+	})
+	expect("old 8 now", nil)
+}
