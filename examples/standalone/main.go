@@ -62,7 +62,7 @@ func printError(err error) {
 
 // run executes the program, except for the client subcommand, until ctx ends.
 func run(ctx context.Context, args []string, in io.Reader, out, log io.Writer) error {
-	if ok, err := ctl.Run(ctx, args, in, out); ok {
+	if ok, err := ctl.Run(ctx, args, in, out, log); ok {
 		return ctl.WithAdvice(err)
 	}
 	f, err := parseFlags(args, out)

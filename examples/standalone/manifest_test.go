@@ -184,7 +184,7 @@ func TestManifest_Variables(t *testing.T) {
 			t.Run(variable, func(t *testing.T) {
 				parse := func() string {
 					f, err := parseFlags([]string{"node"}, io.Discard)
-					_, toolErr := ctl.Run(t.Context(), []string{"status"}, nil, io.Discard)
+					_, toolErr := ctl.Run(t.Context(), []string{"status"}, nil, io.Discard, io.Discard)
 					return fmt.Sprint(f, err, toolErr)
 				}
 				without := parse()

@@ -30,10 +30,19 @@ var advice = []struct {
 		"move its data directory away and start it with --join; otherwise the command recover shows what it can save"},
 }
 
+// advisedError is an error about a bucket, which names the next step itself.
+// The advice for damage is for the files of a node, and would mislead.
+type advisedError struct{ error }
+
+func (e advisedError) Unwrap() error { return e.error }
+
 // WithAdvice adds the next step of the user to an error, if the cause of the
 // error is a known one, such as a full disk. It returns other errors and nil
 // unchanged.
 func WithAdvice(err error) error {
+	if errors.As(err, new(advisedError)) && errors.Is(err, chat.ErrCorrupt) {
+		return err
+	}
 	for _, a := range advice {
 		if errors.Is(err, a.cause) {
 			return fmt.Errorf("%w; %s", err, a.text)

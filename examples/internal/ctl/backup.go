@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 
 	"example.com/chat/fsm/offline"
 	"example.com/chat/membership/cluster"
@@ -30,7 +28,7 @@ func writeBackup(ctx context.Context, c *call) error {
 			"the command status shows the next step; " +
 			"to save the data of a node now, stop it and copy its data directory")
 	case c.to == standardFile:
-		err = c.cluster.Backup(ctx, c.out)
+		err = c.cluster.Backup(ctx, c.backupWriter(c.out))
 	default:
 		err = writeBackupFile(ctx, c)
 	}
@@ -60,11 +58,11 @@ func writeBackupFile(ctx context.Context, c *call) (err error) {
 			_ = os.Remove(f.Name())
 		}
 	}()
-	err = errors.Join(c.cluster.Backup(ctx, f), f.Sync(), f.Close())
+	err = errors.Join(c.cluster.Backup(ctx, c.backupWriter(f)), f.Sync(), f.Close())
 	if err != nil {
 		return err
 	}
-	v, err := offline.Verify(f.Name())
+	v, err := offline.Verify(f.Name(), offline.WithProgress(c.progressPrinter()))
 	if err != nil {
 		return err
 	}
@@ -76,8 +74,14 @@ func writeBackupFile(ctx context.Context, c *call) (err error) {
 		"%s contains cluster %s up to log entry %d; number of records: %d", c.to, v.ClusterID, v.Applied, v.Records)
 }
 
-// verifyData checks a backup, or the data directory of a stopped node.
-func verifyData(_ context.Context, c *call) error {
+// verifyData checks a backup, a bucket, or the data of a stopped node.
+func verifyData(ctx context.Context, c *call) error {
+	if (len(c.arguments) == 0) == (c.bucket == "") {
+		return c.wrapUsage(errors.New("want either PATH or --bucket"))
+	}
+	if c.bucket != "" {
+		return verifyBucket(ctx, c)
+	}
 	path := c.arguments[0]
 	if path == standardFile {
 		// Verify needs a file, and unpacks it into the directory of that file.
@@ -91,7 +95,7 @@ func verifyData(_ context.Context, c *call) error {
 			return err
 		}
 	}
-	v, err := offline.Verify(path)
+	v, err := offline.Verify(path, offline.WithProgress(c.progressPrinter()))
 	if err != nil {
 		return err
 	}
@@ -115,30 +119,4 @@ func copyToFile(name string, in io.Reader) error {
 	}
 	_, err = io.Copy(f, in)
 	return errors.Join(err, f.Close())
-}
-
-// restoreBackup creates the first node of a new cluster from a backup.
-func restoreBackup(_ context.Context, c *call) error {
-	in := c.in
-	if c.from != standardFile {
-		f, err := os.Open(c.from)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = f.Close() }()
-		in = f
-	}
-	o := offline.RestoreOptions{
-		NodeID: c.id, DataDir: c.dataDir, ResetTime: c.resetTime,
-		Advertise: net.JoinHostPort(c.host, strconv.Itoa(c.port)),
-	}
-	if err := offline.Restore(in, o); err != nil {
-		return err
-	}
-	return c.print(map[string]any{"node": c.id, "address": o.Advertise, "data_dir": c.dataDir},
-		"%s now contains node %s of a new cluster. Stop all old nodes. Start it with\n"+
-			"  standalone --id %s --host %s --port %d --data-dir %s\n"+
-			"and other nodes with empty directories and --join %s.\n"+
-			"All users must log in again. Repeat the erasures, deletions and bans since the backup.",
-		c.dataDir, c.id, c.id, c.host, c.port, c.dataDir, o.Advertise)
 }

@@ -61,9 +61,11 @@ var tools = []tool{
 	{"import", "FILE [--dry-run] [--skip-errors] [--users FILE]",
 		"import messages from lines of JSON, or from an export of Slack", true, importHistory},
 	{"admin", "COMMAND", "manage accounts, rooms, reports and settings", true, nil}, // see runAdmin
-	{"verify", "PATH", "check a backup (- reads it from the input) or a stopped node's data", false, verifyData},
-	{"restore", "--from FILE --id ID --port PORT --data-dir DIR [--host HOST] [--reset-time]",
-		"create the first node of a new cluster from a backup", false, restoreBackup},
+	{"verify", "[PATH] [--bucket URL]",
+		"check a backup (- is the input), a bucket, or a stopped node's data", false, verifyData},
+	{"restore", "--id ID --port PORT --data-dir DIR [--host HOST] [--from FILE] " +
+		"[--bucket URL] [--time TIME] [--take-bucket] [--reset-time]",
+		"create the first node of a new cluster from a file or a bucket", false, restoreBackup},
 	{"recover", "--data-dir DIR [--lost ID,...]",
 		"continue with one node after the permanent loss of the majority", false, recoverNode},
 	{"replay", "--data-dir COPY", "test an upgrade on a copy of a stopped node's data directory", false, replayLog},
@@ -88,8 +90,9 @@ func Help() string {
 
 // Run runs the tool that args[0] names, with the flags and arguments that
 // follow. If args names no tool, Run does nothing, and found is false. A
-// mistake in args causes a [config.UsageError].
-func Run(ctx context.Context, args []string, in io.Reader, out io.Writer) (found bool, err error) {
+// mistake in args causes a [config.UsageError]. Long tools print their progress
+// to log.
+func Run(ctx context.Context, args []string, in io.Reader, out, log io.Writer) (found bool, err error) {
 	i := slices.IndexFunc(tools, func(t tool) bool { return len(args) > 0 && t.name == args[0] })
 	switch {
 	case i < 0:
@@ -97,7 +100,9 @@ func Run(ctx context.Context, args []string, in io.Reader, out io.Writer) (found
 	case args[0] == "admin":
 		return true, runAdmin(ctx, args[1:], in, out)
 	}
-	return true, newCall(tools[i], in, out).execute(ctx, args[1:])
+	c := newCall(tools[i], in, out)
+	c.log = log
+	return true, c.execute(ctx, args[1:])
 }
 
 // call is one execution of a tool.
@@ -106,11 +111,12 @@ type call struct {
 	flags
 	in      io.Reader
 	out     io.Writer
+	log     io.Writer     // for the progress
 	cluster *admin.Client // nil for offline tools, and for status --ready
 }
 
 func newCall(t tool, in io.Reader, out io.Writer) *call {
-	c := &call{tool: t, in: in, out: out}
+	c := &call{tool: t, in: in, out: out, log: io.Discard}
 	c.defineFlags()
 	return c
 }

@@ -39,7 +39,7 @@ func TestParse_Environment(t *testing.T) {
 func TestAdmin_Help(t *testing.T) {
 	for _, c := range adminCommands {
 		var out strings.Builder
-		_, err := Run(t.Context(), []string{"admin", c.name, "--help"}, nil, &out)
+		_, err := Run(t.Context(), []string{"admin", c.name, "--help"}, nil, &out, &out)
 		if text := strings.ReplaceAll(out.String(), "\t", "    "); err != nil || regexp.MustCompile(".{81}").MatchString(text) {
 			t.Errorf("%s: %v\n%s", c.name, err, text)
 		}

@@ -38,7 +38,8 @@ type flags struct {
 	port                        int
 	yes, ready, resetTime       bool
 
-	bucket string
+	bucket, time string
+	takeBucket   bool
 
 	users              string // name of a file
 	dryRun, skipErrors bool
@@ -63,6 +64,10 @@ func (c *call) defineFlags() {
 	all.BoolVar(&c.resetTime, "reset-time", false,
 		"set the time of the log back to the clock of this machine; if the\nclock is behind, messages expire too early")
 	all.StringVar(&c.bucket, "bucket", "", "the bucket of the cluster: an S3 `URL` or a directory")
+	all.StringVar(&c.time, "time", "", "restore the changes before this `time`: 2026-03-01T14:05:09Z,\n"+
+		`"2026-03-01 14:05:09" in local time, or "10m ago" (default: all)`)
+	all.BoolVar(&c.takeBucket, "take-bucket", false,
+		"replace the old cluster, which then stores no more files and no\nbackup; without this flag, the bucket is only read")
 	all.BoolVar(&c.yes, "yes", false, "execute the steps; without this flag, they are only shown")
 	all.BoolVar(&c.dryRun, "dry-run", false, "only check the file")
 	all.BoolVar(&c.skipErrors, "skip-errors", false,
