@@ -43,6 +43,12 @@ func NewStorage(l *Log, timeout time.Duration, fail func(error)) (*Storage, erro
 	return &Storage{LogStore: s, StableStore: f, snapshots: s, failStop: f}, nil
 }
 
+// GetStored reads an entry like GetLog, but never returns the empty entry with
+// which GetLog replaces a missing last entry of the snapshot.
+func (s *Storage) GetStored(index uint64, l *raft.Log) error {
+	return s.snapshots.LogStore.GetLog(index, l)
+}
+
 // Watch waits for a disk operation that takes longer than the timeout, and then
 // lets the storage fail. It returns after this failure, or when stop is closed.
 func (s *Storage) Watch(stop <-chan struct{}) { s.failStop.watch(stop) }

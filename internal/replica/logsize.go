@@ -40,6 +40,7 @@ type logLimit struct {
 	snapshotBytes, trailingBytes uint64 // see Options
 	size                         replication.LogSize
 	refreshSlot                  chan struct{} // one slot; held by refreshSnapshot
+	hold                         logHold
 
 	// lastRequest was the last entry of the log when apply last asked for a
 	// snapshot.
@@ -52,6 +53,7 @@ func newLogLimit(o Options) *logLimit {
 		snapshotBytes: cmp.Or(o.SnapshotBytes, defaultLogBytes),
 		trailingBytes: cmp.Or(o.TrailingBytes, defaultLogBytes),
 		refreshSlot:   make(chan struct{}, 1),
+		hold:          logHold{first: o.Hold, maxBytes: cmp.Or(o.HoldBytes, defaultHoldBytes)},
 	}
 }
 
@@ -74,7 +76,7 @@ func (l *logLimit) apply(run *raftRun) (snapshotDue bool, err error) {
 		c.TrailingLogs = keep
 		err = run.ReloadConfig(c)
 	}
-	if snapshotDue = l.size.BytesAfter(l.lastRequest) >= l.snapshotBytes; snapshotDue {
+	if snapshotDue = l.size.BytesAfter(l.lastRequest) >= l.snapshotBytes || l.holdHasEnded(); snapshotDue {
 		l.lastRequest = run.LastIndex()
 	}
 	return snapshotDue, err

@@ -3,6 +3,7 @@ package replica
 import (
 	"encoding/base64"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -190,6 +191,38 @@ func TestReplica_RecentSnapshot(t *testing.T) {
 		}
 		for _, f := range s.violations {
 			t.Error(f)
+		}
+	})
+}
+
+// Entries stay for the backup until it releases them, or until they are too
+// large. A quiet node frees their space without further entries.
+func TestReplica_Hold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const testLogBytes = testLogBytes / 16
+		const perLimit = testLogBytes / testMessageBytes
+		var held atomic.Uint64
+		s := prepareSimulation(t, 1, 0, bugs{})
+		s.configure = func(o *Options) {
+			o.TrailingEntries, o.SnapshotBytes, o.TrailingBytes = 0, testLogBytes, testLogBytes
+			o.Hold, o.HoldBytes = func() (uint64, bool) { return held.Load(), true }, 8*testLogBytes
+		}
+		s.run()
+		l, m := startLoad(s, 0), s.machines[0]
+		firstEntry := func() uint64 {
+			time.Sleep(time.Second)
+			first, _ := m.disk.FirstIndex()
+			return first
+		}
+		held.Store(m.node().replica.Applied())
+		if l.sendLarge(m, 6*perLimit); firstEntry() != held.Load() {
+			t.Errorf("the log begins with entry %d, want %d", firstEntry(), held.Load())
+		}
+		if held.Store(m.node().replica.Applied()); firstEntry() < held.Load()-perLimit {
+			t.Errorf("the log begins with entry %d after the release up to entry %d", firstEntry(), held.Load())
+		}
+		if l.sendLarge(m, 10*perLimit); firstEntry() <= held.Load() {
+			t.Errorf("the log keeps %d bytes for the backup", m.logBytes())
 		}
 	})
 }

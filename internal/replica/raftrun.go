@@ -131,3 +131,6 @@ func (run *raftRun) currentTerm() (term uint64, ok bool) {
 // servers returns the servers in the newest configuration of the log, committed
 // or not, which is the configuration that raft uses. It does not block.
 func (run *raftRun) servers() []raft.Server { return run.GetConfiguration().Configuration().Servers }
+
+// isInState reports whether raft is in a state. run is nil before raft starts.
+func (run *raftRun) isInState(s raft.RaftState) bool { return run != nil && run.State() == s }

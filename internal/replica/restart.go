@@ -54,7 +54,7 @@ func (r *Replica) startRaft() error {
 			serversErr := r.options.Dir.SetSnapshotServers(newest.Configuration)
 			return errors.Join(serversErr, r.storage.SetSnapshot(index, term))
 		})
-		timed := timedLog{r.storage, r.options.ObserveLogWrite, &r.logWriteStart}
+		timed := timedLog{heldLog{r.storage, r.logLimit}, r.options.ObserveLogWrite, &r.logWriteStart}
 		logs := wrapped.WrapLogStore(timed, &r.logLimit.size, index)
 		recent := recentSnapshots{snapshots, func() {
 			if r.raft.Load() == run { // otherwise raft is starting
