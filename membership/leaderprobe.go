@@ -39,6 +39,9 @@ func (m *Membership) probeLeaderLoop() {
 			if err == nil {
 				m.progress.record(info.Applied)
 			}
+			if err == nil && m.options.LeaderBackup != nil {
+				m.options.LeaderBackup(info.Backup)
+			}
 		} else {
 			m.leaderLink.forgetLeader()
 		}

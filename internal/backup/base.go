@@ -65,6 +65,8 @@ func (s Base) doneKey() string {
 
 func (s Base) partKey(i int) string { return s.Prefix() + fmt.Sprintf(partNameFormat, i) }
 
+func (s Base) parts() int { return int((s.Size + partSize - 1) / partSize) }
+
 // WriteBase stores the output of write, which is [fsm.FSM.WriteBase], as a new
 // base. now is the time of the cluster. After an error, the bucket may have an
 // incomplete base, and the result describes it for [DeleteBase].
@@ -122,8 +124,7 @@ func (w *partWriter) flush() error {
 // ReadBase returns the content of a complete base in parts, which together are
 // the output of [fsm.FSM.WriteBase]. Its errors are those of [ReadLog].
 func ReadBase(ctx context.Context, b bucket.Bucket, s Base) iter.Seq2[[]byte, error] {
-	parts := int((s.Size + partSize - 1) / partSize)
-	return Prefetch(ctx, parts, parallelParts, func(ctx context.Context, i int) ([]byte, error) {
+	return Prefetch(ctx, s.parts(), parallelParts, func(ctx context.Context, i int) ([]byte, error) {
 		if i == 0 { // the checksum of this object confirms the fields of s
 			if _, err := getObject(ctx, b, s.doneKey()); err != nil {
 				return nil, err

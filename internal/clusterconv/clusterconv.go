@@ -8,6 +8,7 @@ package clusterconv
 import (
 	"strings"
 
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat/membership/cluster"
@@ -21,7 +22,7 @@ func StatusToProto(s cluster.Status) *adminpb.ClusterStatus {
 		NodeId: s.NodeID, ClusterId: s.ClusterID, LeaderId: s.Leader, Role: chatpb.Role(s.Role),
 		Ready: s.Ready, Detail: validText(s.Detail), Term: s.Term, Level: s.Level,
 		CommittedIndex: s.Committed, AppliedIndex: s.Applied, VerifiedIndex: s.Verified,
-		Voters: int32(s.Voters), FailuresTolerated: int32(s.FailuresTolerated),
+		Voters: int32(s.Voters), FailuresTolerated: int32(s.FailuresTolerated), Backup: backupToProto(s.Backup),
 	}
 	for _, v := range s.Servers {
 		server := &adminpb.Server{
@@ -52,6 +53,7 @@ func StatusFromProto(p *adminpb.ClusterStatus) cluster.Status {
 		Ready: p.GetReady(), Detail: p.GetDetail(), Term: p.GetTerm(), Level: p.GetLevel(),
 		Committed: p.GetCommittedIndex(), Applied: p.GetAppliedIndex(), Verified: p.GetVerifiedIndex(),
 		Voters: int(p.GetVoters()), FailuresTolerated: int(p.GetFailuresTolerated()),
+		Backup: backupFromProto(p.GetBackup()),
 	}
 	for _, v := range p.GetServers() {
 		server := cluster.Server{
@@ -69,6 +71,30 @@ func StatusFromProto(p *adminpb.ClusterStatus) cluster.Status {
 		})
 	}
 	return s
+}
+
+func backupToProto(b cluster.Backup) *adminpb.BackupStatus {
+	if b.Window == 0 {
+		return nil
+	}
+	p := &adminpb.BackupStatus{
+		Window: durationpb.New(b.Window), Age: durationpb.New(b.Age), BaseBytes: b.BaseBytes, StateBytes: b.StateBytes,
+	}
+	if !b.Oldest.IsZero() {
+		p.OldestTime = timestamppb.New(b.Oldest)
+	}
+	return p
+}
+
+func backupFromProto(p *adminpb.BackupStatus) cluster.Backup {
+	b := cluster.Backup{
+		Window: p.GetWindow().AsDuration(), Age: p.GetAge().AsDuration(),
+		BaseBytes: p.GetBaseBytes(), StateBytes: p.GetStateBytes(),
+	}
+	if p.GetOldestTime() != nil {
+		b.Oldest = p.OldestTime.AsTime().Local()
+	}
+	return b
 }
 
 // StepsToProto returns the messages for the steps of a removal.

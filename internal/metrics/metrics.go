@@ -28,6 +28,7 @@ type State struct {
 	Files, FileBytes                 int64
 	FreeDisk                         float64           // bytes; NaN if it is unknown
 	CertificateExpiry                float64           // seconds since 1970; NaN if it is unknown
+	BackupAge                        float64           // seconds; NaN without a continuous backup
 	Lag                              map[string]uint64 // entries by node ID; only on the leader
 	Findings                         []cluster.Finding
 }
@@ -147,6 +148,9 @@ func New(nodeID string, state func() State) *Metrics {
 	add(prometheus.GaugeValue, "chat_snapshot_bytes",
 		"Size of the newest snapshot, which is that of the state at its time.",
 		func(s State) float64 { return float64(s.SnapshotBytes) })
+	add(prometheus.GaugeValue, "chat_backup_age_seconds",
+		"Age of the oldest change that the continuous backup lacks; 0 if it lacks none, NaN if it is off.",
+		func(s State) float64 { return s.BackupAge })
 	add(prometheus.CounterValue, "chat_backups_total", "Number of complete backups that the node has written.",
 		func(s State) float64 { return float64(s.Backups) })
 	add(prometheus.CounterValue, "chat_leader_changes_total", "Number of new leaders that the node has seen.",

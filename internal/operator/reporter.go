@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"fmt"
+	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -54,6 +55,8 @@ type Options struct {
 	// FileUsage returns the number and the total size of the stored files. It
 	// must not block.
 	FileUsage func() (files, bytes int64)
+	// Backup returns the state of the continuous backup. It must not block.
+	Backup func() cluster.Backup
 	// Findings return the problems that further parts of the node have found.
 	// They must not block.
 	Findings []func() []cluster.Finding
@@ -104,6 +107,7 @@ func (r *Reporter) Status() cluster.Status {
 		Term: o.Replica.Term(), Committed: o.Replica.Committed(), Applied: o.Replica.Applied(),
 		Verified: comparison.Verified, Level: comparison.Level,
 		Voters: known.Voters, FailuresTolerated: known.FailuresTolerated, Findings: r.findProblems(known),
+		Backup: o.Backup(),
 	}
 	for _, server := range known.Servers {
 		s.Servers = append(s.Servers, toServer(server))
@@ -163,7 +167,10 @@ func (r *Reporter) Gauges() metrics.State {
 		Level: s.Level, Committed: s.Committed, Applied: s.Applied, Findings: s.Findings,
 		PendingProposals: o.Replica.Pending(), Backups: o.Replica.Backups(),
 		LeaderChanges: r.monitor.LeaderChanges(), FreeDisk: r.monitor.FreeDisk(),
-		CertificateExpiry: r.monitor.CertificateExpiry(), Lag: map[string]uint64{},
+		CertificateExpiry: r.monitor.CertificateExpiry(), Lag: map[string]uint64{}, BackupAge: math.NaN(),
+	}
+	if s.Backup.Window > 0 {
+		state.BackupAge = s.Backup.Age.Seconds()
 	}
 	if newest, ok := o.FSM.Snapshots().Newest(); ok {
 		state.SnapshotIndex, state.SnapshotBytes = newest.Index, newest.Size

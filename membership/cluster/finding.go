@@ -160,6 +160,9 @@ const (
 	// BucketOfOtherCluster means that another cluster owns the bucket. This
 	// cluster only reads it.
 	BucketOfOtherCluster Code = "BUCKET_OF_OTHER_CLUSTER"
+	// BackupBehind means that changes have waited for the continuous backup for
+	// more than a minute. The loss of all nodes would lose these changes.
+	BackupBehind Code = "BACKUP_BEHIND"
 )
 
 // Findings about the sinks of the host program.

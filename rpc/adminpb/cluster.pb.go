@@ -10,6 +10,7 @@ import (
 	chatpb "example.com/chat/rpc/chatpb"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -175,7 +176,10 @@ type ClusterStatus struct {
 	// The nodes in the newest raft configuration that the node knows.
 	Servers []*Server `protobuf:"bytes,14,rep,name=servers,proto3" json:"servers,omitempty"`
 	// The problems that need an operator, critical problems first.
-	Findings      []*Finding `protobuf:"bytes,15,rep,name=findings,proto3" json:"findings,omitempty"`
+	Findings []*Finding `protobuf:"bytes,15,rep,name=findings,proto3" json:"findings,omitempty"`
+	// Unset if the node has no BackupWindow, or if the bucket belongs to another
+	// cluster.
+	Backup        *BackupStatus `protobuf:"bytes,16,opt,name=backup,proto3" json:"backup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -315,6 +319,99 @@ func (x *ClusterStatus) GetFindings() []*Finding {
 	return nil
 }
 
+func (x *ClusterStatus) GetBackup() *BackupStatus {
+	if x != nil {
+		return x.Backup
+	}
+	return nil
+}
+
+// BackupStatus is the state of the continuous backup.
+type BackupStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How far a restore can go back.
+	Window *durationpb.Duration `protobuf:"bytes,1,opt,name=window,proto3" json:"window,omitempty"`
+	// A restore from the bucket has all changes that are older. It is 0 if the
+	// bucket has every change, and about a second in a busy cluster.
+	Age *durationpb.Duration `protobuf:"bytes,2,opt,name=age,proto3" json:"age,omitempty"`
+	// The time of the oldest base, which is a copy of the whole state. No earlier
+	// time of this cluster can be restored. Unset until the leader has found or
+	// written a base.
+	OldestTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=oldest_time,json=oldestTime,proto3" json:"oldest_time,omitempty"`
+	// The size that the base in progress has reached.
+	BaseBytes int64 `protobuf:"varint,4,opt,name=base_bytes,json=baseBytes,proto3" json:"base_bytes,omitempty"`
+	// The size of the state on disk, which is roughly the final size of the base
+	// in progress. It is 0 unless the leader is writing a base.
+	StateBytes    int64 `protobuf:"varint,5,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupStatus) Reset() {
+	*x = BackupStatus{}
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupStatus) ProtoMessage() {}
+
+func (x *BackupStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
+func (*BackupStatus) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *BackupStatus) GetWindow() *durationpb.Duration {
+	if x != nil {
+		return x.Window
+	}
+	return nil
+}
+
+func (x *BackupStatus) GetAge() *durationpb.Duration {
+	if x != nil {
+		return x.Age
+	}
+	return nil
+}
+
+func (x *BackupStatus) GetOldestTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.OldestTime
+	}
+	return nil
+}
+
+func (x *BackupStatus) GetBaseBytes() int64 {
+	if x != nil {
+		return x.BaseBytes
+	}
+	return 0
+}
+
+func (x *BackupStatus) GetStateBytes() int64 {
+	if x != nil {
+		return x.StateBytes
+	}
+	return 0
+}
+
 // Server is the entry of a node in the raft configuration of a cluster.
 type Server struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -339,7 +436,7 @@ type Server struct {
 
 func (x *Server) Reset() {
 	*x = Server{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[1]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -351,7 +448,7 @@ func (x *Server) String() string {
 func (*Server) ProtoMessage() {}
 
 func (x *Server) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[1]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -364,7 +461,7 @@ func (x *Server) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Server.ProtoReflect.Descriptor instead.
 func (*Server) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{1}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Server) GetId() string {
@@ -436,7 +533,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[2]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -448,7 +545,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[2]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -461,7 +558,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Finding) GetCode() string {
@@ -513,7 +610,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[3]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -525,7 +622,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[3]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -538,7 +635,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Step) GetAction() StepAction {
@@ -570,7 +667,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[4]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -582,7 +679,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[4]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -595,7 +692,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 type GetStatusResponse struct {
@@ -607,7 +704,7 @@ type GetStatusResponse struct {
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[5]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -619,7 +716,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[5]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -632,7 +729,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetStatusResponse) GetStatus() *ClusterStatus {
@@ -650,7 +747,7 @@ type DiagnoseRequest struct {
 
 func (x *DiagnoseRequest) Reset() {
 	*x = DiagnoseRequest{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[6]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -662,7 +759,7 @@ func (x *DiagnoseRequest) String() string {
 func (*DiagnoseRequest) ProtoMessage() {}
 
 func (x *DiagnoseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[6]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -675,7 +772,7 @@ func (x *DiagnoseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiagnoseRequest.ProtoReflect.Descriptor instead.
 func (*DiagnoseRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 type DiagnoseResponse struct {
@@ -690,7 +787,7 @@ type DiagnoseResponse struct {
 
 func (x *DiagnoseResponse) Reset() {
 	*x = DiagnoseResponse{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[7]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -702,7 +799,7 @@ func (x *DiagnoseResponse) String() string {
 func (*DiagnoseResponse) ProtoMessage() {}
 
 func (x *DiagnoseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[7]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -715,7 +812,7 @@ func (x *DiagnoseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiagnoseResponse.ProtoReflect.Descriptor instead.
 func (*DiagnoseResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DiagnoseResponse) GetStatus() *ClusterStatus {
@@ -737,7 +834,7 @@ type RemoveServersRequest struct {
 
 func (x *RemoveServersRequest) Reset() {
 	*x = RemoveServersRequest{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[8]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -749,7 +846,7 @@ func (x *RemoveServersRequest) String() string {
 func (*RemoveServersRequest) ProtoMessage() {}
 
 func (x *RemoveServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[8]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -762,7 +859,7 @@ func (x *RemoveServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServersRequest.ProtoReflect.Descriptor instead.
 func (*RemoveServersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RemoveServersRequest) GetNodeIds() []string {
@@ -789,7 +886,7 @@ type RemoveServersResponse struct {
 
 func (x *RemoveServersResponse) Reset() {
 	*x = RemoveServersResponse{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[9]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -801,7 +898,7 @@ func (x *RemoveServersResponse) String() string {
 func (*RemoveServersResponse) ProtoMessage() {}
 
 func (x *RemoveServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[9]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -814,7 +911,7 @@ func (x *RemoveServersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServersResponse.ProtoReflect.Descriptor instead.
 func (*RemoveServersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveServersResponse) GetSteps() []*Step {
@@ -833,7 +930,7 @@ type KeepServersRequest struct {
 
 func (x *KeepServersRequest) Reset() {
 	*x = KeepServersRequest{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[10]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -845,7 +942,7 @@ func (x *KeepServersRequest) String() string {
 func (*KeepServersRequest) ProtoMessage() {}
 
 func (x *KeepServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[10]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -858,7 +955,7 @@ func (x *KeepServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServersRequest.ProtoReflect.Descriptor instead.
 func (*KeepServersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *KeepServersRequest) GetNodeIds() []string {
@@ -876,7 +973,7 @@ type KeepServersResponse struct {
 
 func (x *KeepServersResponse) Reset() {
 	*x = KeepServersResponse{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[11]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -888,7 +985,7 @@ func (x *KeepServersResponse) String() string {
 func (*KeepServersResponse) ProtoMessage() {}
 
 func (x *KeepServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[11]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -901,7 +998,7 @@ func (x *KeepServersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServersResponse.ProtoReflect.Descriptor instead.
 func (*KeepServersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 type TransferLeadershipRequest struct {
@@ -914,7 +1011,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -926,7 +1023,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -939,7 +1036,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TransferLeadershipRequest) GetNodeId() string {
@@ -957,7 +1054,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -969,7 +1066,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -982,14 +1079,14 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 var File_chat_admin_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_chat_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x1bchat/admin/v1/cluster.proto\x12\rchat.admin.v1\x1a\x15chat/v1/cluster.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x80\x04\n" +
+	"\x1bchat/admin/v1/cluster.proto\x12\rchat.admin.v1\x1a\x15chat/v1/cluster.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb5\x04\n" +
 	"\rClusterStatus\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1d\n" +
 	"\n" +
@@ -1007,7 +1104,17 @@ const file_chat_admin_v1_cluster_proto_rawDesc = "" +
 	"\x06voters\x18\f \x01(\x05R\x06voters\x12-\n" +
 	"\x12failures_tolerated\x18\r \x01(\x05R\x11failuresTolerated\x12/\n" +
 	"\aservers\x18\x0e \x03(\v2\x15.chat.admin.v1.ServerR\aservers\x122\n" +
-	"\bfindings\x18\x0f \x03(\v2\x16.chat.admin.v1.FindingR\bfindings\"\xe9\x01\n" +
+	"\bfindings\x18\x0f \x03(\v2\x16.chat.admin.v1.FindingR\bfindings\x123\n" +
+	"\x06backup\x18\x10 \x01(\v2\x1b.chat.admin.v1.BackupStatusR\x06backup\"\xeb\x01\n" +
+	"\fBackupStatus\x121\n" +
+	"\x06window\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x06window\x12+\n" +
+	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12;\n" +
+	"\voldest_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"oldestTime\x12\x1d\n" +
+	"\n" +
+	"base_bytes\x18\x04 \x01(\x03R\tbaseBytes\x12\x1f\n" +
+	"\vstate_bytes\x18\x05 \x01(\x03R\n" +
+	"stateBytes\"\xe9\x01\n" +
 	"\x06Server\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12-\n" +
@@ -1076,52 +1183,58 @@ func file_chat_admin_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_admin_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_chat_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_chat_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_chat_admin_v1_cluster_proto_goTypes = []any{
 	(ServerRole)(0),                    // 0: chat.admin.v1.ServerRole
 	(StepAction)(0),                    // 1: chat.admin.v1.StepAction
 	(*ClusterStatus)(nil),              // 2: chat.admin.v1.ClusterStatus
-	(*Server)(nil),                     // 3: chat.admin.v1.Server
-	(*Finding)(nil),                    // 4: chat.admin.v1.Finding
-	(*Step)(nil),                       // 5: chat.admin.v1.Step
-	(*GetStatusRequest)(nil),           // 6: chat.admin.v1.GetStatusRequest
-	(*GetStatusResponse)(nil),          // 7: chat.admin.v1.GetStatusResponse
-	(*DiagnoseRequest)(nil),            // 8: chat.admin.v1.DiagnoseRequest
-	(*DiagnoseResponse)(nil),           // 9: chat.admin.v1.DiagnoseResponse
-	(*RemoveServersRequest)(nil),       // 10: chat.admin.v1.RemoveServersRequest
-	(*RemoveServersResponse)(nil),      // 11: chat.admin.v1.RemoveServersResponse
-	(*KeepServersRequest)(nil),         // 12: chat.admin.v1.KeepServersRequest
-	(*KeepServersResponse)(nil),        // 13: chat.admin.v1.KeepServersResponse
-	(*TransferLeadershipRequest)(nil),  // 14: chat.admin.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 15: chat.admin.v1.TransferLeadershipResponse
-	(chatpb.Role)(0),                   // 16: chat.v1.Role
-	(*timestamppb.Timestamp)(nil),      // 17: google.protobuf.Timestamp
+	(*BackupStatus)(nil),               // 3: chat.admin.v1.BackupStatus
+	(*Server)(nil),                     // 4: chat.admin.v1.Server
+	(*Finding)(nil),                    // 5: chat.admin.v1.Finding
+	(*Step)(nil),                       // 6: chat.admin.v1.Step
+	(*GetStatusRequest)(nil),           // 7: chat.admin.v1.GetStatusRequest
+	(*GetStatusResponse)(nil),          // 8: chat.admin.v1.GetStatusResponse
+	(*DiagnoseRequest)(nil),            // 9: chat.admin.v1.DiagnoseRequest
+	(*DiagnoseResponse)(nil),           // 10: chat.admin.v1.DiagnoseResponse
+	(*RemoveServersRequest)(nil),       // 11: chat.admin.v1.RemoveServersRequest
+	(*RemoveServersResponse)(nil),      // 12: chat.admin.v1.RemoveServersResponse
+	(*KeepServersRequest)(nil),         // 13: chat.admin.v1.KeepServersRequest
+	(*KeepServersResponse)(nil),        // 14: chat.admin.v1.KeepServersResponse
+	(*TransferLeadershipRequest)(nil),  // 15: chat.admin.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 16: chat.admin.v1.TransferLeadershipResponse
+	(chatpb.Role)(0),                   // 17: chat.v1.Role
+	(*durationpb.Duration)(nil),        // 18: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 19: google.protobuf.Timestamp
 }
 var file_chat_admin_v1_cluster_proto_depIdxs = []int32{
-	16, // 0: chat.admin.v1.ClusterStatus.role:type_name -> chat.v1.Role
-	3,  // 1: chat.admin.v1.ClusterStatus.servers:type_name -> chat.admin.v1.Server
-	4,  // 2: chat.admin.v1.ClusterStatus.findings:type_name -> chat.admin.v1.Finding
-	0,  // 3: chat.admin.v1.Server.role:type_name -> chat.admin.v1.ServerRole
-	17, // 4: chat.admin.v1.Server.last_answer_time:type_name -> google.protobuf.Timestamp
-	1,  // 5: chat.admin.v1.Step.action:type_name -> chat.admin.v1.StepAction
-	2,  // 6: chat.admin.v1.GetStatusResponse.status:type_name -> chat.admin.v1.ClusterStatus
-	2,  // 7: chat.admin.v1.DiagnoseResponse.status:type_name -> chat.admin.v1.ClusterStatus
-	5,  // 8: chat.admin.v1.RemoveServersResponse.steps:type_name -> chat.admin.v1.Step
-	6,  // 9: chat.admin.v1.ClusterService.GetStatus:input_type -> chat.admin.v1.GetStatusRequest
-	8,  // 10: chat.admin.v1.ClusterService.Diagnose:input_type -> chat.admin.v1.DiagnoseRequest
-	10, // 11: chat.admin.v1.ClusterService.RemoveServers:input_type -> chat.admin.v1.RemoveServersRequest
-	12, // 12: chat.admin.v1.ClusterService.KeepServers:input_type -> chat.admin.v1.KeepServersRequest
-	14, // 13: chat.admin.v1.ClusterService.TransferLeadership:input_type -> chat.admin.v1.TransferLeadershipRequest
-	7,  // 14: chat.admin.v1.ClusterService.GetStatus:output_type -> chat.admin.v1.GetStatusResponse
-	9,  // 15: chat.admin.v1.ClusterService.Diagnose:output_type -> chat.admin.v1.DiagnoseResponse
-	11, // 16: chat.admin.v1.ClusterService.RemoveServers:output_type -> chat.admin.v1.RemoveServersResponse
-	13, // 17: chat.admin.v1.ClusterService.KeepServers:output_type -> chat.admin.v1.KeepServersResponse
-	15, // 18: chat.admin.v1.ClusterService.TransferLeadership:output_type -> chat.admin.v1.TransferLeadershipResponse
-	14, // [14:19] is the sub-list for method output_type
-	9,  // [9:14] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	17, // 0: chat.admin.v1.ClusterStatus.role:type_name -> chat.v1.Role
+	4,  // 1: chat.admin.v1.ClusterStatus.servers:type_name -> chat.admin.v1.Server
+	5,  // 2: chat.admin.v1.ClusterStatus.findings:type_name -> chat.admin.v1.Finding
+	3,  // 3: chat.admin.v1.ClusterStatus.backup:type_name -> chat.admin.v1.BackupStatus
+	18, // 4: chat.admin.v1.BackupStatus.window:type_name -> google.protobuf.Duration
+	18, // 5: chat.admin.v1.BackupStatus.age:type_name -> google.protobuf.Duration
+	19, // 6: chat.admin.v1.BackupStatus.oldest_time:type_name -> google.protobuf.Timestamp
+	0,  // 7: chat.admin.v1.Server.role:type_name -> chat.admin.v1.ServerRole
+	19, // 8: chat.admin.v1.Server.last_answer_time:type_name -> google.protobuf.Timestamp
+	1,  // 9: chat.admin.v1.Step.action:type_name -> chat.admin.v1.StepAction
+	2,  // 10: chat.admin.v1.GetStatusResponse.status:type_name -> chat.admin.v1.ClusterStatus
+	2,  // 11: chat.admin.v1.DiagnoseResponse.status:type_name -> chat.admin.v1.ClusterStatus
+	6,  // 12: chat.admin.v1.RemoveServersResponse.steps:type_name -> chat.admin.v1.Step
+	7,  // 13: chat.admin.v1.ClusterService.GetStatus:input_type -> chat.admin.v1.GetStatusRequest
+	9,  // 14: chat.admin.v1.ClusterService.Diagnose:input_type -> chat.admin.v1.DiagnoseRequest
+	11, // 15: chat.admin.v1.ClusterService.RemoveServers:input_type -> chat.admin.v1.RemoveServersRequest
+	13, // 16: chat.admin.v1.ClusterService.KeepServers:input_type -> chat.admin.v1.KeepServersRequest
+	15, // 17: chat.admin.v1.ClusterService.TransferLeadership:input_type -> chat.admin.v1.TransferLeadershipRequest
+	8,  // 18: chat.admin.v1.ClusterService.GetStatus:output_type -> chat.admin.v1.GetStatusResponse
+	10, // 19: chat.admin.v1.ClusterService.Diagnose:output_type -> chat.admin.v1.DiagnoseResponse
+	12, // 20: chat.admin.v1.ClusterService.RemoveServers:output_type -> chat.admin.v1.RemoveServersResponse
+	14, // 21: chat.admin.v1.ClusterService.KeepServers:output_type -> chat.admin.v1.KeepServersResponse
+	16, // 22: chat.admin.v1.ClusterService.TransferLeadership:output_type -> chat.admin.v1.TransferLeadershipResponse
+	18, // [18:23] is the sub-list for method output_type
+	13, // [13:18] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_chat_admin_v1_cluster_proto_init() }
@@ -1135,7 +1248,7 @@ func file_chat_admin_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_cluster_proto_rawDesc), len(file_chat_admin_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   14,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

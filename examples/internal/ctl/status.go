@@ -23,6 +23,16 @@ type statusObject struct {
 	FailuresTolerated int             `json:"failures_tolerated"`
 	Servers           []serverObject  `json:"servers"`
 	Findings          []findingObject `json:"findings"`
+	Backup            backupObject    `json:"backup,omitzero"`
+}
+
+// backupObject is the continuous backup in the output of status --json.
+type backupObject struct {
+	WindowSeconds float64   `json:"window_seconds"`
+	AgeSeconds    float64   `json:"age_seconds"`
+	Oldest        time.Time `json:"oldest,omitzero"`
+	BaseBytes     int64     `json:"base_bytes,omitempty"`
+	StateBytes    int64     `json:"state_bytes,omitempty"`
 }
 
 // serverObject is a line of members --json.
@@ -105,7 +115,11 @@ func showStatus(ctx context.Context, c *call) error {
 }
 
 func toStatusObject(s cluster.Status) statusObject {
-	o := statusObject{s.ClusterID, s.Level, s.Leader, s.FailuresTolerated, toServerObjects(s), []findingObject{}}
+	b := s.Backup
+	o := statusObject{
+		s.ClusterID, s.Level, s.Leader, s.FailuresTolerated, toServerObjects(s), []findingObject{},
+		backupObject{b.Window.Seconds(), b.Age.Seconds(), b.Oldest, b.BaseBytes, b.StateBytes},
+	}
 	for _, f := range s.Findings {
 		o.Findings = append(o.Findings, findingObject(f))
 	}
@@ -119,6 +133,9 @@ func printStatus(out io.Writer, s cluster.Status) error {
 	fmt.Fprintf(&b, "cluster %s, feature level %d, leader %s\n",
 		cmp.Or(s.ClusterID, "unknown"), s.Level, cmp.Or(s.Leader, "unknown"))
 	fmt.Fprintf(&b, "the cluster %s\n", DescribeTolerance(s.FailuresTolerated))
+	if s.Backup.Window > 0 {
+		fmt.Fprintln(&b, describeBackup(s.Backup))
+	}
 	if !hasLeader {
 		fmt.Fprintf(&b, "%s answers, but is not ready: %s\n", s.NodeID, cmp.Or(s.Detail, "it cannot call the leader"))
 	}
@@ -149,6 +166,21 @@ func printStatus(out io.Writer, s cluster.Status) error {
 	}
 	_, err := io.WriteString(out, b.String())
 	return err
+}
+
+// describeBackup returns one line about the continuous backup.
+func describeBackup(b cluster.Backup) string {
+	text := "the backup has every change"
+	if b.Age > 0 {
+		text = fmt.Sprintf("the backup is %v old", max(b.Age.Round(time.Second), time.Second))
+	}
+	if !b.Oldest.IsZero() {
+		text += ", and goes back to " + b.Oldest.Format(time.RFC3339)
+	}
+	if b.StateBytes > 0 {
+		text += fmt.Sprintf("; a new base has %d of about %d MiB", b.BaseBytes>>20, b.StateBytes>>20)
+	}
+	return text
 }
 
 // describeFinding returns the text of a problem, and the next step.

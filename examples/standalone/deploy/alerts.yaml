@@ -28,6 +28,12 @@ groups:
         annotations:
           summary: "{{ $labels.code }}"
           description: Run "standalone diagnose" to see the reason and the next step.
+      - alert: ChatBackupBehind
+        expr: max by (cluster, namespace, job) (chat_backup_age_seconds and chat_leader == 1) > 300
+        labels: {severity: warning}
+        annotations:
+          summary: The continuous backup lacks the changes of more than five minutes
+          description: Run "standalone status" to see the error of the bucket, or the progress of the base.
       - alert: ChatNodeNotReady
         expr: chat_ready == 0
         for: 15m

@@ -29,7 +29,7 @@ var allowedImports = map[string][]string{
 		"internal/testenv", // for rpc/chattest
 		"rpc/chatpb",       // for the status of a node
 		"rpc/admin",
-		"fsm/bucket", "internal/bucketowner",
+		"fsm/bucket", "internal/bucketowner", "internal/backup",
 	},
 	"rpc":                  {"rpc/chatpb", "rpc/adminpb", "fsm/state", "internal/fanout", "internal/search", "internal/text", "internal/text/caseless", "internal/signals", "internal/node", "internal/auth", "internal/guard", "internal/limit", "internal/grpcerr", "internal/cursor", "internal/transport", "internal/mediatype"},
 	"rpc/chatpb":           {},
@@ -46,7 +46,7 @@ var allowedImports = map[string][]string{
 	"internal/clock":       {"internal/node"},
 	"internal/replication": {},
 	"internal/datadir":     {"fsm", "internal/raftlog", "internal/files", "internal/memdisk", "internal/node"},
-	"internal/backup":      {"fsm", "fsm/bucket"},
+	"internal/backup":      {"fsm", "fsm/bucket", "internal/bucketowner", "internal/node"},
 	"internal/raftlog":     {"internal/files", "internal/memdisk"},
 	"fsm":                  {"fsm/state", "fsm/fsmpb", "internal/files", "internal/memory"},
 	"fsm/offline":          {"internal/datadir", "fsm", "fsm/state", "internal/raftlog", "internal/files", "internal/node", "fsm/bucket", "internal/bucketowner", "internal/backup"},

@@ -1169,7 +1169,9 @@ type Node struct {
 	// The number of servers in the node's raft configuration.
 	Servers uint32 `protobuf:"varint,16,opt,name=servers,proto3" json:"servers,omitempty"`
 	// With low_disk, only accounts that store fewer bytes may add data.
-	UsageLimit    int64 `protobuf:"varint,17,opt,name=usage_limit,json=usageLimit,proto3" json:"usage_limit,omitempty"`
+	UsageLimit int64 `protobuf:"varint,17,opt,name=usage_limit,json=usageLimit,proto3" json:"usage_limit,omitempty"`
+	// Unset if the node has no continuous backup.
+	Backup        *BackupProgress `protobuf:"bytes,20,opt,name=backup,proto3" json:"backup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1323,6 +1325,120 @@ func (x *Node) GetUsageLimit() int64 {
 	return 0
 }
 
+func (x *Node) GetBackup() *BackupProgress {
+	if x != nil {
+		return x.Backup
+	}
+	return nil
+}
+
+// BackupProgress is what a node knows about the continuous backup. Most fields
+// are those of chat.admin.v1.BackupStatus, with times in milliseconds.
+type BackupProgress struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	WindowMs int64                  `protobuf:"varint,1,opt,name=window_ms,json=windowMs,proto3" json:"window_ms,omitempty"`
+	AgeMs    int64                  `protobuf:"varint,2,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
+	// 0 if no base is known.
+	OldestMs   int64 `protobuf:"varint,3,opt,name=oldest_ms,json=oldestMs,proto3" json:"oldest_ms,omitempty"`
+	BaseBytes  int64 `protobuf:"varint,4,opt,name=base_bytes,json=baseBytes,proto3" json:"base_bytes,omitempty"`
+	StateBytes int64 `protobuf:"varint,5,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	// The index of the log entry after which the upload continues; 0 if it is
+	// unknown.
+	Position uint64 `protobuf:"varint,6,opt,name=position,proto3" json:"position,omitempty"`
+	// True if no complete base leads to that entry.
+	NeedsBase bool `protobuf:"varint,7,opt,name=needs_base,json=needsBase,proto3" json:"needs_base,omitempty"`
+	// True if the log in the bucket ends before that entry.
+	AfterGap      bool `protobuf:"varint,8,opt,name=after_gap,json=afterGap,proto3" json:"after_gap,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupProgress) Reset() {
+	*x = BackupProgress{}
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupProgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupProgress) ProtoMessage() {}
+
+func (x *BackupProgress) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupProgress.ProtoReflect.Descriptor instead.
+func (*BackupProgress) Descriptor() ([]byte, []int) {
+	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *BackupProgress) GetWindowMs() int64 {
+	if x != nil {
+		return x.WindowMs
+	}
+	return 0
+}
+
+func (x *BackupProgress) GetAgeMs() int64 {
+	if x != nil {
+		return x.AgeMs
+	}
+	return 0
+}
+
+func (x *BackupProgress) GetOldestMs() int64 {
+	if x != nil {
+		return x.OldestMs
+	}
+	return 0
+}
+
+func (x *BackupProgress) GetBaseBytes() int64 {
+	if x != nil {
+		return x.BaseBytes
+	}
+	return 0
+}
+
+func (x *BackupProgress) GetStateBytes() int64 {
+	if x != nil {
+		return x.StateBytes
+	}
+	return 0
+}
+
+func (x *BackupProgress) GetPosition() uint64 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *BackupProgress) GetNeedsBase() bool {
+	if x != nil {
+		return x.NeedsBase
+	}
+	return false
+}
+
+func (x *BackupProgress) GetAfterGap() bool {
+	if x != nil {
+		return x.AfterGap
+	}
+	return false
+}
+
 type SendSignalsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// By account, the presence on the sender if it has changed: 0 is offline, 1
@@ -1338,7 +1454,7 @@ type SendSignalsRequest struct {
 
 func (x *SendSignalsRequest) Reset() {
 	*x = SendSignalsRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1350,7 +1466,7 @@ func (x *SendSignalsRequest) String() string {
 func (*SendSignalsRequest) ProtoMessage() {}
 
 func (x *SendSignalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1363,7 +1479,7 @@ func (x *SendSignalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendSignalsRequest.ProtoReflect.Descriptor instead.
 func (*SendSignalsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SendSignalsRequest) GetPresences() map[uint64]uint32 {
@@ -1402,7 +1518,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1414,7 +1530,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1427,7 +1543,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Signal) GetRoom() uint64 {
@@ -1473,7 +1589,7 @@ type SendSignalsResponse struct {
 
 func (x *SendSignalsResponse) Reset() {
 	*x = SendSignalsResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1485,7 +1601,7 @@ func (x *SendSignalsResponse) String() string {
 func (*SendSignalsResponse) ProtoMessage() {}
 
 func (x *SendSignalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_chat_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1498,7 +1614,7 @@ func (x *SendSignalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendSignalsResponse.ProtoReflect.Descriptor instead.
 func (*SendSignalsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 var File_chat_peer_v1_peer_proto protoreflect.FileDescriptor
@@ -1566,7 +1682,7 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\fProbeRequest\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\"7\n" +
 	"\rProbeResponse\x12&\n" +
-	"\x04node\x18\x01 \x01(\v2\x12.chat.peer.v1.NodeR\x04node\"\xed\x03\n" +
+	"\x04node\x18\x01 \x01(\v2\x12.chat.peer.v1.NodeR\x04node\"\xa3\x04\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -1588,7 +1704,20 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\x12unreachable_leader\x18\x0f \x01(\tR\x11unreachableLeader\x12\x18\n" +
 	"\aservers\x18\x10 \x01(\rR\aservers\x12\x1f\n" +
 	"\vusage_limit\x18\x11 \x01(\x03R\n" +
-	"usageLimit\"\xf6\x01\n" +
+	"usageLimit\x124\n" +
+	"\x06backup\x18\x14 \x01(\v2\x1c.chat.peer.v1.BackupProgressR\x06backup\"\xf9\x01\n" +
+	"\x0eBackupProgress\x12\x1b\n" +
+	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x15\n" +
+	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x1b\n" +
+	"\toldest_ms\x18\x03 \x01(\x03R\boldestMs\x12\x1d\n" +
+	"\n" +
+	"base_bytes\x18\x04 \x01(\x03R\tbaseBytes\x12\x1f\n" +
+	"\vstate_bytes\x18\x05 \x01(\x03R\n" +
+	"stateBytes\x12\x1a\n" +
+	"\bposition\x18\x06 \x01(\x04R\bposition\x12\x1d\n" +
+	"\n" +
+	"needs_base\x18\a \x01(\bR\tneedsBase\x12\x1b\n" +
+	"\tafter_gap\x18\b \x01(\bR\bafterGap\"\xf6\x01\n" +
 	"\x12SendSignalsRequest\x12M\n" +
 	"\tpresences\x18\x01 \x03(\v2/.chat.peer.v1.SendSignalsRequest.PresencesEntryR\tpresences\x12.\n" +
 	"\asignals\x18\x02 \x03(\v2\x14.chat.peer.v1.SignalR\asignals\x12#\n" +
@@ -1629,7 +1758,7 @@ func file_chat_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_chat_peer_v1_peer_proto_rawDescData
 }
 
-var file_chat_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_chat_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_chat_peer_v1_peer_proto_goTypes = []any{
 	(*TunnelRequest)(nil),       // 0: chat.peer.v1.TunnelRequest
 	(*TunnelResponse)(nil),      // 1: chat.peer.v1.TunnelResponse
@@ -1654,10 +1783,11 @@ var file_chat_peer_v1_peer_proto_goTypes = []any{
 	(*ProbeRequest)(nil),        // 20: chat.peer.v1.ProbeRequest
 	(*ProbeResponse)(nil),       // 21: chat.peer.v1.ProbeResponse
 	(*Node)(nil),                // 22: chat.peer.v1.Node
-	(*SendSignalsRequest)(nil),  // 23: chat.peer.v1.SendSignalsRequest
-	(*Signal)(nil),              // 24: chat.peer.v1.Signal
-	(*SendSignalsResponse)(nil), // 25: chat.peer.v1.SendSignalsResponse
-	nil,                         // 26: chat.peer.v1.SendSignalsRequest.PresencesEntry
+	(*BackupProgress)(nil),      // 23: chat.peer.v1.BackupProgress
+	(*SendSignalsRequest)(nil),  // 24: chat.peer.v1.SendSignalsRequest
+	(*Signal)(nil),              // 25: chat.peer.v1.Signal
+	(*SendSignalsResponse)(nil), // 26: chat.peer.v1.SendSignalsResponse
+	nil,                         // 27: chat.peer.v1.SendSignalsRequest.PresencesEntry
 }
 var file_chat_peer_v1_peer_proto_depIdxs = []int32{
 	5,  // 0: chat.peer.v1.ForwardResponse.errors:type_name -> chat.peer.v1.CommandError
@@ -1665,35 +1795,36 @@ var file_chat_peer_v1_peer_proto_depIdxs = []int32{
 	22, // 2: chat.peer.v1.AdoptRequest.servers:type_name -> chat.peer.v1.Node
 	22, // 3: chat.peer.v1.JoinRequest.node:type_name -> chat.peer.v1.Node
 	22, // 4: chat.peer.v1.ProbeResponse.node:type_name -> chat.peer.v1.Node
-	26, // 5: chat.peer.v1.SendSignalsRequest.presences:type_name -> chat.peer.v1.SendSignalsRequest.PresencesEntry
-	24, // 6: chat.peer.v1.SendSignalsRequest.signals:type_name -> chat.peer.v1.Signal
-	0,  // 7: chat.peer.v1.TunnelService.Tunnel:input_type -> chat.peer.v1.TunnelRequest
-	3,  // 8: chat.peer.v1.PeerService.Forward:input_type -> chat.peer.v1.ForwardRequest
-	6,  // 9: chat.peer.v1.PeerService.ReadIndex:input_type -> chat.peer.v1.ReadIndexRequest
-	8,  // 10: chat.peer.v1.PeerService.Mark:input_type -> chat.peer.v1.MarkRequest
-	10, // 11: chat.peer.v1.PeerService.Backup:input_type -> chat.peer.v1.BackupRequest
-	12, // 12: chat.peer.v1.PeerService.CurrentTerm:input_type -> chat.peer.v1.CurrentTermRequest
-	14, // 13: chat.peer.v1.PeerService.Promise:input_type -> chat.peer.v1.PromiseRequest
-	16, // 14: chat.peer.v1.PeerService.Adopt:input_type -> chat.peer.v1.AdoptRequest
-	18, // 15: chat.peer.v1.PeerService.Join:input_type -> chat.peer.v1.JoinRequest
-	20, // 16: chat.peer.v1.PeerService.Probe:input_type -> chat.peer.v1.ProbeRequest
-	23, // 17: chat.peer.v1.PeerService.SendSignals:input_type -> chat.peer.v1.SendSignalsRequest
-	1,  // 18: chat.peer.v1.TunnelService.Tunnel:output_type -> chat.peer.v1.TunnelResponse
-	4,  // 19: chat.peer.v1.PeerService.Forward:output_type -> chat.peer.v1.ForwardResponse
-	7,  // 20: chat.peer.v1.PeerService.ReadIndex:output_type -> chat.peer.v1.ReadIndexResponse
-	9,  // 21: chat.peer.v1.PeerService.Mark:output_type -> chat.peer.v1.MarkResponse
-	11, // 22: chat.peer.v1.PeerService.Backup:output_type -> chat.peer.v1.BackupResponse
-	13, // 23: chat.peer.v1.PeerService.CurrentTerm:output_type -> chat.peer.v1.CurrentTermResponse
-	15, // 24: chat.peer.v1.PeerService.Promise:output_type -> chat.peer.v1.PromiseResponse
-	17, // 25: chat.peer.v1.PeerService.Adopt:output_type -> chat.peer.v1.AdoptResponse
-	19, // 26: chat.peer.v1.PeerService.Join:output_type -> chat.peer.v1.JoinResponse
-	21, // 27: chat.peer.v1.PeerService.Probe:output_type -> chat.peer.v1.ProbeResponse
-	25, // 28: chat.peer.v1.PeerService.SendSignals:output_type -> chat.peer.v1.SendSignalsResponse
-	18, // [18:29] is the sub-list for method output_type
-	7,  // [7:18] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	23, // 5: chat.peer.v1.Node.backup:type_name -> chat.peer.v1.BackupProgress
+	27, // 6: chat.peer.v1.SendSignalsRequest.presences:type_name -> chat.peer.v1.SendSignalsRequest.PresencesEntry
+	25, // 7: chat.peer.v1.SendSignalsRequest.signals:type_name -> chat.peer.v1.Signal
+	0,  // 8: chat.peer.v1.TunnelService.Tunnel:input_type -> chat.peer.v1.TunnelRequest
+	3,  // 9: chat.peer.v1.PeerService.Forward:input_type -> chat.peer.v1.ForwardRequest
+	6,  // 10: chat.peer.v1.PeerService.ReadIndex:input_type -> chat.peer.v1.ReadIndexRequest
+	8,  // 11: chat.peer.v1.PeerService.Mark:input_type -> chat.peer.v1.MarkRequest
+	10, // 12: chat.peer.v1.PeerService.Backup:input_type -> chat.peer.v1.BackupRequest
+	12, // 13: chat.peer.v1.PeerService.CurrentTerm:input_type -> chat.peer.v1.CurrentTermRequest
+	14, // 14: chat.peer.v1.PeerService.Promise:input_type -> chat.peer.v1.PromiseRequest
+	16, // 15: chat.peer.v1.PeerService.Adopt:input_type -> chat.peer.v1.AdoptRequest
+	18, // 16: chat.peer.v1.PeerService.Join:input_type -> chat.peer.v1.JoinRequest
+	20, // 17: chat.peer.v1.PeerService.Probe:input_type -> chat.peer.v1.ProbeRequest
+	24, // 18: chat.peer.v1.PeerService.SendSignals:input_type -> chat.peer.v1.SendSignalsRequest
+	1,  // 19: chat.peer.v1.TunnelService.Tunnel:output_type -> chat.peer.v1.TunnelResponse
+	4,  // 20: chat.peer.v1.PeerService.Forward:output_type -> chat.peer.v1.ForwardResponse
+	7,  // 21: chat.peer.v1.PeerService.ReadIndex:output_type -> chat.peer.v1.ReadIndexResponse
+	9,  // 22: chat.peer.v1.PeerService.Mark:output_type -> chat.peer.v1.MarkResponse
+	11, // 23: chat.peer.v1.PeerService.Backup:output_type -> chat.peer.v1.BackupResponse
+	13, // 24: chat.peer.v1.PeerService.CurrentTerm:output_type -> chat.peer.v1.CurrentTermResponse
+	15, // 25: chat.peer.v1.PeerService.Promise:output_type -> chat.peer.v1.PromiseResponse
+	17, // 26: chat.peer.v1.PeerService.Adopt:output_type -> chat.peer.v1.AdoptResponse
+	19, // 27: chat.peer.v1.PeerService.Join:output_type -> chat.peer.v1.JoinResponse
+	21, // 28: chat.peer.v1.PeerService.Probe:output_type -> chat.peer.v1.ProbeResponse
+	26, // 29: chat.peer.v1.PeerService.SendSignals:output_type -> chat.peer.v1.SendSignalsResponse
+	19, // [19:30] is the sub-list for method output_type
+	8,  // [8:19] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_chat_peer_v1_peer_proto_init() }
@@ -1707,7 +1838,7 @@ func file_chat_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_peer_v1_peer_proto_rawDesc), len(file_chat_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

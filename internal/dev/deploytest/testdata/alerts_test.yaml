@@ -63,3 +63,22 @@ tests:
             exp_annotations:
               summary: 1 % of the messages take longer than a second
               description: Compare chat_log_write_seconds of the nodes to find a slow disk.
+
+  - name: backups
+    interval: 1m
+    input_series:
+      - {series: 'chat_leader{cluster="good",node_id="n1"}', values: 1x10}
+      - {series: 'chat_backup_age_seconds{cluster="good",node_id="n1"}', values: 1x10}
+      # A follower that is cut off does not know the age.
+      - {series: 'chat_leader{cluster="good",node_id="n2"}', values: 0x10}
+      - {series: 'chat_backup_age_seconds{cluster="good",node_id="n2"}', values: 0+60x10}
+      - {series: 'chat_leader{cluster="bad",node_id="n1"}', values: 1x10}
+      - {series: 'chat_backup_age_seconds{cluster="bad",node_id="n1"}', values: 0+60x10}
+    alert_rule_test:
+      - alertname: ChatBackupBehind
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: bad}
+            exp_annotations:
+              summary: The continuous backup lacks the changes of more than five minutes
+              description: Run "standalone status" to see the error of the bucket, or the progress of the base.

@@ -1,0 +1,116 @@
+package backup
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/bucket"
+)
+
+// parallelDeletes is the number of log objects that are deleted at once. Up to
+// a million of them expire together.
+const parallelDeletes = 16
+
+// expire deletes the objects that no time in the window needs, also those of
+// earlier clusters.
+func (k *keeper) expire(ctx context.Context) error {
+	ids, all, err := listAllBases(ctx, k.Bucket)
+	if err != nil {
+		return err
+	}
+	// This proves that nobody is writing one of the listed bases.
+	if err := k.confirmLeadership(ctx); err != nil {
+		return err
+	}
+	now, err := k.Replica.ExpiryTime(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		p := planExpiry(all, id, id == k.clusterID, now.Add(-k.Window))
+		if id == k.clusterID {
+			k.reportOldest(p.kept)
+		}
+		// A base goes before its log, so that an interrupted expiry leaves no
+		// base without its log.
+		for _, s := range p.expired {
+			if err := DeleteBase(ctx, k.Bucket, s); err != nil {
+				return err
+			}
+			k.Logger.Info("deleted a base", zap.String("base", s.Prefix()), zap.Bool("complete", s.Done))
+		}
+		if err := k.deleteLog(ctx, id, p.lastExpired); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listAllBases returns the clusters that have objects, and all their bases.
+func listAllBases(ctx context.Context, b bucket.Bucket) (ids []string, all []Base, err error) {
+	ids, err = ListClusters(ctx, b)
+	for i := 0; i < len(ids) && err == nil; i++ {
+		var bases []Base
+		bases, err = ListBases(ctx, b, ids[i])
+		all = append(all, bases...)
+	}
+	return ids, all, err
+}
+
+// expiryPlan says what expires of the backup of one cluster.
+type expiryPlan struct {
+	kept, expired []Base
+	lastExpired   uint64 // log objects expire unless they have a later entry
+}
+
+// planExpiry keeps the newest base that is older than the window, and all that
+// follows it. all has the bases of all clusters. The backup of a former owner
+// ends where a base of another cluster follows it.
+func planExpiry(all []Base, clusterID string, isOwner bool, windowStart time.Time) (p expiryPlan) {
+	bases := slices.DeleteFunc(slices.Clone(all), func(s Base) bool { return s.ClusterID != clusterID })
+	isOld := func(s Base) bool { return s.Done && !s.Start.After(windowStart) }
+	newest := newestBase(bases)
+	follows := func(s Base) bool { return isOld(s) && s.ClusterID != clusterID && s.Start.After(newest.Start) }
+	if !isOwner && slices.ContainsFunc(all, follows) {
+		return expiryPlan{expired: bases, lastExpired: math.MaxUint64}
+	}
+	p.kept = completeBases(bases)
+	for i, s := range slices.Backward(p.kept) {
+		if isOld(s) {
+			p.kept, p.lastExpired = p.kept[i:], s.Index
+			break
+		}
+	}
+	p.expired = slices.DeleteFunc(bases, func(s Base) bool { return slices.Contains(p.kept, s) })
+	return p
+}
+
+// deleteLog deletes the log objects of a cluster that have no entry after last.
+func (k *keeper) deleteLog(ctx context.Context, clusterID string, last uint64) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var deletes sync.WaitGroup
+	slots := make(chan struct{}, parallelDeletes)
+	for o, err := range ListLog(ctx, k.Bucket, clusterID, 0) {
+		if err != nil {
+			fail(err)
+		}
+		if ctx.Err() != nil || o.Last > last {
+			break
+		}
+		slots <- struct{}{}
+		deletes.Go(func() {
+			defer func() { <-slots }()
+			if err := k.Bucket.Delete(ctx, o.Key()); err != nil {
+				fail(err)
+			}
+		})
+	}
+	deletes.Wait()
+	return context.Cause(ctx)
+}

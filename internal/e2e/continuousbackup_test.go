@@ -1,0 +1,136 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"io"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"example.com/chat"
+	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/backup"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// startWithBackup starts a cluster, and waits until its backup is complete.
+func startWithBackup(t *testing.T, nodes int, window time.Duration) (*chattest.Cluster, *buckettest.Memory) {
+	b := buckettest.NewMemory()
+	c := chattest.New(t, nodes, chattest.WithOptions(func(_ int, o *chat.Options) { o.Bucket, o.BackupWindow = b, window }))
+	untilBackedUp(c)
+	return c, b
+}
+
+func untilBackedUp(c *chattest.Cluster) {
+	c.Until("all nodes report a complete backup", func() bool {
+		for _, n := range c.Nodes {
+			if n.Node != nil && (n.Status().Backup.Age > 0 || n.Status().Backup.Oldest.IsZero()) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// The bucket never lacks a change for two seconds, although it is slow and the
+// leaders fail. The last of them loses its majority.
+func TestContinuousBackup_TwoSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, b := startWithBackup(t, 3, time.Hour)
+		b.Intercept(func(_ context.Context, call buckettest.Call) error {
+			if call.Method == "Put" {
+				time.Sleep(200 * time.Millisecond)
+			}
+			return nil
+		})
+		alice, id := c.Client("alice"), c.Nodes[0].Status().ClusterID
+		expectStored := func(applied uint64) {
+			if end := mustGet(backup.LogEnd(t.Context(), b, id, applied)); end.Last < applied {
+				t.Errorf("the bucket ends with entry %d two seconds after entry %d", end.Last, applied)
+			}
+		}
+		for range 2 {
+			leader := c.Leader()
+			for range 12 {
+				mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}))
+				applied := leader.Status().Applied
+				time.AfterFunc(2*time.Second, func() { expectStored(applied) })
+				time.Sleep(100 * time.Millisecond)
+			}
+			leader.Kill()
+		}
+		time.Sleep(3 * time.Second)
+	})
+}
+
+// While the bucket hangs, messages, snapshots, a shutdown and an election
+// continue. The next leader still has the entries, and needs no new base.
+func TestContinuousBackup_BucketHangs(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c, b := startWithBackup(t, 3, time.Hour)
+		alice := c.Client("alice")
+		b.Hang()
+		text := strings.Repeat(rand.Text(), 600)
+		for range (10 << 20) / len(text) { // more than a node keeps for followers
+			mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: text}))
+		}
+		time.Sleep(time.Minute + 2*time.Second)
+		for _, n := range c.Nodes {
+			must(n.Admin().Backup(t.Context(), io.Discard)) // takes a snapshot
+			registry := prometheus.NewRegistry()
+			registry.MustRegister(n.Collector())
+			values, _ := gatherMetrics(t, registry)
+			if age := values["chat_backup_age_seconds "+n.Name]; age < 60 ||
+				values["chat_findings "+string(cluster.BackupBehind)+" "+n.Name+" warning"] != 1 {
+				t.Errorf("%s reports the age %v and the findings %v", n.Name, age, n.Status().Findings)
+			}
+		}
+		start := time.Now()
+		if c.Leader().Stop(); time.Since(start) > 5*time.Second {
+			t.Errorf("the shutdown took %v", time.Since(start))
+		}
+		mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "last"}))
+		b.Heal()
+		untilBackedUp(c)
+		if bases := mustGet(backup.ListBases(t.Context(), b, c.Leader().Status().ClusterID)); len(bases) != 1 {
+			t.Errorf("got the bases %+v, want only the first", bases)
+		}
+	})
+}
+
+// A shutdown uploads the last message. After the restart the message is
+// deleted, and its text leaves the bucket although nothing else happens.
+func TestContinuousBackup_DeletedText(t *testing.T) {
+	const window, secret = time.Minute, "Xq7#kZ9!mW2$"
+	synctest.Test(t, func(t *testing.T) {
+		c, b := startWithBackup(t, 1, window)
+		hasSecret := func() bool {
+			for _, data := range b.Objects("") {
+				if bytes.Contains(data, []byte(secret)) { // Snappy does not change a text without repetitions
+					return true
+				}
+			}
+			return false
+		}
+		alice := c.Client("alice")
+		receipt := mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: secret}))
+		if c.Nodes[0].Stop(); !hasSecret() {
+			t.Fatal("the bucket lacks the last message before the shutdown")
+		}
+		c.Nodes[0].Restart()
+		c.WaitStable()
+		must(alice.Delete(t.Context(), receipt.RoomID, receipt.Seq))
+		if time.Sleep(2 * window); hasSecret() {
+			t.Error("the bucket has the text two windows after its deletion")
+		}
+	})
+}
