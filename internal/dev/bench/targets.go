@@ -35,6 +35,10 @@ var targets = []target{
 		series{"calls", 64, harness.WebSocket, "send, processor µs"}, harness.HTTP2),
 	ratioAtMost("send with an `Authorizer` that does nothing, processor time / without", 1.3,
 		series{"authorizer", 64, "with Authorizer", "send, processor µs"}, "without"),
+	{
+		text: "sends a second with a continuous backup / without", atLeast: 0.95,
+		series: series{"backup", 1024, "with backup", "send, per second"}, per: series{system: "without"},
+	},
 	atMost("10,000 browsers resume, elections", 0, series{"storm", 10_000, harness.WebSocket, "elections"}),
 	atMost("10,000 browsers resume, log entries", 0, series{"storm", 10_000, harness.WebSocket, "log entries"}),
 	atMost("10,000 browsers resume, attempts refused by a live node", 0,

@@ -29,11 +29,14 @@ const (
 	fileSenders, sendPause = 4, 10 * time.Millisecond
 )
 
-// setBucket gives the nodes of the profile files a shared directory on the disk
-// of their logs.
+// setBucket gives the nodes of the profiles files and backup a shared directory
+// on the disk of their logs.
 func setBucket(o *chat.Options, job harness.Job) (err error) {
-	if job.Profile == "files" {
+	if job.Profile == "files" || job.System.Backup {
 		o.Bucket, err = bucket.OpenDir(filepath.Join(job.Dir, "bucket"))
+	}
+	if job.System.Backup {
+		o.BackupWindow = 7 * 24 * time.Hour
 	}
 	return err
 }

@@ -53,6 +53,9 @@ type System struct {
 
 	// Authorizer gives the nodes of chat an Authorizer that allows everything.
 	Authorizer bool
+
+	// Backup gives the nodes of chat a continuous backup to a directory.
+	Backup bool
 }
 
 var (
@@ -94,6 +97,17 @@ var Profiles = []Profile{
 			There is one node, so that replication does not hide the difference.`,
 		Systems: []System{host("with Authorizer", "", 1), {Title: "without", Driver: "chat", Nodes: 1}},
 		N:       []int{64}, Warm: 500 * time.Millisecond, For: 2 * time.Second, Repetitions: 3,
+		run: withStore(storeRun.measureSends),
+	},
+	{
+		Name: "backup",
+		Help: `The load of send, with and without a continuous backup. The bucket is a
+			directory on the disk of the nodes.`,
+		Systems: []System{
+			{Title: "with backup", Driver: "chat", Nodes: 3, Backup: true},
+			{Title: "without", Driver: "chat", Nodes: 3},
+		},
+		N: []int{64, 1024}, Warm: time.Second, For: 5 * time.Second, Repetitions: 5,
 		run: withStore(storeRun.measureSends),
 	},
 	{
