@@ -433,6 +433,7 @@ func (w withoutLength) WriteHeader(status int) {
 // TestFileURL: a URL works on all nodes for one file, until it expires, its
 // session ends, or the message is deleted.
 func TestFileURL(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		h := startFileHost(t, 1, testOptions{nodes: 3})
 		alice, bob, phone, content := h.login("alice"), h.login("bob"), h.login("bob"), photo(100)
