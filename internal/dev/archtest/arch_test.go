@@ -119,7 +119,7 @@ var allowedImports = map[string][]string{
 	"internal/dev/bench":         {"internal/dev/bench/harness"},
 	"internal/dev/bench/harness": {},
 	"internal/dev/bench/chat": {
-		"internal/dev/bench/harness", "", "rpc/admin", "fsm/offline", "rpc/client", "rpc/chatpb", "rpc/adminpb", "rpc/web", "internal/metrics", "fsm/bucket",
+		"internal/dev/bench/harness", "", "rpc/admin", "fsm/offline", "rpc/client", "rpc/chatpb", "rpc/adminpb", "rpc/web", "internal/metrics", "fsm/bucket", "fsm/bucket/s3",
 	},
 	"internal/dev/archtest":   {},
 	"internal/e2e":            {},

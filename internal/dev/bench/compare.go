@@ -32,7 +32,7 @@ type comparison struct {
 	profiles []harness.Profile // with the values of the flags
 
 	// These are the values of the flags.
-	before, texts, save, dir, cpuProfiles string
+	before, texts, s3, save, dir, cpuProfiles string
 
 	out      io.Writer
 	progress progress
@@ -174,7 +174,8 @@ func (c *comparison) measureProfile(ctx context.Context, p harness.Profile, colu
 				col := columns[(turn+repetition)%len(columns)]
 				begun++
 				c.progress.beginStep("%s, %d of %d: %s, n = %d", p.Name, begun, jobs, col.Title, n)
-				job := harness.Job{Profile: p.Name, System: col.System, N: n, Warm: p.Warm, For: p.For, Texts: c.texts}
+				job := harness.Job{Profile: p.Name, System: col.System, N: n, Warm: p.Warm, For: p.For}
+				job.Texts, job.S3 = c.texts, c.s3
 				if err := c.runJob(ctx, job, col.binary, repetition); err != nil {
 					errs = errors.Join(errs, fmt.Errorf("%s: %w", c.progress.step, err))
 				}

@@ -69,6 +69,7 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 	only := set.String("only", "", "`drivers` or columns to run, with commas, such as chat,nats or WebSocket")
 	skip := set.String("skip", "", "`profiles` that all leaves out, with commas")
 	set.StringVar(&c.texts, "texts", "", "`file` with one real message in each line")
+	set.StringVar(&c.s3, "s3", "", "`URL` of a bucket for the profiles files and backup; their objects stay there")
 	set.StringVar(&c.save, "save", "", "`directory` whose results.csv, RESULTS.md and charts get the results")
 	set.StringVar(&c.before, "before", "", "`checkout` of an earlier version, which gets a column of its own")
 	set.StringVar(&c.dir, "dir", "", "`directory` on the disk to measure (default: the temporary directory)")

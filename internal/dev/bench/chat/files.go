@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -12,10 +13,12 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket"
+	"example.com/chat/fsm/bucket/s3"
 	"example.com/chat/internal/dev/bench/harness"
 	"example.com/chat/rpc/chatpb"
 )
@@ -29,15 +32,22 @@ const (
 	fileSenders, sendPause = 4, 10 * time.Millisecond
 )
 
-// setBucket gives the nodes of the profiles files and backup a shared directory
-// on the disk of their logs.
+// setBucket gives the nodes of the profiles files and backup their bucket.
+// Without S3, that is a directory on the disk of their logs.
 func setBucket(o *chat.Options, job harness.Job) (err error) {
-	if job.Profile == "files" || job.System.Backup {
-		o.Bucket, err = bucket.OpenDir(filepath.Join(job.Dir, "bucket"))
-	}
 	if job.System.Backup {
 		o.BackupWindow = 7 * 24 * time.Hour
+	} else if job.Profile != "files" {
+		return nil
 	}
+	if job.S3 == "" {
+		o.Bucket, err = bucket.OpenDir(filepath.Join(job.Dir, "bucket"))
+		return err
+	}
+	// A prefix belongs to one cluster, and each job has a new cluster.
+	location, query, _ := strings.Cut(job.S3, "?")
+	sum := sha256.Sum256([]byte(job.Dir))
+	o.Bucket, err = s3.Open(fmt.Sprintf("%s/bench-%x?%s", strings.TrimSuffix(location, "/"), sum[:8], query))
 	return err
 }
 

@@ -41,6 +41,10 @@ type Job struct {
 	// needs real text.
 	Texts string
 
+	// S3 is the URL of a bucket for the profiles files and backup. If it is
+	// empty, they use a directory.
+	S3 string
+
 	// Dir is an empty directory for the data of the nodes.
 	Dir string
 

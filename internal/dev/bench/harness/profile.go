@@ -183,9 +183,9 @@ var Profiles = []Profile{
 	{
 		Name: "files",
 		Help: `n users upload 100 MiB each through one node, all at once, into a
-			directory beside the logs. Four other users of that node send with pauses
-			of 10 ms: first for -for without uploads, and then during them. With a
-			-for below a second, the files have only 1 MiB.`,
+			directory beside the logs or into -s3. Four other users of that node send
+			with pauses of 10 ms: first for -for without uploads, and then during them.
+			With a -for below a second, the files have only 1 MiB.`,
 		Systems: []System{host(HTTP2, HTTP2, 3), host(GRPC, GRPC, 3)},
 		N:       []int{20}, For: 5 * time.Second, Repetitions: 1,
 	},
