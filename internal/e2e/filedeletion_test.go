@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -60,6 +61,31 @@ func TestFileDeletion(t *testing.T) {
 		objects := c.Bucket.Objects("files/")
 		if _, ok := objects["files/"+strings.TrimPrefix(kept, "chat-file:")]; !ok || len(objects) != 1 {
 			t.Errorf("the bucket has %q, want only %s", objects, kept)
+		}
+	})
+}
+
+// TestFileDeletion_BackupWindow expects that a deleted file stays while the
+// backup can restore its message, and is gone after two windows and two passes.
+func TestFileDeletion_BackupWindow(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		const window = 2 * time.Minute
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.BackupWindow = window }))
+		ctx, alice := t.Context(), c.Client("alice")
+		room := mustGet(alice.CreateRoom(ctx, "room")).ID
+		sendStoredFile(ctx, alice, room)
+		time.Sleep(10 * time.Second)
+		must(alice.Delete(ctx, room, 1))
+		deleted := time.Now()
+		for len(c.Bucket.Objects("files/")) > 0 {
+			if time.Since(deleted) > 2*window+2*time.Minute {
+				t.Fatal("the bucket still has the file")
+			}
+			time.Sleep(time.Second)
+		}
+		if oldest := c.Nodes[0].Status().Backup.Oldest; !oldest.After(deleted) {
+			t.Errorf("the file is gone, but a restore can go back to %v, before its deletion at %v", oldest, deleted)
 		}
 	})
 }
