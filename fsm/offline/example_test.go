@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/offline"
 )
 
@@ -50,6 +51,48 @@ func ExampleRestore() {
 	// Output:
 	// node: node-2
 	// new cluster: true
+}
+
+// With a BackupWindow, a cluster keeps a continuous backup in its bucket.
+// VerifyBucket proves it, and RestoreAt goes back to any time in the window.
+func ExampleRestoreAt() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	dir, err := os.MkdirTemp("", "chat-")
+	must(err)
+	defer os.RemoveAll(dir)
+	b, err := bucket.OpenDir(filepath.Join(dir, "bucket"))
+	must(err)
+	node, err := chat.New(chat.Options{
+		NodeID: "node-1", DataDir: filepath.Join(dir, "node-1"), Advertise: "127.0.0.1:8443",
+		BootstrapExpect: 1, Bucket: b, BackupWindow: 7 * 24 * time.Hour,
+	})
+	must(err)
+	node.Register(grpc.NewServer())
+	must(node.Start(ctx))
+	for node.Status().Backup.Oldest.IsZero() { // until the first base is stored
+		must(ctx.Err())
+		time.Sleep(10 * time.Millisecond)
+	}
+	must(node.Close())
+
+	backup, err := offline.VerifyBucket(ctx, b)
+	must(err)
+	restored, err := offline.RestoreAt(ctx, b, backup.Ranges[0].From, offline.RestoreOptions{
+		NodeID: "node-2", DataDir: filepath.Join(dir, "node-2"), Advertise: "127.0.0.1:8443",
+		TakeBucket: true, // omit this for a test, while the old cluster runs
+	})
+	must(err)
+	fmt.Println("restored the same cluster:", restored.OldClusterID == backup.ClusterID)
+
+	_, err = offline.RestoreAt(ctx, b, time.Now().AddDate(-1, 0, 0), offline.RestoreOptions{
+		NodeID: "node-3", DataDir: filepath.Join(dir, "node-3"), Advertise: "127.0.0.1:8443",
+	})
+	fmt.Println("last year is too old:", errors.Is(err, offline.ErrTimeNotInBackup))
+
+	// Output:
+	// restored the same cluster: true
+	// last year is too old: true
 }
 
 // After the permanent loss of the majority, Recover creates a new cluster from

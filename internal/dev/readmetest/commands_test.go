@@ -152,6 +152,9 @@ func (s *shell) operate(line string) {
 		}
 		_, next, _ := strings.Cut(string(plan), " --lost ")
 		s.run(line + " --lost " + strings.TrimSpace(next))
+	case strings.Contains(line, "verify --bucket"): // the cluster has no continuous backup
+		s.startNode("./standalone --id solo --port 9003 --data-dir solo/data --bucket shared/bucket --backup-window 7d")()
+		fallthrough
 	default:
 		// Servers that have just joined are not ready for each change.
 		for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(100 * time.Millisecond) {

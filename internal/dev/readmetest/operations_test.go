@@ -70,6 +70,7 @@ const operationsProgram = `package main
 import (
 	"context"
 	"os"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -92,6 +93,8 @@ var (
 	steps    []cluster.Step
 	replayed offline.Replayed
 	verified offline.Verified
+	restored offline.Restored
+	proven   offline.VerifiedBucket
 	plan     offline.Recovery
 	reports  *adminpb.ListReportsResponse
 )

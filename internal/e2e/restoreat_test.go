@@ -1,0 +1,86 @@
+package e2e
+
+import (
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/chat"
+	"example.com/chat/fsm/offline"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// TestRestoreAt_Mistakes restores the moment before a deletion. That restore
+// was a mistake too, so the test goes on to a later time of the first cluster,
+// and then to a time of the second one. Each state must have its files.
+func TestRestoreAt_Mistakes(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.BackupWindow = time.Hour }))
+		n, alice := c.Nodes[0], c.Client("alice")
+		c.Client("bob")
+		send := func(text string) client.Receipt {
+			time.Sleep(2 * time.Second)
+			defer time.Sleep(2 * time.Second)
+			file := mustGet(alice.Upload(ctx, strings.NewReader(text), client.UploadOptions{Name: "note.txt"}))
+			return mustGet(alice.Send(ctx, client.ToUser("bob"), client.Draft{Text: text, Attachments: []client.Attachment{file}}))
+		}
+		restore := func(at time.Time, want ...string) {
+			t.Helper()
+			n.Stop()
+			n.Options.DataDir = filepath.Join(t.TempDir(), "node")
+			mustGet(offline.RestoreAt(ctx, c.Bucket, at, offline.RestoreOptions{
+				NodeID: n.Name, DataDir: n.Options.DataDir, Advertise: n.Addr, TakeBucket: true,
+			}))
+			n.Restart()
+			must(n.Ready(within(t, time.Minute)))
+			time.Sleep(20 * time.Second) // the new leader does its periodic work
+			alice = c.Dial(n)
+			mustGet(alice.Login(ctx, "alice", chattest.Password))
+			var got []string
+			for m, err := range alice.History(ctx, client.ToUser("bob"), client.Query{OldestFirst: true}) {
+				for _, a := range mustGet(m, err).Attachments {
+					file := mustGet(alice.Download(ctx, a.URI))
+					got = append(got, string(mustGet(io.ReadAll(file))))
+					must(file.Close())
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("got the files %q, want %q", got, want)
+			}
+		}
+
+		first := send("first")
+		beforeDeletion := time.Now()
+		must(alice.Delete(ctx, first.RoomID, first.Seq))
+		send("second")
+		endOfFirstCluster := time.Now()
+
+		restore(beforeDeletion, "first")
+		send("third")
+		endOfSecondCluster := time.Now()
+		restore(endOfFirstCluster, "second")
+		restore(endOfSecondCluster, "first", "third")
+
+		v := mustGet(offline.VerifyBucket(ctx, c.Bucket))
+		if len(v.Ranges) != 4 || v.Files != 2 || v.ClusterID != n.Status().ClusterID {
+			t.Errorf("got %+v, want four clusters and two files", v)
+		}
+		for key, content := range c.Bucket.Objects("files/") {
+			if string(content) == "third" {
+				must(c.Bucket.Delete(ctx, key))
+			}
+		}
+		_, err := offline.VerifyBucket(ctx, c.Bucket)
+		if expectError(t, err, offline.ErrCorrupt); err != nil && !strings.Contains(err.Error(), "1 of the 2 files") {
+			t.Errorf("got %v, want one missing file", err)
+		}
+	})
+}
