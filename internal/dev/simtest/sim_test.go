@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
@@ -35,7 +36,8 @@ type simulation struct {
 	rng     *rand.Rand
 	history *history
 	load    *load
-	steps   []string // for people
+	steps   []string           // for people
+	bucket  *buckettest.Memory // nil without a continuous backup
 
 	// one for each node ID: the nodes that the operator wants in the cluster
 	members []*chattest.Node
@@ -50,7 +52,7 @@ type simulation struct {
 }
 
 // schedules are what TestSimulation runs. Each of those after the first two
-// repeats one situation that was dangerous once.
+// repeats one situation that was dangerous once, or adds a bucket.
 var schedules = []struct {
 	name string
 	// number of nodes that form the cluster, in turns; two others join one that
@@ -63,6 +65,7 @@ var schedules = []struct {
 	{"duplicates", []int{3}, (*simulation).runDuplicates},
 	{"replacements", []int{3}, (*simulation).runReplacements},
 	{"founders", []int{1}, (*simulation).runFounders},
+	{"backups", []int{3}, (*simulation).runBackups},
 }
 
 // TestSimulation runs random schedules. At any time, no two nodes return
@@ -85,7 +88,7 @@ func TestSimulation(t *testing.T) {
 					t.Parallel()
 					defer limitRealTime(t.Name()).Stop()
 					founders := schedule.founders[seed%uint64(len(schedule.founders))]
-					synctest.Test(t, func(t *testing.T) { simulate(t, seed, founders, schedule.run) })
+					synctest.Test(t, func(t *testing.T) { simulate(t, seed, founders, schedule.name == "backups", schedule.run) })
 				})
 			}
 		})
@@ -98,12 +101,15 @@ func TestSimulation(t *testing.T) {
 const firstMessages = 150
 
 // simulate runs a schedule on a new cluster of at least three nodes.
-func simulate(t *testing.T, seed uint64, founders int, schedule func(*simulation)) {
+func simulate(t *testing.T, seed uint64, founders int, withBackup bool, schedule func(*simulation)) {
 	s := &simulation{t: t, rng: rand.New(rand.NewPCG(seed, 0)), history: newHistory(), removed: map[*chattest.Node]bool{}, retired: map[*chattest.Node]bool{}}
 	s.load = newLoad(s.history, seed)
+	if withBackup {
+		s.bucket = buckettest.NewMemory()
+	}
 	alone := founders == 1
 	s.Cluster = chattest.New(t, founders, chattest.WithOptions(func(_ int, o *chat.Options) {
-		if alone {
+		if s.setBackup(o); alone {
 			o.Seeds = nil
 		}
 	}))

@@ -180,6 +180,7 @@ func (s *simulation) move(n *chattest.Node) {
 func (s *simulation) add(id string, readReplica bool) *chattest.Node {
 	n := s.Add(func(o *chat.Options) {
 		o.NodeID, o.Seeds, o.ReadReplica = id, s.addresses(), readReplica
+		s.setBackup(o)
 	})
 	s.load.open(n)
 	return n

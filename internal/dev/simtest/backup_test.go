@@ -1,0 +1,71 @@
+package simtest
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"time"
+
+	"example.com/chat"
+	"example.com/chat/fsm/offline"
+	"example.com/chat/membership/cluster"
+)
+
+// backupWindow is so short that bases are written and deleted in a schedule.
+const backupWindow = time.Minute
+
+func (s *simulation) setBackup(o *chat.Options) {
+	if s.bucket != nil {
+		o.Bucket, o.BackupWindow = s.bucket, backupWindow
+	}
+}
+
+// runBackups disturbs the cluster and its bucket. Afterwards, a restore must
+// have the state of the cluster.
+func (s *simulation) runBackups() {
+	for range 5 + s.rng.IntN(4) {
+		s.disturbBucket()
+		s.takeStep(disturbances)
+	}
+	s.bucket.Heal()
+	if s.settle(); !s.history.violated() {
+		s.compareRestore()
+	}
+}
+
+func (s *simulation) disturbBucket() {
+	s.bucket.Heal()
+	switch s.rng.IntN(5) {
+	case 0:
+		s.log("the bucket fails")
+		s.bucket.Fail(errors.New("the bucket is down"))
+	case 1:
+		s.log("the bucket hangs")
+		s.bucket.Hang()
+	case 2:
+		s.log("the bucket loses its answers")
+		s.bucket.LoseAnswers()
+	default:
+		s.log("the bucket works")
+	}
+}
+
+// compareRestore lets the nodes compare their states. The restore repeats that
+// comparison, so it has the same state if it confirms the same entry.
+func (s *simulation) compareRestore() {
+	s.load.pause()
+	defer s.load.resume()
+	applied := s.Leader().Status().Applied
+	var want cluster.Status
+	s.Until("the backup has a comparison of the last change", func() bool {
+		want = s.Leader().Status()
+		return want.Verified+1 >= applied && want.Backup.Window > 0 && want.Backup.Age == 0
+	})
+	got, err := offline.RestoreAt(context.Background(), s.bucket, time.Time{}, offline.RestoreOptions{
+		NodeID: "restored", DataDir: filepath.Join(s.t.TempDir(), "restored"), Advertise: "restored:1",
+	})
+	if err != nil || got.LastEntry < want.Applied || got.ConfirmedEntry < want.Verified || len(got.Damage) > 0 {
+		s.history.recordViolation("the restore gave %+v and the error %v; the cluster has entry %d, and has compared entry %d",
+			got, err, want.Applied, want.Verified)
+	}
+}
