@@ -164,16 +164,15 @@ func (t *transfer) waitForClient(exchange func() error) error {
 	if t.ctx.Err() != nil {
 		return context.Cause(t.ctx)
 	}
-	start, done := time.Now(), make(chan error, 1)
+	start, done, err := time.Now(), make(chan struct{}), errGoexit
 	go func() {
-		err := errGoexit
-		defer func() { done <- err }()
+		defer close(done)
 		err = t.runWithRecover(t.method, exchange)
 	}()
 	stalled := time.NewTimer(progressTimeout - t.waited)
 	defer stalled.Stop()
 	select {
-	case err := <-done:
+	case <-done:
 		t.waited += time.Since(start)
 		return err
 	case <-stalled.C:
