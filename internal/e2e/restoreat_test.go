@@ -84,3 +84,26 @@ func TestRestoreAt_Mistakes(t *testing.T) {
 		}
 	})
 }
+
+// TestVerifyBucket_Running verifies the bucket of a cluster that has lost its
+// leader, has compared its states, and has replaced and deleted bases. The log
+// of the real nodes must lead from each base to their hashes.
+func TestVerifyBucket_Running(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.BackupWindow = time.Minute }))
+		alice := c.Client("alice")
+		c.Client("bob")
+		for i := range 26 {
+			if i == 6 {
+				c.Leader().Kill()
+			}
+			mustGet(alice.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: "hello"}))
+			time.Sleep(5 * time.Second)
+		}
+		v := mustGet(offline.VerifyBucket(t.Context(), c.Bucket))
+		if len(v.Ranges) != 1 || time.Since(v.Ranges[0].From) < time.Minute || v.ConfirmedEntry == 0 {
+			t.Errorf("got %+v, want the whole window and a confirmed hash", v)
+		}
+	})
+}
