@@ -82,7 +82,8 @@ func (k *keeper) run(ctx context.Context) {
 			next, pause = time.Now().Add(interval), firstRetryPause
 			continue
 		}
-		k.Logger.Warn("cannot write a base or delete old objects; trying again", zap.Duration("in", pause), zap.Error(err))
+		k.Logger.Warn("cannot write a base or delete old objects; trying again",
+			zap.Duration("in", pause), zap.Error(err))
 		next, pause = time.Now().Add(pause), min(2*pause, max(interval, firstRetryPause))
 	}
 }
