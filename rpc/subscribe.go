@@ -226,7 +226,7 @@ type eventStream struct {
 	visibility *visibility
 
 	cancel context.CancelFunc // ends the context of the stream
-	resume func()             // nil unless the stream is detached; see detach
+	resume func()             // nil unless the stream is detached; see tryDetach
 
 	// sub is the current subscription of the hub. timer wakes it at timerEnd,
 	// and the end of the context wakes it unless stopWake was called.
