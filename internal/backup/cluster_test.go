@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -40,6 +41,8 @@ type fakeCluster struct {
 	texts   []string
 	isOwner bool
 	clock   time.Duration // how far the clock is ahead, without effect on expiry
+	pending uint64        // the last entries, of which the nodes lack the commit
+	lowDisk bool          // which fails each snapshot
 }
 
 // fakeNode implements Replica, State and OwnedBucket.
@@ -56,6 +59,7 @@ func startCluster(t *testing.T, id string, b *buckettest.Memory) *fakeCluster {
 	c.apply("first")
 	c.restart()
 	time.Sleep(2 * time.Second)
+	synctest.Wait() // the loops must not run between the first steps of a test
 	return c
 }
 
@@ -77,7 +81,7 @@ func (c *fakeCluster) startNode() *fakeNode {
 	n := &fakeNode{Memory: c.bucket, cluster: c}
 	n.uploader = NewUploader(Options{
 		Window: c.window, Bucket: n, Replica: n, State: n, Logger: zap.NewNop(),
-		BeforeBase: func(context.Context) {}, LowDisk: func() bool { return false },
+		BeforeBase: func(context.Context) {}, LowDisk: n.lowDisk,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var following sync.WaitGroup
@@ -206,13 +210,24 @@ func (n *fakeNode) Term() uint64                                  { return locke
 func (n *fakeNode) Err() error                                    { return nil }
 func (n *fakeNode) Done() <-chan struct{}                         { return nil }
 func (n *fakeNode) Applied() uint64                               { return n.cluster.applied() }
-func (n *fakeNode) Committed() uint64                             { return n.cluster.applied() }
 func (n *fakeNode) Linearizable(context.Context) error            { return nil }
-func (n *fakeNode) Snapshot() error                               { return nil }
 func (n *fakeNode) ExpiryTime(context.Context) (time.Time, error) { return time.Now(), nil }
 func (n *fakeNode) ClusterID() string                             { return n.cluster.id }
 func (n *fakeNode) SnapshotSpace() (total, replaced uint64)       { return 1 << 20, 0 }
 func (n *fakeNode) Exists() error                                 { return nil }
+
+func (n *fakeNode) Committed() uint64 {
+	return locked(n.cluster, func() uint64 { return uint64(len(n.cluster.entries)) - n.cluster.pending })
+}
+
+func (n *fakeNode) lowDisk() bool { return locked(n.cluster, func() bool { return n.cluster.lowDisk }) }
+
+func (n *fakeNode) Snapshot() error {
+	if n.lowDisk() {
+		return chaterr.ErrNoSpace
+	}
+	return nil
+}
 
 func (n *fakeNode) Clock() (wall, now time.Time) {
 	return time.Now(), time.Now().Add(locked(n.cluster, func() time.Duration { return n.cluster.clock }))

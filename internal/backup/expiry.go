@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm/bucket"
+	"example.com/chat/internal/node"
 )
 
 // parallelDeletes is the number of log objects that are deleted at once. Up to
@@ -32,7 +33,7 @@ func (k *keeper) expire(ctx context.Context) error {
 		return err
 	}
 	for _, id := range ids {
-		p := planExpiry(all, id, id == k.clusterID, now.Add(-k.Window))
+		p := k.planExpiry(all, id, now)
 		if id == k.clusterID {
 			k.reportOldest(p.kept)
 		}
@@ -71,12 +72,18 @@ type expiryPlan struct {
 // planExpiry keeps the newest base that is older than the window, and all that
 // follows it. all has the bases of all clusters. The backup of a former owner
 // ends where a base of another cluster follows it.
-func planExpiry(all []Base, clusterID string, isOwner bool, windowStart time.Time) (p expiryPlan) {
+func (k *keeper) planExpiry(all []Base, clusterID string, now time.Time) (p expiryPlan) {
 	bases := slices.DeleteFunc(slices.Clone(all), func(s Base) bool { return s.ClusterID != clusterID })
-	isOld := func(s Base) bool { return s.Done && !s.Start.After(windowStart) }
+	isOld := func(s Base) bool { return s.Done && !s.Start.After(now.Add(-k.Window)) }
 	newest := newestBase(bases)
-	follows := func(s Base) bool { return isOld(s) && s.ClusterID != clusterID && s.Start.After(newest.Start) }
-	if !isOwner && slices.ContainsFunc(all, follows) {
+	// A restore is the cure for a clock that was far ahead. The bases of the
+	// restored cluster then seem older than those of its predecessor.
+	wasAhead := newest.Start.After(now) && node.IsRestoredFrom(k.clusterID, clusterID)
+	follows := func(s Base) bool {
+		return isOld(s) && s.ClusterID != clusterID &&
+			(s.Start.After(newest.Start) || wasAhead && s.ClusterID == k.clusterID)
+	}
+	if clusterID != k.clusterID && slices.ContainsFunc(all, follows) {
 		return expiryPlan{expired: bases, lastExpired: math.MaxUint64}
 	}
 	p.kept = completeBases(bases)

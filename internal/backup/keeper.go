@@ -77,7 +77,12 @@ func (k *keeper) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		k.progress.update(func(s *progressState) { s.baseErr = err })
+		k.progress.update(func(s *progressState) {
+			if s.baseErr == nil {
+				s.baseErrSince = time.Now()
+			}
+			s.baseErr = err
+		})
 		if err == nil {
 			next, pause = time.Now().Add(interval), firstRetryPause
 			continue
@@ -105,7 +110,7 @@ func (k *keeper) pass(ctx context.Context) error {
 	newest := newestBase(bases)
 	if !newest.Done {
 		k.progress.update((*progressState).requireBase)
-	} else if (unfinished || k.passes%passesPerCheck == 1) && !k.progress.get().needsBase {
+	} else if (unfinished || k.passes%passesPerCheck == 0) && !k.progress.get().needsBase {
 		if err := k.check(ctx, newest); err != nil {
 			return err
 		}

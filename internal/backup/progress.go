@@ -39,6 +39,8 @@ type progressState struct {
 	// logErr and baseErr are the causes for which the last attempts of logLoop
 	// and of the keeper have failed, or nil.
 	logErr, baseErr error
+	// baseErrSince is when the keeper began to fail, if baseErr is not nil.
+	baseErrSince time.Time
 }
 
 func (p *progress) get() progressState {

@@ -28,6 +28,9 @@ const (
 	closeTimeout = 5 * time.Second
 	// maxAge is the age from which the backup is reported as behind.
 	maxAge = time.Minute
+	// maxKeeperFailure is how long bases and expiry may fail without a finding,
+	// if the log is uploaded meanwhile.
+	maxKeeperFailure = 10 * time.Minute
 )
 
 // Replica has the methods of replica.Replica that an [Uploader] uses.
@@ -184,8 +187,8 @@ func (u *Uploader) Follow(leader node.Backup) {
 	}
 }
 
-// Findings returns BACKUP_BEHIND if the backup is more than a minute old, or if
-// nobody continues it. It does not block.
+// Findings returns BACKUP_BEHIND if the backup is more than a minute old, if
+// nobody continues it, or if its old parts cannot expire. It does not block.
 func (u *Uploader) Findings() []cluster.Finding {
 	if u.abandoned.Load() {
 		return []cluster.Finding{node.Warning(cluster.BackupBehind, "",
@@ -194,6 +197,12 @@ func (u *Uploader) Findings() []cluster.Finding {
 			"give all nodes a backup window again, or delete all objects below "+Prefix+" in the bucket")}
 	}
 	status, s := u.Status(), u.progress.get()
+	if status.Age < maxAge && s.baseErr != nil && time.Since(s.baseErrSince) >= maxKeeperFailure {
+		return []cluster.Finding{node.Warning(cluster.BackupBehind, "",
+			fmt.Sprintf("the leader cannot write a base or delete old objects, "+
+				"so the continuous backup grows and keeps deleted text: %.500v", s.baseErr),
+			"check the free disk space of the leader, and that the bucket allows deletions")}
+	}
 	if status.Age < maxAge || u.options.Replica.Leader() == "" {
 		return nil
 	}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/node"
 	"example.com/chat/membership/cluster"
 )
 
@@ -137,15 +139,15 @@ func TestUploader_BucketDown(t *testing.T) {
 }
 
 func TestUploader_Drain(t *testing.T) {
-	for node := range 2 {
+	for i := range 2 {
 		withCluster(t, func(t *testing.T, c *fakeCluster) {
 			c.onPut("", delay(200*time.Millisecond))
 			c.apply("one")
 			time.Sleep(150 * time.Millisecond)
 			c.apply("two")
-			c.nodes[node].uploader.Drain(t.Context())
+			c.nodes[i].uploader.Drain(t.Context())
 			if c.stop(); c.reach(c.bases()[0]) != c.applied() {
-				t.Errorf("node %d has not uploaded the last entry", node)
+				t.Errorf("node %d has not uploaded the last entry", i)
 			}
 		})
 	}
@@ -214,6 +216,74 @@ func TestUploader_LeaderFailsDuringBase(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A failed part is repeated without the parts before it.
+func TestUploader_LargeBase(t *testing.T) {
+	heavy.Only(t)
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		var puts atomic.Int32
+		c.onPut("part", func(context.Context) error {
+			if puts.Add(1) == 2 {
+				return errDown
+			}
+			return nil
+		})
+		c.apply(strings.Repeat("x", partSize))
+		c.truncate()
+		time.Sleep(5 * time.Second)
+		if c.expectComplete(); newestBase(c.bases()).parts() != 2 || puts.Load() != 3 {
+			t.Errorf("got the bases %+v after %d attempts, want two parts after 3", c.bases(), puts.Load())
+		}
+	})
+}
+
+// A low disk releases the log, and prevents the base after the gap. A restart
+// must not hide that the backup is unusable.
+func TestUploader_LowDisk(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.change(func() { c.lowDisk = true })
+		if _, holds := c.nodes[0].uploader.Hold(); holds {
+			t.Error("a node with a low disk keeps the log")
+		}
+		c.apply("lost")
+		c.truncate()
+		c.work(5 * time.Second)
+		c.restart()
+		time.Sleep(2 * time.Second)
+		if c.nodes[0].uploader.Status().Age == 0 {
+			t.Error("the status says that the backup is complete")
+		}
+		c.change(func() { c.lowDisk = false })
+		time.Sleep(10 * time.Second)
+		c.expectComplete()
+	})
+}
+
+// Without new bases nothing expires, although the backup has every change.
+func TestUploader_BasesFail(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.change(func() { c.lowDisk = true })
+		c.apply("message")
+		time.Sleep(testWindow + maxKeeperFailure)
+		c.nodes[0].expectBehind("keeps deleted text")
+		c.change(func() { c.lowDisk = false })
+		time.Sleep(10 * time.Second)
+		c.expectComplete()
+	})
+}
+
+// A follower has received a state that is ahead of its snapshot, and then loses
+// the leader. Its own entries after the snapshot may never have been committed.
+func TestUploader_StateAheadOfLog(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.elect(nil)
+		c.change(func() { c.pending = 1 })
+		c.apply("uncommitted")
+		if time.Sleep(time.Second); c.has("uncommitted") {
+			t.Error("the bucket has an entry that was not committed")
+		}
+	})
 }
 
 func TestUploader_Damage(t *testing.T) {
@@ -342,6 +412,24 @@ func TestExpiry_WrongClock(t *testing.T) {
 		c.apply("-secret")
 		if time.Sleep(2 * testWindow); c.has("secret") {
 			t.Errorf("the text remains in one of %q", c.keys(""))
+		}
+	})
+}
+
+// The backup of a cluster whose clock was far ahead expires after a restore,
+// like any other.
+func TestExpiry_RestoreAfterWrongClock(t *testing.T) {
+	withCluster(t, func(t *testing.T, old *fakeCluster) {
+		old.change(func() { old.clock = 1000 * time.Hour })
+		old.apply("secret")
+		time.Sleep(10 * time.Second)
+		old.stop()
+		startCluster(t, node.NewRestoredID(old.id), old.bucket)
+		if time.Sleep(testWindow - 10*time.Second); !old.has("secret") {
+			t.Error("the old backup is gone within the window")
+		}
+		if time.Sleep(20 * time.Second); old.has("secret") {
+			t.Errorf("the text remains in one of %q", old.keys(""))
 		}
 	})
 }

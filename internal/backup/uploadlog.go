@@ -37,8 +37,11 @@ func (u *Uploader) logLoop(ctx context.Context) {
 		// wait for an election, which may never end.
 		mayUpload := r.Leading() || s.position > 0 && (r.Leader() == "" || u.draining.Load())
 		isDue := !start.Before(next) || u.draining.Load() && s.logErr == nil
-		if s.position < applied && mayUpload && isDue && r.Err() == nil && u.options.State.ClusterID() != "" {
-			err := u.uploadLog(ctx, applied)
+		// A state from another node can be ahead of its snapshot. The log may
+		// then still have entries that conflict with that state.
+		last := min(applied, r.Committed())
+		if s.position < last && mayUpload && isDue && r.Err() == nil && u.options.State.ClusterID() != "" {
+			err := u.uploadLog(ctx, last)
 			if ctx.Err() != nil {
 				return
 			}

@@ -161,7 +161,8 @@ const (
 	// cluster only reads it.
 	BucketOfOtherCluster Code = "BUCKET_OF_OTHER_CLUSTER"
 	// BackupBehind means that changes have waited for the continuous backup for
-	// more than a minute. The loss of all nodes would lose these changes.
+	// more than a minute. The loss of all nodes would lose these changes. It
+	// also means that deleted text cannot leave the backup.
 	BackupBehind Code = "BACKUP_BEHIND"
 )
 
