@@ -32,6 +32,7 @@ const never = math.MaxInt64
 // catalog is what the keys in a bucket say about its continuous backup.
 type catalog struct {
 	clusters []*history // ordered by their starts
+	owner    string     // the cluster that owns the bucket, or empty
 
 	// nowMS is the latest time that is not in the future, for the clock of this
 	// machine or for that of the cluster.
@@ -46,8 +47,7 @@ func readCatalog(ctx context.Context, b bucket.Bucket, progress progressFunc) (*
 	if err != nil {
 		return nil, err
 	}
-	owner, err := bucketowner.Owner(ctx, b)
-	if err != nil {
+	if c.owner, err = bucketowner.Owner(ctx, b); err != nil {
 		return nil, err
 	}
 	for _, id := range ids {
@@ -59,7 +59,7 @@ func readCatalog(ctx context.Context, b bucket.Bucket, progress progressFunc) (*
 			continue
 		}
 		c.clusters, c.nowMS = append(c.clusters, h), max(c.nowMS, h.endMS)
-		if id == owner { // an idle cluster uploads nothing, but still runs
+		if id == c.owner { // an idle cluster uploads nothing, but still runs
 			h.endMS = never
 		}
 	}
@@ -100,6 +100,26 @@ func (c *catalog) find(timeMS int64) (*history, base, error) {
 		return h, s, nil
 	}
 	return nil, base{}, c.withRanges(h.explain(timeMS))
+}
+
+// isReplaced reports whether another cluster has taken the bucket from a
+// cluster.
+func (c *catalog) isReplaced(h *history) bool { return c.owner != "" && c.owner != h.clusterID }
+
+// warnings returns the reasons why the state of a cluster after lastEntry may
+// lack changes that were acknowledged before a time.
+func (c *catalog) warnings(h *history, lastEntry uint64, timeMS int64) (texts []string) {
+	if c.isReplaced(h) && h.endsBefore(timeMS) {
+		texts = append(texts, fmt.Sprintf("another cluster has replaced cluster %s, but has no backup of that time; "+
+			"if it already ran, its changes are missing", h.clusterID))
+	}
+	if slices.ContainsFunc(h.log, func(o backup.LogObject) bool {
+		return o.First > lastEntry && !o.Time.IsZero() && o.Time.UnixMilli() < timeMS
+	}) {
+		texts = append(texts, "the clock of the cluster has gone back, so later changes with earlier times "+
+			"are missing; the newest state has them")
+	}
+	return texts
 }
 
 // withRanges adds the times that can be restored to an error.

@@ -29,6 +29,11 @@ type Restored struct {
 	// Either the cluster was idle after LastTime, or it uploaded nothing more.
 	Newest bool
 
+	// Warnings are reasons why the result may lack changes from before the
+	// time: a later cluster had uploaded nothing yet, or the clock of the old
+	// cluster has gone back. Show them to the operator.
+	Warnings []string
+
 	// Damage describes the damaged objects that other objects have replaced.
 	// The result is still complete.
 	Damage []string
@@ -107,6 +112,7 @@ func (o RestoreOptions) restoreFrom(ctx context.Context, c *catalog, timeMS int6
 		r = Restored{
 			OldClusterID: h.clusterID, LastEntry: f.Applied(), LastTime: time.UnixMilli(f.TimeMS()),
 			ConfirmedEntry: f.Comparison().Verified, Newest: h.endsBefore(timeMS),
+			Warnings: c.warnings(h, f.Applied(), timeMS),
 		}
 		for _, damage := range h.damage {
 			r.Damage = append(r.Damage, damage.Error())

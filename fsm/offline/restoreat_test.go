@@ -183,6 +183,28 @@ func TestRestoreAt(t *testing.T) {
 	}
 }
 
+// A restore says so if it may lack changes from before its time.
+func TestRestoreAt_Warnings(t *testing.T) {
+	heavy.Only(t)
+	c, _ := newFakeCluster(t)
+	before := c.change(2)
+	c.change(1000) // a wrong clock
+	c.upload()
+	last := c.change(4)
+	c.upload()
+	must(0, TakeBucket(t.Context(), c.bucket, "new"))
+	expect := func(at time.Time, entry uint64, want string) {
+		t.Helper()
+		got := c.expectRestore(at, entry).Warnings
+		if len(got) != min(len(want), 1) || !strings.Contains(fmt.Sprint(got), want) {
+			t.Errorf("%v: got the warnings %q, want %q", at, got, want)
+		}
+	}
+	expect(second(3), before, "")
+	expect(second(5), before, "has gone back")
+	expect(time.Time{}, last, "has replaced cluster old")
+}
+
 func TestRestoreAt_TakeBucket(t *testing.T) {
 	heavy.Only(t)
 	c, base := newFakeCluster(t)

@@ -42,8 +42,9 @@ type VerifiedBucket struct {
 //
 // The error lists all problems. It wraps [ErrCorrupt] if objects are damaged or
 // missing, and [ErrTimeNotInBackup] if the newest state cannot be restored for
-// another reason. In both cases, [VerifiedBucket.Ranges] has the times that are
-// left. An earlier gap in the backup is no error, and only divides the ranges.
+// another reason, such as an owner of the bucket that has uploaded nothing. In
+// both cases, [VerifiedBucket.Ranges] has the times that are left. An earlier
+// gap in the backup is no error, and only divides the ranges.
 func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption) (v VerifiedBucket, err error) {
 	defer addPrefix(&err, "chat: verify the bucket")
 	if b == nil {
@@ -68,6 +69,10 @@ func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption)
 	v.Ranges = c.ranges()
 	if _, _, err := c.find(never); err != nil && len(problems) == 0 {
 		return v, fmt.Errorf("the newest state cannot be restored: %w", err)
+	}
+	if c.isReplaced(c.clusterAt(never)) {
+		problems = append(problems, fmt.Errorf("%w: cluster %s owns the bucket, but has no backup there; "+
+			"start its nodes with a backup window", ErrTimeNotInBackup, c.owner))
 	}
 	return v, errors.Join(problems...)
 }

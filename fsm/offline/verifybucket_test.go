@@ -57,4 +57,7 @@ func TestVerifyBucket(t *testing.T) {
 		return nil
 	})
 	expect("old 8 now", nil)
+
+	must(0, TakeBucket(ctx, c.bucket, "new"))
+	expect("old 8 now", ErrTimeNotInBackup, "cluster new owns the bucket, but has no backup")
 }

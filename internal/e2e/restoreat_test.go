@@ -3,6 +3,7 @@ package e2e
 import (
 	"io"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/fsm/offline"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -81,6 +83,39 @@ func TestRestoreAt_Mistakes(t *testing.T) {
 		_, err := offline.VerifyBucket(ctx, c.Bucket)
 		if expectError(t, err, offline.ErrCorrupt); err != nil && !strings.Contains(err.Error(), "1 of the 2 files") {
 			t.Errorf("got %v, want one missing file", err)
+		}
+	})
+}
+
+// TestRestoreAt_TestCluster restores a cluster without taking the bucket. That
+// cluster deletes a file and outlives its window, but changes no object.
+func TestRestoreAt_TestCluster(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c, b := startWithBackup(t, 1, time.Minute)
+		n, alice := c.Nodes[0], c.Client("alice")
+		file := mustGet(alice.Upload(ctx, strings.NewReader("text"), client.UploadOptions{Name: "note.txt"}))
+		sent := mustGet(alice.Send(ctx, client.ToUser("alice"), client.Draft{Attachments: []client.Attachment{file}}))
+		n.Stop()
+		before := b.Objects("")
+		n.Options.DataDir = filepath.Join(t.TempDir(), "node")
+		mustGet(offline.RestoreAt(ctx, b, time.Time{}, offline.RestoreOptions{
+			NodeID: n.Name, DataDir: n.Options.DataDir, Advertise: n.Addr,
+		}))
+		n.Restart()
+		must(n.Ready(within(t, time.Minute)))
+		alice = c.Dial(n)
+		mustGet(alice.Login(ctx, "alice", chattest.Password))
+		must(alice.Delete(ctx, sent.RoomID, sent.Seq))
+		time.Sleep(3 * time.Minute)
+		if !reflect.DeepEqual(b.Objects(""), before) {
+			t.Error("the test cluster has changed the bucket")
+		}
+		if s := n.Status(); s.Backup.Window != 0 || !slices.ContainsFunc(s.Findings, func(f cluster.Finding) bool {
+			return f.Code == cluster.BucketOfOtherCluster
+		}) {
+			t.Errorf("got the backup %+v and the findings %v", s.Backup, s.Findings)
 		}
 	})
 }

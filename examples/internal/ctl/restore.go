@@ -53,7 +53,7 @@ func restoreBackup(ctx context.Context, c *call) error {
 	}
 	object["old_cluster"], object["cluster"], object["newest"] = r.OldClusterID, r.NewClusterID, r.Newest
 	object["last_entry"], object["last_time"], object["confirmed_entry"] = r.LastEntry, r.LastTime, r.ConfirmedEntry
-	object["damage"] = append([]string{}, r.Damage...)
+	object["warnings"], object["damage"] = append([]string{}, r.Warnings...), append([]string{}, r.Damage...)
 	return c.print(object, "%s%s", describeRestored(r, at), c.stepsAfterRestore(o))
 }
 
@@ -111,6 +111,9 @@ func describeRestored(r offline.Restored, at time.Time) string {
 	if r.Newest && !at.IsZero() {
 		text.WriteString("  the backup has no later change: the cluster was idle then, or could not upload\n")
 	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(&text, "  warning: %s\n", warning)
+	}
 	for _, damage := range r.Damage {
 		fmt.Fprintf(&text, "  warning: %s; other objects had the same data\n", damage)
 	}
@@ -139,6 +142,11 @@ func (c *call) stepsAfterRestore(o offline.RestoreOptions) string {
 	if c.takeBucket {
 		first, bucket = "Stop all old nodes. Start it with", "The new cluster owns the bucket. "+
 			"Give all nodes the --backup-window of the old ones, or the backup ends.\n"
+	}
+	if c.takeBucket && c.from == "" {
+		// The bucket does not know the window, and a guess that is too short
+		// would delete a part of the backup.
+		flags += " --backup-window WINDOW"
 	}
 	return fmt.Sprintf("%s now contains node %s of a new cluster. %s\n"+
 		"  standalone --id %s --host %s --port %d --data-dir %s%s\n"+
