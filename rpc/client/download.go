@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -76,13 +75,18 @@ func (d *Download) Close() error {
 	return nil
 }
 
-// run passes the content to Read. The cause of ctx becomes the last result of
-// Read, which is io.EOF after a success.
+// run passes the content to Read. The cause of ctx becomes the error of Read.
 func (d *Download) run(ctx context.Context, uri string) {
 	defer close(d.done)
 	defer context.AfterFunc(d.transfer.client.ctx, func() { d.cancel(chaterr.ErrClosed) })()
 	// This also ends a write for which the program never calls Read.
-	context.AfterFunc(ctx, func() { d.output.CloseWithError(context.Cause(ctx)) })
+	context.AfterFunc(ctx, func() {
+		err := context.Cause(ctx)
+		if errors.Is(err, io.EOF) { // Read would report a complete file
+			err = ctx.Err()
+		}
+		d.output.CloseWithError(err)
+	})
 	req := &chatpb.DownloadFileRequest{Uri: uri}
 	err := d.transfer.run(ctx, req, func(ctx context.Context, conn *connection, watchdog *watchdog) error {
 		for {
@@ -96,7 +100,10 @@ func (d *Download) run(ctx context.Context, uri string) {
 	if err == nil && !bytes.Equal(d.hash.Sum(nil), d.wantHash) {
 		err = fmt.Errorf("%w: the content of %s does not have the SHA-256 of its upload", chaterr.ErrFileDamaged, uri)
 	}
-	d.cancel(cmp.Or(err, io.EOF))
+	if err == nil {
+		_ = d.output.Close() // never fails, and later errors do not replace io.EOF
+	}
+	d.cancel(err)
 }
 
 // receiveFromNode passes the rest of the file from one node to Read.

@@ -190,15 +190,16 @@ func TestDownload_Ends(t *testing.T) {
 		c := newFakeCluster(t)
 		c.file = newContent(100 << 10)
 		cl := c.newClient(c.startNode("n1:1"))
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
+		ctx, cancel := context.WithCancelCause(t.Context())
+		defer cancel(nil)
 		for _, tt := range []struct {
 			end  func(*Download)
 			want error
 		}{
 			{func(*Download) { time.Sleep(time.Hour) }, nil},
 			{func(d *Download) { d.Close() }, ErrClosed},
-			{func(*Download) { cancel(); ctx = t.Context() }, context.Canceled},
+			// An errgroup has this cause if another goroutine returns io.EOF.
+			{func(*Download) { cancel(io.EOF); ctx = t.Context() }, context.Canceled},
 			{func(*Download) { cl.Close() }, ErrClosed},
 		} {
 			d, err := cl.Download(ctx, "chat-file:a")
