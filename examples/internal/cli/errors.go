@@ -63,7 +63,7 @@ var explanations = []struct {
 		client.ErrQuotaExceeded, "your storage quota is used up",
 		"delete messages, or ask an operator for a higher quota",
 	},
-	{client.ErrNoBucket, "this cluster stores no files", "an operator can start its nodes with --bucket"},
+	{client.ErrNoBucket, "", ""},
 	{client.ErrBucketUnavailable, "the storage for files is unavailable", "messages still work; try again later"},
 	{client.ErrNoSuchFile, "there is no such file, or you may not read it", "perhaps its message is deleted"},
 	{client.ErrFileTooLarge, "", ""},

@@ -14,7 +14,8 @@ import (
 
 func TestFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := errors.Join(os.WriteFile("my  cat.gif", []byte("GIF89a......"), 0o600), os.Mkdir("in", 0o700)); err != nil {
+	gif := []byte("GIF89a\x28\x00\x1e\x00\x00\x00\x00") // the header for 40 × 30 pixels
+	if err := errors.Join(os.WriteFile("my  cat.gif", gif, 0o600), os.Mkdir("in", 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -25,12 +26,17 @@ func TestFiles(t *testing.T) {
 		alice.enter("upload bob my cat.gif", `there is no file "my"; a name with spaces needs quotes`)
 		alice.enter("upload bob in", "is a directory")
 		alice.enter(joinWords([]string{"upload", "bob", "my  cat.gif", "look", "here"}), "sent bob:1")
-		bob.enter("", "alice: look here [file my  cat.gif, 12 B] (/download alice:1)\n")
-		bob.enter("download alice:1 in", "saved in/my  cat.gif, 12 B\n")
-		bob.enter("download alice:1 in", "saved in/my  cat-2.gif, 12 B\n")
+		bob.enter("", "alice: look here [file my  cat.gif, 13 B] (/download alice:1)\n")
+		bob.enter("download alice:1 in", "saved in/my  cat.gif, 13 B\n")
+		bob.enter("download alice:1 in", "saved in/my  cat-2.gif, 13 B\n")
+		for m, err := range bob.client.History(t.Context(), client.ToUser("alice"), client.Query{}) {
+			if err != nil || m.Attachments[0].Width != 40 || m.Attachments[0].Height != 30 {
+				t.Errorf("got %+v, %v, want 40 × 30 pixels", m.Attachments, err)
+			}
+		}
 		bob.enter("download alice:1 out", "the directory out does not exist")
 		bob.enter("query alice", "")
-		bob.enter("/upload 'my  cat.gif'", "[file my  cat.gif, 12 B] (/download alice:2)\n")
+		bob.enter("/upload 'my  cat.gif'", "[file my  cat.gif, 13 B] (/download alice:2)\n")
 		bob.enter("/avatar 'my  cat.gif'", "your picture is now my  cat.gif")
 		bob.enter("/export data.zip", "exported")
 		bob.enter("/avatar --remove", "you have no picture now")
