@@ -137,7 +137,7 @@ func (s hostService) Post(ctx context.Context, r *adminpb.PostRequest) (*adminpb
 	}
 	result, err := s.proposeWithAccounts(ctx, r.Message.OperationId, command, senders...)
 	if err != nil {
-		return nil, explainInvalid(err, "a reply has no thread of its own; name the root of its thread")
+		return nil, explainUploader(explainInvalid(err, "a reply has no thread of its own; name the root of its thread"))
 	}
 	return &adminpb.PostResponse{Receipt: toReceipt(result)}, nil
 }
@@ -156,7 +156,7 @@ func (s hostService) UpdatePost(
 	if update.Mentions, update.Attachments, err = s.convertContent(u); err == nil {
 		_, err = s.proposeCommand(ctx, u.OperationId, &state.UpdatePost{Update: update})
 	}
-	return &adminpb.UpdatePostResponse{}, explainInvalid(err, "a message with a type needs a text")
+	return &adminpb.UpdatePostResponse{}, explainUploader(explainInvalid(err, "a message with a type needs a text"))
 }
 
 func (s hostService) ReadMessages(

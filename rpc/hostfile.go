@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"time"
@@ -48,4 +49,14 @@ func (s *Service) readObject(ctx context.Context, key string, offset int64, data
 		_, err = io.ReadFull(object, data)
 	}
 	return err
+}
+
+// explainUploader adds the rule for the files of a post to NO_SUCH_FILE. The
+// host program can read such a file, so the reason alone would mislead.
+func explainUploader(err error) error {
+	if !errors.Is(err, chaterr.ErrNoSuchFile) {
+		return err
+	}
+	return fmt.Errorf("%w: a message can have only files that its sender has uploaded; "+
+		"upload the file as a user, such as a bot, and post with that sender", err)
 }

@@ -3,6 +3,7 @@ package e2e
 import (
 	"archive/zip"
 	"bytes"
+	"errors"
 	"io"
 	"io/fs"
 	"slices"
@@ -81,5 +82,21 @@ func TestExportZip(t *testing.T) {
 				t.Errorf("%s has %q, %v; want %q", name, got, err, want)
 			}
 		}
+	})
+}
+
+// The host program can read every file, so NO_SUCH_FILE needs an explanation.
+func TestPost_FileOfSender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, ctx := chattest.New(t, 1), t.Context()
+		alice, host := c.Client("alice"), c.Leader().Node.Admin()
+		room := mustGet(alice.CreateRoom(ctx, "lobby"))
+		file := mustGet(alice.Upload(ctx, strings.NewReader("bill"), client.UploadOptions{}))
+		draft := client.Draft{Attachments: []client.Attachment{file}}
+		_, err := host.Post(ctx, room.ID, draft)
+		if !errors.Is(err, client.ErrNoSuchFile) || !strings.Contains(err.Error(), "post with that sender") {
+			t.Errorf("without a sender: got %v", err)
+		}
+		mustGet(host.PostAs(ctx, "alice", client.ToRoom(room.ID), draft))
 	})
 }

@@ -100,7 +100,9 @@ func (c *Client) RemoveMembers(ctx context.Context, roomID string, users ...stri
 // [client.Draft.OperationID] to the OperationID of the returned receipt, and
 // call Post again: the message still appears once.
 //
-// Other errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] for ReplyTo.
+// Other errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] for ReplyTo,
+// and [client.ErrNoSuchFile] for a stored file, which needs [Client.PostAs]
+// with its uploader.
 func (c *Client) Post(ctx context.Context, roomID string, d client.Draft) (client.Receipt, error) {
 	return c.PostAs(ctx, "", client.ToRoom(roomID), d)
 }
