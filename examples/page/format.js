@@ -8,7 +8,7 @@ export const units = [
 ];
 
 export const toSeconds = (duration) => Number(duration?.seconds ?? 0);
-export const largestUnit = (seconds) => units.find(([size]) => seconds % size === 0);
+const largestUnit = (seconds) => units.find(([size]) => seconds % size === 0);
 
 /**
  * formatLimit returns a duration in the largest unit that needs no rounding.

@@ -2,12 +2,13 @@
 // operators.
 import { ask } from "../dialog.js";
 import { h } from "../dom.js";
-import { formatLimit, largestUnit, toSeconds, units } from "../format.js";
+import { formatLimit, toSeconds, units } from "../format.js";
 import { button, heading, list, Loader, row } from "./elements.js";
 
 /**
  * allSettings describes the settings. labels has the texts for false and for
- * true. A setting without labels is a duration.
+ * true. A setting whose name ends with Bytes is a size, and the others are
+ * durations. With isLimited, "No limit" is not offered.
  */
 const allSettings = [
   {
@@ -33,7 +34,26 @@ const allSettings = [
     title: "Retention",
     text: "Messages are removed after this time, or earlier if their room has such a rule.",
   },
+  { name: "maxFileBytes", title: "Largest file", text: "One file can have this size, at most 5 GiB.", isLimited: true },
+  {
+    name: "fileQuotaBytes",
+    title: "Files of an account",
+    text: "The files of an account can have this size for each year of its age. A lower quota removes no files.",
+  },
+  { name: "guestFileQuotaBytes", title: "Files of a guest", text: "The files of a guest can have this size." },
 ];
+
+const sizeUnits = [
+  [2 ** 30, "GiB"],
+  [2 ** 20, "MiB"],
+  [2 ** 10, "KiB"],
+  [1, "bytes"],
+];
+
+function formatBytes(value) {
+  const [size, unit] = sizeUnits.find(([size]) => Number(value) % size === 0);
+  return value ? `${Number(value) / size} ${unit}` : "No limit";
+}
 
 export function settingsSection({ admin }) {
   const save = async (change) => {
@@ -50,10 +70,15 @@ export function settingsSection({ admin }) {
 }
 
 function createRow(setting, value, save) {
-  const { title, text, labels } = setting;
-  const change = button("Change…", () => (labels ? askForChoice : askForDuration)(setting, value, save), "link");
+  const { name, title, text, labels } = setting;
+  const [askFor, format] = labels
+    ? [askForChoice, (value) => labels[+value]]
+    : name.endsWith("Bytes")
+      ? [askForSize, formatBytes]
+      : [askForDuration, formatLimit];
+  const change = button("Change…", () => askFor(setting, value, save), "link");
   change.ariaLabel = `Change: ${title}`;
-  const current = h("span", {}, labels ? labels[+value] : formatLimit(value));
+  const current = h("span", {}, format(value));
   return row(title, [], [text], h("p", { className: "value" }, current, change));
 }
 
@@ -62,16 +87,26 @@ function askForChoice({ name, title, text, labels }, value, save) {
   ask({ title, text, fields, action: "Save" }, ({ choice }) => +choice === +value || save({ [name]: choice === "1" }));
 }
 
-function askForDuration({ name, title, text }, value, save) {
-  const old = toSeconds(value);
-  const [size] = largestUnit(old);
-  const options = [[0, "No limit"], ...units.map(([size, noun]) => [size, `Limit in ${noun}s`])];
+function askForDuration(setting, value, save) {
+  const plurals = units.map(([size, noun]) => [size, `${noun}s`]);
+  askForLimit(setting, toSeconds(value), plurals, (seconds) => save({ [setting.name]: { seconds } }));
+}
+
+function askForSize(setting, value, save) {
+  askForLimit(setting, Number(value), sizeUnits, (bytes) => save({ [setting.name]: bytes }));
+}
+
+/** askForLimit asks for a number and a unit, and saves their product. */
+function askForLimit({ title, text, isLimited }, old, units, save) {
+  const [size] = units.find(([size]) => old % size === 0);
+  const options = units.map(([size, plural]) => [size, `Limit in ${plural}`]);
+  if (!isLimited) options.unshift([0, "No limit"]);
   const fields = [
     { name: "unit", type: "select", label: "Limit", options, value: old && size },
     { name: "amount", type: "number", label: "Number", value: old / size || "", min: 1, required: true },
   ];
   const { elements } = ask({ title, text, fields, action: "Save" }, async ({ unit, amount }) => {
-    if (unit * amount !== old) await save({ [name]: { seconds: BigInt(unit * amount) } });
+    if (unit * amount !== old) await save(BigInt(unit * amount));
   });
   elements.unit.onchange = () =>
     void (elements.amount.disabled = elements.amount.parentElement.hidden = !+elements.unit.value);

@@ -2,6 +2,8 @@ package browsertest
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -46,7 +48,8 @@ func TestAdmin(t *testing.T) {
 func (a adminTest) testReports() {
 	const hostile = "<img src=x onerror=alert(1)> https://evil.example \u202egnp.exe"
 	a.ben.run(`for (const text of ["hello", %[1]q]) {
-	    await chat.messages.send({ target: toRoom(roomId), text, attachments: [{ name: %[1]q, uri: "https://evil.example/" + "x".repeat(200) }] });
+	    const file = await chat.files.upload(new File([text], "evidence.html"));
+	    await chat.messages.send({ target: toRoom(roomId), text, attachments: [file, { name: %[1]q, uri: "https://evil.example/" + "x".repeat(200) }] });
 	  }`, hostile)
 	a.olga.run(`await chat.messages.reportMessage({ roomId, seq: 2n, reason: %q })`, hostile)
 	a.page.click("nav a", "Reports")
@@ -60,6 +63,12 @@ func (a adminTest) testReports() {
 	a.page.click(".report button", "Delete message")
 	a.page.submit("Delete message")
 	a.page.sees(".report .tag", "message deleted")
+	dir := a.page.allowDownloads()
+	a.page.click(".reported button", "Save evidence.html")
+	waitUntil(a.t, "the file of the report is saved", func() bool {
+		data, err := os.ReadFile(filepath.Join(dir, "evidence.html"))
+		return err == nil && string(data) == hostile
+	})
 	a.page.click(".report button", "Resolve")
 	a.page.submit("Resolve report", "resolution", "<b>spam</b>")
 	a.page.sees(".notice", "no such reports")
@@ -129,6 +138,8 @@ func (a adminTest) testRetention() {
 	a.olga.expect(times, "2592000,3600")
 	a.changeSetting("Retention", "amount", "60") // needs no confirmation
 	a.page.sees(".value", "60 days")
+	a.changeSetting("Largest file", "unit", "1048576", "amount", "2048")
+	a.page.sees(".value", "2 GiB")
 	a.page.checkAccessible(a.axe, "settings")
 }
 

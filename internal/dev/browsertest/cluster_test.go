@@ -37,7 +37,8 @@ func startCluster(t *testing.T) cluster {
 		id := fmt.Sprint("node", i+1)
 		host, port, _ := net.SplitHostPort(addr) // it has both
 		cmd := exec.CommandContext(t.Context(), binary, "--id", id, "--host", host, "--port", port, "--data-dir", filepath.Join(dir, id),
-			"--expect", "3", "--join", strings.Join(c.addrs, ","), "--secret-file", c.secretFile, "--push", "mailto:a@example.com", "--stop-with-stdin")
+			"--expect", "3", "--join", strings.Join(c.addrs, ","), "--secret-file", c.secretFile, "--push", "mailto:a@example.com",
+			"--bucket", filepath.Join(dir, "bucket"), "--stop-with-stdin")
 		cmd.Stderr = t.Output()
 		if _, err := cmd.StdinPipe(); err != nil {
 			t.Fatal(err)

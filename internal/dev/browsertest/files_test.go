@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	cdpbrowser "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/chromedp"
 )
 
@@ -17,6 +18,17 @@ func (a person) willChoose(file string) {
 	    this.files = files.files;
 	    this.dispatchEvent(new Event("change"));
 	  }`, file)
+}
+
+// allowDownloads returns the directory in which the browser then saves files.
+func (a person) allowDownloads() string {
+	a.t.Helper()
+	dir := a.t.TempDir()
+	downloads := cdpbrowser.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: dir, BrowserContextID: chromedp.FromContext(a).BrowserContextID}
+	if _, err := chromedp.Call(a, cdpbrowser.SetDownloadBehavior, downloads); err != nil {
+		a.t.Fatal(err)
+	}
+	return dir
 }
 
 // TestPage_Files: a photo and an avatar load for another user, the script in a

@@ -6,9 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	cdpbrowser "github.com/chromedp/cdproto/browser"
-	"github.com/chromedp/chromedp"
 )
 
 // TestPage_Search: results lead to an old message, and on a phone to a thread
@@ -51,11 +48,7 @@ func TestPage_Export(t *testing.T) {
 	ann.loadPage(room)
 	ann.say("my words")
 	ann.hasOnce("my words")
-	dir := t.TempDir()
-	downloads := cdpbrowser.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: dir, BrowserContextID: chromedp.FromContext(ann).BrowserContextID}
-	if _, err := chromedp.Call(ann, cdpbrowser.SetDownloadBehavior, downloads); err != nil {
-		t.Fatal(err)
-	}
+	dir := ann.allowDownloads()
 	ann.choose("#account", "Download my data")
 	ann.click("dialog button", "Download")
 	waitUntil(t, "the file has the account and the message", func() bool {
