@@ -226,8 +226,7 @@ export const FileURLSchema: GenMessage<FileURL> = /*@__PURE__*/
  *
  * A stored file has the URI "chat-file:ID". A client uploads the file, and then
  * puts this URI into Attachment.uri, Attachment.thumbnail_uri or an avatar_uri.
- * Only the uploader can use a file, and only once. A file that nothing refers
- * to expires a day after its upload.
+ * A file that nothing refers to expires a day after its upload.
  *
  * Use: Only the uploader can use a file, and only once: in one message, or as
  * one avatar. A second use fails with INVALID, so upload the file again.

@@ -6,15 +6,15 @@ import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobu
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Role } from "../../v1/cluster_pb.ts";
 import { file_chat_v1_cluster } from "../../v1/cluster_pb.ts";
-import type { Timestamp } from "@bufbuild/protobuf/wkt";
-import { file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
+import type { Duration, Timestamp } from "@bufbuild/protobuf/wkt";
+import { file_google_protobuf_duration, file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file chat/admin/v1/cluster.proto.
  */
 export const file_chat_admin_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChtjaGF0L2FkbWluL3YxL2NsdXN0ZXIucHJvdG8SDWNoYXQuYWRtaW4udjEi5gIKDUNsdXN0ZXJTdGF0dXMSDwoHbm9kZV9pZBgBIAEoCRISCgpjbHVzdGVyX2lkGAIgASgJEhEKCWxlYWRlcl9pZBgDIAEoCRIbCgRyb2xlGAQgASgOMg0uY2hhdC52MS5Sb2xlEg0KBXJlYWR5GAUgASgIEg4KBmRldGFpbBgGIAEoCRIMCgR0ZXJtGAcgASgEEhcKD2NvbW1pdHRlZF9pbmRleBgIIAEoBBIVCg1hcHBsaWVkX2luZGV4GAkgASgEEhYKDnZlcmlmaWVkX2luZGV4GAogASgEEg0KBWxldmVsGAsgASgNEg4KBnZvdGVycxgMIAEoBRIaChJmYWlsdXJlc190b2xlcmF0ZWQYDSABKAUSJgoHc2VydmVycxgOIAMoCzIVLmNoYXQuYWRtaW4udjEuU2VydmVyEigKCGZpbmRpbmdzGA8gAygLMhYuY2hhdC5hZG1pbi52MS5GaW5kaW5nIrEBCgZTZXJ2ZXISCgoCaWQYASABKAkSDwoHYWRkcmVzcxgCIAEoCRInCgRyb2xlGAMgASgOMhkuY2hhdC5hZG1pbi52MS5TZXJ2ZXJSb2xlEg0KBWFsaXZlGAQgASgIEg8KB2xlYXZpbmcYBSABKAgSCwoDbGFnGAYgASgEEjQKEGxhc3RfYW5zd2VyX3RpbWUYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIlUKB0ZpbmRpbmcSDAoEY29kZRgBIAEoCRIPCgdub2RlX2lkGAIgASgJEhAKCGNyaXRpY2FsGAMgASgIEgwKBHRleHQYBCABKAkSCwoDZml4GAUgASgJIl4KBFN0ZXASKQoGYWN0aW9uGAEgASgOMhkuY2hhdC5hZG1pbi52MS5TdGVwQWN0aW9uEg8KB25vZGVfaWQYAiABKAkSGgoSZmFpbHVyZXNfdG9sZXJhdGVkGAMgASgFIhIKEEdldFN0YXR1c1JlcXVlc3QiQQoRR2V0U3RhdHVzUmVzcG9uc2USLAoGc3RhdHVzGAEgASgLMhwuY2hhdC5hZG1pbi52MS5DbHVzdGVyU3RhdHVzIhEKD0RpYWdub3NlUmVxdWVzdCJAChBEaWFnbm9zZVJlc3BvbnNlEiwKBnN0YXR1cxgBIAEoCzIcLmNoYXQuYWRtaW4udjEuQ2x1c3RlclN0YXR1cyI7ChRSZW1vdmVTZXJ2ZXJzUmVxdWVzdBIQCghub2RlX2lkcxgBIAMoCRIRCglwbGFuX29ubHkYAiABKAgiOwoVUmVtb3ZlU2VydmVyc1Jlc3BvbnNlEiIKBXN0ZXBzGAEgAygLMhMuY2hhdC5hZG1pbi52MS5TdGVwIiYKEktlZXBTZXJ2ZXJzUmVxdWVzdBIQCghub2RlX2lkcxgBIAMoCSIVChNLZWVwU2VydmVyc1Jlc3BvbnNlIiwKGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCSIcChpUcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSpyCgpTZXJ2ZXJSb2xlEhsKF1NFUlZFUl9ST0xFX1VOU1BFQ0lGSUVEEAASFQoRU0VSVkVSX1JPTEVfVk9URVIQARIXChNTRVJWRVJfUk9MRV9TVEFOREJZEAISFwoTU0VSVkVSX1JPTEVfUkVQTElDQRADKqUBCgpTdGVwQWN0aW9uEhsKF1NURVBfQUNUSU9OX1VOU1BFQ0lGSUVEEAASHAoYU1RFUF9BQ1RJT05fQkVDT01FX1ZPVEVSEAESHgoaU1RFUF9BQ1RJT05fQkVDT01FX1NUQU5EQlkQAhIdChlTVEVQX0FDVElPTl9CRUNPTUVfTEVBREVSEAMSHQoZU1RFUF9BQ1RJT05fTEVBVkVfQ0xVU1RFUhAEMsoDCg5DbHVzdGVyU2VydmljZRJOCglHZXRTdGF0dXMSHy5jaGF0LmFkbWluLnYxLkdldFN0YXR1c1JlcXVlc3QaIC5jaGF0LmFkbWluLnYxLkdldFN0YXR1c1Jlc3BvbnNlEksKCERpYWdub3NlEh4uY2hhdC5hZG1pbi52MS5EaWFnbm9zZVJlcXVlc3QaHy5jaGF0LmFkbWluLnYxLkRpYWdub3NlUmVzcG9uc2USWgoNUmVtb3ZlU2VydmVycxIjLmNoYXQuYWRtaW4udjEuUmVtb3ZlU2VydmVyc1JlcXVlc3QaJC5jaGF0LmFkbWluLnYxLlJlbW92ZVNlcnZlcnNSZXNwb25zZRJUCgtLZWVwU2VydmVycxIhLmNoYXQuYWRtaW4udjEuS2VlcFNlcnZlcnNSZXF1ZXN0GiIuY2hhdC5hZG1pbi52MS5LZWVwU2VydmVyc1Jlc3BvbnNlEmkKElRyYW5zZmVyTGVhZGVyc2hpcBIoLmNoYXQuYWRtaW4udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBopLmNoYXQuYWRtaW4udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_chat_v1_cluster, file_google_protobuf_timestamp]);
+  fileDesc("ChtjaGF0L2FkbWluL3YxL2NsdXN0ZXIucHJvdG8SDWNoYXQuYWRtaW4udjEikwMKDUNsdXN0ZXJTdGF0dXMSDwoHbm9kZV9pZBgBIAEoCRISCgpjbHVzdGVyX2lkGAIgASgJEhEKCWxlYWRlcl9pZBgDIAEoCRIbCgRyb2xlGAQgASgOMg0uY2hhdC52MS5Sb2xlEg0KBXJlYWR5GAUgASgIEg4KBmRldGFpbBgGIAEoCRIMCgR0ZXJtGAcgASgEEhcKD2NvbW1pdHRlZF9pbmRleBgIIAEoBBIVCg1hcHBsaWVkX2luZGV4GAkgASgEEhYKDnZlcmlmaWVkX2luZGV4GAogASgEEg0KBWxldmVsGAsgASgNEg4KBnZvdGVycxgMIAEoBRIaChJmYWlsdXJlc190b2xlcmF0ZWQYDSABKAUSJgoHc2VydmVycxgOIAMoCzIVLmNoYXQuYWRtaW4udjEuU2VydmVyEigKCGZpbmRpbmdzGA8gAygLMhYuY2hhdC5hZG1pbi52MS5GaW5kaW5nEisKBmJhY2t1cBgQIAEoCzIbLmNoYXQuYWRtaW4udjEuQmFja3VwU3RhdHVzIrsBCgxCYWNrdXBTdGF0dXMSKQoGd2luZG93GAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEiYKA2FnZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtvbGRlc3RfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoKYmFzZV9ieXRlcxgEIAEoAxITCgtzdGF0ZV9ieXRlcxgFIAEoAyKxAQoGU2VydmVyEgoKAmlkGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSJwoEcm9sZRgDIAEoDjIZLmNoYXQuYWRtaW4udjEuU2VydmVyUm9sZRINCgVhbGl2ZRgEIAEoCBIPCgdsZWF2aW5nGAUgASgIEgsKA2xhZxgGIAEoBBI0ChBsYXN0X2Fuc3dlcl90aW1lGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJVCgdGaW5kaW5nEgwKBGNvZGUYASABKAkSDwoHbm9kZV9pZBgCIAEoCRIQCghjcml0aWNhbBgDIAEoCBIMCgR0ZXh0GAQgASgJEgsKA2ZpeBgFIAEoCSJeCgRTdGVwEikKBmFjdGlvbhgBIAEoDjIZLmNoYXQuYWRtaW4udjEuU3RlcEFjdGlvbhIPCgdub2RlX2lkGAIgASgJEhoKEmZhaWx1cmVzX3RvbGVyYXRlZBgDIAEoBSISChBHZXRTdGF0dXNSZXF1ZXN0IkEKEUdldFN0YXR1c1Jlc3BvbnNlEiwKBnN0YXR1cxgBIAEoCzIcLmNoYXQuYWRtaW4udjEuQ2x1c3RlclN0YXR1cyIRCg9EaWFnbm9zZVJlcXVlc3QiQAoQRGlhZ25vc2VSZXNwb25zZRIsCgZzdGF0dXMYASABKAsyHC5jaGF0LmFkbWluLnYxLkNsdXN0ZXJTdGF0dXMiOwoUUmVtb3ZlU2VydmVyc1JlcXVlc3QSEAoIbm9kZV9pZHMYASADKAkSEQoJcGxhbl9vbmx5GAIgASgIIjsKFVJlbW92ZVNlcnZlcnNSZXNwb25zZRIiCgVzdGVwcxgBIAMoCzITLmNoYXQuYWRtaW4udjEuU3RlcCImChJLZWVwU2VydmVyc1JlcXVlc3QSEAoIbm9kZV9pZHMYASADKAkiFQoTS2VlcFNlcnZlcnNSZXNwb25zZSIsChlUcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkiHAoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UqcgoKU2VydmVyUm9sZRIbChdTRVJWRVJfUk9MRV9VTlNQRUNJRklFRBAAEhUKEVNFUlZFUl9ST0xFX1ZPVEVSEAESFwoTU0VSVkVSX1JPTEVfU1RBTkRCWRACEhcKE1NFUlZFUl9ST0xFX1JFUExJQ0EQAyqlAQoKU3RlcEFjdGlvbhIbChdTVEVQX0FDVElPTl9VTlNQRUNJRklFRBAAEhwKGFNURVBfQUNUSU9OX0JFQ09NRV9WT1RFUhABEh4KGlNURVBfQUNUSU9OX0JFQ09NRV9TVEFOREJZEAISHQoZU1RFUF9BQ1RJT05fQkVDT01FX0xFQURFUhADEh0KGVNURVBfQUNUSU9OX0xFQVZFX0NMVVNURVIQBDLKAwoOQ2x1c3RlclNlcnZpY2USTgoJR2V0U3RhdHVzEh8uY2hhdC5hZG1pbi52MS5HZXRTdGF0dXNSZXF1ZXN0GiAuY2hhdC5hZG1pbi52MS5HZXRTdGF0dXNSZXNwb25zZRJLCghEaWFnbm9zZRIeLmNoYXQuYWRtaW4udjEuRGlhZ25vc2VSZXF1ZXN0Gh8uY2hhdC5hZG1pbi52MS5EaWFnbm9zZVJlc3BvbnNlEloKDVJlbW92ZVNlcnZlcnMSIy5jaGF0LmFkbWluLnYxLlJlbW92ZVNlcnZlcnNSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5SZW1vdmVTZXJ2ZXJzUmVzcG9uc2USVAoLS2VlcFNlcnZlcnMSIS5jaGF0LmFkbWluLnYxLktlZXBTZXJ2ZXJzUmVxdWVzdBoiLmNoYXQuYWRtaW4udjEuS2VlcFNlcnZlcnNSZXNwb25zZRJpChJUcmFuc2ZlckxlYWRlcnNoaXASKC5jaGF0LmFkbWluLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaKS5jaGF0LmFkbWluLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z", [file_chat_v1_cluster, file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * ClusterStatus is the state of a node and of its cluster, as that node knows
@@ -129,6 +129,14 @@ export type ClusterStatus = Message<"chat.admin.v1.ClusterStatus"> & {
    * @generated from field: repeated chat.admin.v1.Finding findings = 15;
    */
   findings: Finding[];
+
+  /**
+   * Unset if the node has no BackupWindow, or if the bucket belongs to another
+   * cluster.
+   *
+   * @generated from field: chat.admin.v1.BackupStatus backup = 16;
+   */
+  backup?: BackupStatus | undefined;
 };
 
 /**
@@ -137,6 +145,59 @@ export type ClusterStatus = Message<"chat.admin.v1.ClusterStatus"> & {
  */
 export const ClusterStatusSchema: GenMessage<ClusterStatus> = /*@__PURE__*/
   messageDesc(file_chat_admin_v1_cluster, 0);
+
+/**
+ * BackupStatus is the state of the continuous backup.
+ *
+ * @generated from message chat.admin.v1.BackupStatus
+ */
+export type BackupStatus = Message<"chat.admin.v1.BackupStatus"> & {
+  /**
+   * How far a restore can go back.
+   *
+   * @generated from field: google.protobuf.Duration window = 1;
+   */
+  window?: Duration | undefined;
+
+  /**
+   * A restore from the bucket has all changes that are older. It is 0 if the
+   * bucket has every change, and about a second in a busy cluster.
+   *
+   * @generated from field: google.protobuf.Duration age = 2;
+   */
+  age?: Duration | undefined;
+
+  /**
+   * The time of the oldest base, which is a copy of the whole state. No earlier
+   * time of this cluster can be restored. Unset until the leader has found or
+   * written a base.
+   *
+   * @generated from field: google.protobuf.Timestamp oldest_time = 3;
+   */
+  oldestTime?: Timestamp | undefined;
+
+  /**
+   * The size that the base in progress has reached.
+   *
+   * @generated from field: int64 base_bytes = 4;
+   */
+  baseBytes: bigint;
+
+  /**
+   * The size of the state on disk, which is roughly the final size of the base
+   * in progress. It is 0 unless the leader is writing a base.
+   *
+   * @generated from field: int64 state_bytes = 5;
+   */
+  stateBytes: bigint;
+};
+
+/**
+ * Describes the message chat.admin.v1.BackupStatus.
+ * Use `create(BackupStatusSchema)` to create a new message.
+ */
+export const BackupStatusSchema: GenMessage<BackupStatus> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_cluster, 1);
 
 /**
  * Server is the entry of a node in the raft configuration of a cluster.
@@ -199,7 +260,7 @@ export type Server = Message<"chat.admin.v1.Server"> & {
  * Use `create(ServerSchema)` to create a new message.
  */
 export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 1);
+  messageDesc(file_chat_admin_v1_cluster, 2);
 
 /**
  * Finding is a problem of the cluster that needs an operator.
@@ -249,7 +310,7 @@ export type Finding = Message<"chat.admin.v1.Finding"> & {
  * Use `create(FindingSchema)` to create a new message.
  */
 export const FindingSchema: GenMessage<Finding> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 2);
+  messageDesc(file_chat_admin_v1_cluster, 3);
 
 /**
  * Step is one change of the raft configuration during a removal.
@@ -282,7 +343,7 @@ export type Step = Message<"chat.admin.v1.Step"> & {
  * Use `create(StepSchema)` to create a new message.
  */
 export const StepSchema: GenMessage<Step> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 3);
+  messageDesc(file_chat_admin_v1_cluster, 4);
 
 /**
  * @generated from message chat.admin.v1.GetStatusRequest
@@ -295,7 +356,7 @@ export type GetStatusRequest = Message<"chat.admin.v1.GetStatusRequest"> & {
  * Use `create(GetStatusRequestSchema)` to create a new message.
  */
 export const GetStatusRequestSchema: GenMessage<GetStatusRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 4);
+  messageDesc(file_chat_admin_v1_cluster, 5);
 
 /**
  * @generated from message chat.admin.v1.GetStatusResponse
@@ -312,7 +373,7 @@ export type GetStatusResponse = Message<"chat.admin.v1.GetStatusResponse"> & {
  * Use `create(GetStatusResponseSchema)` to create a new message.
  */
 export const GetStatusResponseSchema: GenMessage<GetStatusResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 5);
+  messageDesc(file_chat_admin_v1_cluster, 6);
 
 /**
  * @generated from message chat.admin.v1.DiagnoseRequest
@@ -325,7 +386,7 @@ export type DiagnoseRequest = Message<"chat.admin.v1.DiagnoseRequest"> & {
  * Use `create(DiagnoseRequestSchema)` to create a new message.
  */
 export const DiagnoseRequestSchema: GenMessage<DiagnoseRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 6);
+  messageDesc(file_chat_admin_v1_cluster, 7);
 
 /**
  * @generated from message chat.admin.v1.DiagnoseResponse
@@ -346,7 +407,7 @@ export type DiagnoseResponse = Message<"chat.admin.v1.DiagnoseResponse"> & {
  * Use `create(DiagnoseResponseSchema)` to create a new message.
  */
 export const DiagnoseResponseSchema: GenMessage<DiagnoseResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 7);
+  messageDesc(file_chat_admin_v1_cluster, 8);
 
 /**
  * @generated from message chat.admin.v1.RemoveServersRequest
@@ -372,7 +433,7 @@ export type RemoveServersRequest = Message<"chat.admin.v1.RemoveServersRequest">
  * Use `create(RemoveServersRequestSchema)` to create a new message.
  */
 export const RemoveServersRequestSchema: GenMessage<RemoveServersRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 8);
+  messageDesc(file_chat_admin_v1_cluster, 9);
 
 /**
  * @generated from message chat.admin.v1.RemoveServersResponse
@@ -391,7 +452,7 @@ export type RemoveServersResponse = Message<"chat.admin.v1.RemoveServersResponse
  * Use `create(RemoveServersResponseSchema)` to create a new message.
  */
 export const RemoveServersResponseSchema: GenMessage<RemoveServersResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 9);
+  messageDesc(file_chat_admin_v1_cluster, 10);
 
 /**
  * @generated from message chat.admin.v1.KeepServersRequest
@@ -408,7 +469,7 @@ export type KeepServersRequest = Message<"chat.admin.v1.KeepServersRequest"> & {
  * Use `create(KeepServersRequestSchema)` to create a new message.
  */
 export const KeepServersRequestSchema: GenMessage<KeepServersRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 10);
+  messageDesc(file_chat_admin_v1_cluster, 11);
 
 /**
  * @generated from message chat.admin.v1.KeepServersResponse
@@ -421,7 +482,7 @@ export type KeepServersResponse = Message<"chat.admin.v1.KeepServersResponse"> &
  * Use `create(KeepServersResponseSchema)` to create a new message.
  */
 export const KeepServersResponseSchema: GenMessage<KeepServersResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 11);
+  messageDesc(file_chat_admin_v1_cluster, 12);
 
 /**
  * @generated from message chat.admin.v1.TransferLeadershipRequest
@@ -440,7 +501,7 @@ export type TransferLeadershipRequest = Message<"chat.admin.v1.TransferLeadershi
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 12);
+  messageDesc(file_chat_admin_v1_cluster, 13);
 
 /**
  * @generated from message chat.admin.v1.TransferLeadershipResponse
@@ -453,7 +514,7 @@ export type TransferLeadershipResponse = Message<"chat.admin.v1.TransferLeadersh
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_cluster, 13);
+  messageDesc(file_chat_admin_v1_cluster, 14);
 
 /**
  * ServerRole says whether a server votes. Servers of all roles have all data
