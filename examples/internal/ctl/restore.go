@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/chat/examples/internal/bucketurl"
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/fsm/offline"
 )
 
@@ -63,7 +64,7 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 		return time.Time{}, nil
 	}
 	if age, ok := strings.CutSuffix(text, " ago"); ok {
-		if d, err := time.ParseDuration(age); err == nil && d >= 0 {
+		if d, err := config.ParseDuration(age); err == nil && d >= 0 {
 			return now.Add(-d), nil
 		}
 	}
@@ -132,7 +133,9 @@ func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05
 
 // stepsAfterRestore returns what the operator has to do next.
 func (c *call) stepsAfterRestore(o offline.RestoreOptions) string {
-	first, flags, others, bucket := "Stop all old nodes. Start it with", "", "", ""
+	first, flags, others := "Stop all old nodes. Start it with", "", ""
+	bucket := "If the old cluster had a bucket, give it to the new nodes, and run take-bucket; " +
+		"until then, users cannot send files.\n"
 	if c.bucket != "" {
 		flags, others = " --bucket "+quoteForShell(c.bucket), " the same --bucket,"
 		first, bucket = "Start it with", "The old cluster still owns the bucket, as it should during a test: "+
