@@ -37,6 +37,11 @@ linters:
       - path: _test\.go
         linters: [errorlint]
         text: comparing with
+      # A reader ends with io.EOF itself. An error that wraps io.EOF is a failure,
+      # and a bucket must not take it for the end of an object.
+      - path: ^(fsm/bucket|internal/bucketowner)/
+        linters: [errorlint]
+        source: '[=!]= io\.EOF'
       # A helper of tests keeps a parameter that has only one value, because the
       # value explains the test at the call.
       - path: _test\.go

@@ -188,8 +188,8 @@ var errUnusableBase = errors.New("the base is unusable")
 // other error unchanged.
 func (h *history) forgetBase(s base, err error) error {
 	if errors.Is(err, chaterr.ErrDiverged) {
-		err = fmt.Errorf("%w: the log does not lead from base %s to the hash of the cluster: %v",
-			ErrCorrupt, s.Prefix(), err)
+		err = fmt.Errorf("%w: the log does not lead from base %s to the hash of the cluster: %s",
+			ErrCorrupt, s.Prefix(), err.Error()) // only the backup is damaged, so ErrDiverged is not wrapped
 	}
 	if !errors.Is(err, ErrCorrupt) {
 		return err

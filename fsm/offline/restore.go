@@ -57,7 +57,7 @@ func (o RestoreOptions) validate() (err error) {
 		err = errors.New("DataDir is empty: want a directory that only this node uses")
 	}
 	if o.TakeBucket && o.Bucket == nil {
-		err = errors.Join(err, errors.New("Bucket is nil: TakeBucket needs the bucket of the cluster"))
+		err = errors.Join(err, errors.New("TakeBucket is set, but Bucket is not: want the bucket of the cluster"))
 	}
 	return errors.Join(node.CheckID("NodeID", o.NodeID), err, node.CheckAddress("Advertise", o.Advertise))
 }

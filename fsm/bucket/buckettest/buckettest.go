@@ -130,7 +130,10 @@ func (s suite) checkList() {
 			})...)
 		}
 	}
-	for range s.bucket.List(s.t.Context(), s.prefix, "") {
+	for _, err := range s.bucket.List(s.t.Context(), s.prefix, "") {
+		if err != nil {
+			s.t.Errorf("List: %v", err)
+		}
 		break // the sequence must end without a panic
 	}
 }

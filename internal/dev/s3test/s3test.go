@@ -55,7 +55,7 @@ func Start(t testing.TB) *Server {
 	if os.Getenv("CHAT_S3") != "required" {
 		t.Skip("needs SeaweedFS; set CHAT_S3=required")
 	}
-	dir, ports, adminSecret := t.TempDir(), freePorts(t, 8), rand.Text()
+	dir, ports, adminSecret := t.TempDir(), freePorts(8), rand.Text()
 	s := &Server{Endpoint: "http://127.0.0.1:" + ports[0], AccessKey: rand.Text(), SecretKey: rand.Text(), t: t}
 	config := filepath.Join(dir, "s3.json")
 	s.must(os.WriteFile(config, fmt.Appendf(nil, identities, adminSecret, s.AccessKey, s.SecretKey), 0o600))
@@ -140,7 +140,7 @@ func (s *Server) must(err error) {
 
 // freePorts returns distinct ports below those of outgoing connections, so that
 // no connection takes one before the server listens.
-func freePorts(t testing.TB, count int) (ports []string) {
+func freePorts(count int) (ports []string) {
 	for len(ports) < count {
 		port := fmt.Sprint(10_000 + mathrand.IntN(20_000))
 		if l, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
