@@ -3,6 +3,7 @@ package maintenance
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -47,7 +48,12 @@ type Files struct {
 
 	// Only Run uses the fields below.
 
-	lastListed  string // key after which the listing continues
+	// A directory reads all its names for each call of List. So one listing
+	// stays open from pass to pass. Both functions are nil while none is open.
+	nextKey     func() (string, error, bool)
+	stopListing func()
+
+	lastListed  string // key after which an interrupted listing continues
 	nextListing time.Time
 }
 
@@ -55,8 +61,10 @@ type Files struct {
 func (f *Files) Run(ctx context.Context) {
 	ticker := time.NewTicker(cleanupInterval)
 	defer ticker.Stop()
+	defer f.closeListing()
 	for awaitDisk(ctx, f.readUsage) && nextTick(ctx, ticker) {
 		if r := f.cleanup.replica; f.bucket == nil || !r.Leading() || r.Err() != nil {
+			f.closeListing()
 			continue
 		}
 		// A missing bucket is no fault, and that of another cluster is a
@@ -163,21 +171,32 @@ func (f *Files) listObjects(ctx context.Context) error {
 	if time.Now().Before(f.nextListing) {
 		return nil
 	}
+	if f.nextKey == nil {
+		f.nextKey, f.stopListing = iter.Pull2(f.bucket.List(ctx, state.FileKeyPrefix, f.lastListed))
+	}
 	var ids []string
-	for key, err := range f.bucket.List(ctx, state.FileKeyPrefix, f.lastListed) {
+	for len(ids) < maxListedObjects {
+		key, err, ok := f.nextKey()
 		if err != nil {
+			f.closeListing()
 			return err
 		}
-		if ids = append(ids, strings.TrimPrefix(key, state.FileKeyPrefix)); len(ids) == maxListedObjects {
-			break
+		if !ok {
+			f.closeListing()
+			f.lastListed, f.nextListing = "", time.Now().Add(listingPause)
+			return f.queueOrphans(ctx, ids)
 		}
+		ids = append(ids, strings.TrimPrefix(key, state.FileKeyPrefix))
 	}
-	if len(ids) == maxListedObjects {
-		f.lastListed = state.FileKeyPrefix + ids[len(ids)-1]
-	} else {
-		f.lastListed, f.nextListing = "", time.Now().Add(listingPause)
-	}
+	f.lastListed = state.FileKeyPrefix + ids[len(ids)-1]
 	return f.queueOrphans(ctx, ids)
+}
+
+func (f *Files) closeListing() {
+	if f.nextKey != nil {
+		f.stopListing()
+		f.nextKey, f.stopListing = nil, nil
+	}
 }
 
 // queueOrphans queues those of some objects that have no record, unless the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"strings"
 	"testing"
 	"time"
@@ -25,6 +26,7 @@ type fileTest struct {
 	files    *Files
 	checkErr error
 	uploads  int
+	listings int
 }
 
 func newFileTest(t *testing.T, backupWindow time.Duration) *fileTest {
@@ -35,6 +37,11 @@ func newFileTest(t *testing.T, backupWindow time.Duration) *fileTest {
 }
 
 func (f *fileTest) Check(context.Context) error { return f.checkErr }
+
+func (f *fileTest) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
+	f.listings++
+	return f.Memory.List(ctx, prefix, after)
+}
 
 func (f *fileTest) put(name string) {
 	if err := f.Put(f.t.Context(), state.FileKeyPrefix+name, strings.NewReader(""), 0); err != nil {
@@ -140,7 +147,7 @@ func TestFiles_BackupWindow(t *testing.T) {
 	f.expectObjects(30*day, 0, nil)
 }
 
-// TestFiles_Orphans lists more objects than one pass examines.
+// TestFiles_Orphans lists more objects than one pass examines, with one call.
 func TestFiles_Orphans(t *testing.T) {
 	f := newFileTest(t, 0)
 	f.sendFile()
@@ -153,6 +160,9 @@ func TestFiles_Orphans(t *testing.T) {
 	}
 	f.expectObjects(state.RestoreGrace-time.Minute, maxListedObjects+2, nil)
 	f.expectObjects(state.RestoreGrace+time.Minute, maxListedObjects+1, nil)
+	if f.listings != 1 {
+		t.Errorf("the bucket was listed %d times", f.listings)
+	}
 }
 
 // TestFiles_OtherCluster: a cluster that was restored for a test does not queue
