@@ -2233,7 +2233,9 @@ type FileUsage struct {
 	Day      int64 `protobuf:"varint,4,opt,name=day,proto3" json:"day,omitempty"`
 	DayBytes int64 `protobuf:"varint,5,opt,name=day_bytes,json=dayBytes,proto3" json:"day_bytes,omitempty"`
 	// Quota that an operator has set for this account. 0 means no limit.
-	QuotaBytes    *int64 `protobuf:"varint,6,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
+	QuotaBytes *int64 `protobuf:"varint,6,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
+	// Reservations on that day, including those of failed uploads.
+	DayFiles      int64 `protobuf:"varint,7,opt,name=day_files,json=dayFiles,proto3" json:"day_files,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2306,6 +2308,13 @@ func (x *FileUsage) GetDayBytes() int64 {
 func (x *FileUsage) GetQuotaBytes() int64 {
 	if x != nil && x.QuotaBytes != nil {
 		return *x.QuotaBytes
+	}
+	return 0
+}
+
+func (x *FileUsage) GetDayFiles() int64 {
+	if x != nil {
+		return x.DayFiles
 	}
 	return 0
 }
@@ -4094,7 +4103,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x03seq\x18\t \x01(\x04R\x03seq\x12\x18\n" +
 	"\areports\x18\n" +
 	" \x01(\x04R\areports\x12\x17\n" +
-	"\aurl_key\x18\v \x01(\fR\x06urlKey\"\xb4\x01\n" +
+	"\aurl_key\x18\v \x01(\fR\x06urlKey\"\xd1\x01\n" +
 	"\tFileUsage\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x03R\x05files\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12\x16\n" +
@@ -4102,7 +4111,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x03day\x18\x04 \x01(\x03R\x03day\x12\x1b\n" +
 	"\tday_bytes\x18\x05 \x01(\x03R\bdayBytes\x12$\n" +
 	"\vquota_bytes\x18\x06 \x01(\x03H\x00R\n" +
-	"quotaBytes\x88\x01\x01B\x0e\n" +
+	"quotaBytes\x88\x01\x01\x12\x1b\n" +
+	"\tday_files\x18\a \x01(\x03R\bdayFilesB\x0e\n" +
 	"\f_quota_bytes\"4\n" +
 	"\bImported\x12\x16\n" +
 	"\x06thread\x18\x01 \x01(\x04R\x06thread\x12\x10\n" +

@@ -84,7 +84,7 @@ func (t *tx) abandonFiles(c *AbandonFiles) *Result {
 		switch {
 		case f.GetStatus() == fileReserved && operationDay(f.TimeMs) == operationDay(now):
 			// No state has ever needed the bytes, so they need not wait for
-			// a backup to expire. An upload that breaks off is then free.
+			// a backup to expire, and need not count.
 			t.countUpload(f, -1)
 			t.queueFile(id, 0)
 		case isUnused(f):

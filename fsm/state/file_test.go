@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/fsm/fsmpb"
 	"example.com/chat/fsm/state/statetest"
 	"example.com/chat/internal/chaterr"
 )
@@ -328,6 +330,27 @@ func TestFile_Limits(t *testing.T) {
 	h.checkUsage()
 }
 
+// TestFile_Numbers writes the counts that many uploads would leave.
+func TestFile_Numbers(t *testing.T) {
+	h, alice, _, _ := newFileRoom(t)
+	reserve := func() *ReserveFile { return &ReserveFile{Id: h.newFileID()} }
+	usage, err := proto.Marshal(&fsmpb.FileUsage{Files: MaxFiles - 2, Day: operationDay(h.nowMS), DayFiles: MaxDailyUploads - 1})
+	if err = errors.Join(err, h.db.Set(key(keyFileUsage, alice.Account), usage, pebble.NoSync)); err != nil {
+		t.Fatal(err)
+	}
+	failed := reserve()
+	h.mustApply(alice, failed)
+	h.mustApply(Actor{}, &AbandonFiles{Ids: []string{failed.Id}})
+	h.checkRefused(alice, nil, reserve(), chaterr.ErrLimit)
+
+	h.nowMS += (24 * time.Hour).Milliseconds()
+	h.mustApply(alice, reserve())
+	h.mustApply(alice, reserve())
+	h.checkRefused(alice, nil, reserve(), chaterr.ErrQuotaExceeded)
+	h.nowMS += quotaPeriod.Milliseconds()
+	h.mustApply(h.login(alice.Account, 1), reserve())
+}
+
 func TestFile_UnusedUploads(t *testing.T) {
 	h, alice, _, room := newFileRoom(t)
 	h.sendFile(alice, room)
@@ -359,6 +382,12 @@ func TestFile_RestoreGrace(t *testing.T) {
 	if err := h.state.ResetForNewCluster(NewCluster{ID: "new", NowMS: h.nowMS}); err != nil {
 		t.Fatal(err)
 	}
+	failed := h.newFileID()
+	h.mustApply(h.addUser("carol"), &ReserveFile{Id: failed})
+	h.mustApply(Actor{}, &AbandonFiles{Ids: []string{failed}})
+	h.checkDeletable(failed)
+	h.mustApply(Actor{}, &ForgetFiles{Ids: []string{failed}})
+
 	h.nowMS += RestoreGrace.Milliseconds()
 	h.mustApply(Actor{}, &AbandonFiles{Ids: []string{unused}})
 	h.mustApply(Actor{}, &QueueOrphanFiles{Ids: []string{orphan}})

@@ -28,7 +28,7 @@ func (t *tx) checkFileLimits(f *fsmpb.File) *Result {
 		return newRefusal(fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED)
 	case u.Unused >= MaxUnusedFiles:
 		return newRefusal(fsmpb.Reason_REASON_TOO_MANY_UNUSED_FILES)
-	case (today.DayBytes+size)/dailyUploadFactor > quota:
+	case (today.DayBytes+size)/dailyUploadFactor > quota || today.DayFiles >= MaxDailyUploads:
 		return newRefusal(fsmpb.Reason_REASON_DAILY_UPLOADS_EXCEEDED)
 	default:
 		return nil
@@ -65,15 +65,17 @@ func (t *tx) uploadsToday(account uint64) (id uint64, u *fsmpb.FileUsage) {
 	now := t.batch.meta.TimeMs
 	id = cmp.Or(currentPool(t.usage(account), now), account)
 	if u = t.fileUsage(id); u.Day != operationDay(now) {
-		u.Day, u.DayBytes = operationDay(now), 0
+		u.Day, u.DayBytes, u.DayFiles = operationDay(now), 0, 0
 	}
 	return id, u
 }
 
 // countUpload adds the size of a file n times to today's uploads. n is 1 or -1.
+// The number of uploads never falls, because a failed upload also leaves a
+// record, and costs the leader a deletion.
 func (t *tx) countUpload(f *fsmpb.File, n int64) {
 	id, u := t.uploadsToday(f.Account)
-	u.DayBytes = max(0, u.DayBytes+n*int64(f.SizeBytes))
+	u.DayBytes, u.DayFiles = max(0, u.DayBytes+n*int64(f.SizeBytes)), u.DayFiles+max(0, n)
 	t.put(key(keyFileUsage, id), u)
 }
 

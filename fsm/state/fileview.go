@@ -116,26 +116,33 @@ func (v *View) ExpiredUploads(nowMS int64) ([]string, error) {
 
 // DeletableFiles returns the IDs of queued files that no state since oldestMS
 // needs, as many as one [ForgetFiles] may contain. oldestMS is the earliest
-// time to which a restore can go back. It returns none for [RestoreGrace] after
-// a restore. nowMS may be later than log time.
+// time to which a restore can go back. For [RestoreGrace] after a restore, it
+// returns only failed uploads, which no cluster has ever needed. nowMS may be
+// later than log time.
 func (v *View) DeletableFiles(oldestMS, nowMS int64) ([]string, error) {
 	if !isOlder(v.meta.ResetTimeMs, nowMS, RestoreGrace.Milliseconds()) {
-		return nil, v.err
+		return v.appendFiles(nil, listQueuedFiles, 0, 1), v.err
 	}
 	return v.filesBefore(listQueuedFiles, oldestMS, nowMS), v.err
 }
 
 // filesBefore returns up to MaxFileIDs entries of a list of files whose times
 // are before a limit. As for isOlder, a time far after nowMS counts, too.
-func (v *View) filesBefore(list uint64, limitMS, nowMS int64) (ids []string) {
-	add := func(k, _ []byte) bool {
-		ids = append(ids, string(k[len(k)-fileIDSize:]))
-		return len(ids) < MaxFileIDs
-	}
+func (v *View) filesBefore(list uint64, limitMS, nowMS int64) []string {
+	futureMS := max(nowMS, v.meta.TimeMs) + 2*RestoreGrace.Milliseconds()
+	return v.appendFiles(v.appendFiles(nil, list, 0, limitMS), list, futureMS, math.MaxInt64)
+}
+
+// appendFiles appends the entries of a list of files from fromMS up to, but not
+// including, endMS, while there are fewer than MaxFileIDs.
+func (v *View) appendFiles(ids []string, list uint64, fromMS, endMS int64) []string {
 	at := func(timeMS int64) []byte { return key(keyList, 0, list, uint64(max(timeMS, 0))) }
-	if v.scan(at(0), at(limitMS), add); len(ids) < MaxFileIDs {
-		v.scan(at(max(nowMS, v.meta.TimeMs)+2*RestoreGrace.Milliseconds()), at(math.MaxInt64), add)
-	}
+	v.scan(at(fromMS), at(endMS), func(k, _ []byte) bool {
+		if len(ids) < MaxFileIDs {
+			ids = append(ids, string(k[len(k)-fileIDSize:]))
+		}
+		return len(ids) < MaxFileIDs
+	})
 	return ids
 }
 

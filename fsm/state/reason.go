@@ -45,7 +45,7 @@ var reasonErrors = map[fsmpb.Reason]error{
 	fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED: fmt.Errorf(
 		"no space for a further file: %w", chaterr.ErrQuotaExceeded),
 	fsmpb.Reason_REASON_DAILY_UPLOADS_EXCEEDED: fmt.Errorf(
-		"%w: too many bytes were uploaded today by this account, or by the guests or new accounts from its address; "+
+		"%w: too much was uploaded today by this account, or by the guests or new accounts from its address; "+
 			"try again after midnight (UTC)", chaterr.ErrLimit),
 	fsmpb.Reason_REASON_TOO_MANY_UNUSED_FILES: fmt.Errorf(
 		"%w: the account has %d unused uploads; send them, or wait a day until they expire",

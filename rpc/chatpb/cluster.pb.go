@@ -377,9 +377,9 @@ type Settings struct {
 	// gone, or for a day if it is never used. An account with a quota can also
 	// have only 100,000 files for each year, and 1,000 unused uploads.
 	//
-	// On one day (UTC), an account can upload twice its quota. All guests from
-	// one address share this limit, and so do the accounts from one address on
-	// their first day.
+	// On one day (UTC), an account can upload twice its quota, and can begin
+	// 10,000 uploads. All guests from one address share these limits, and so do
+	// the accounts from one address on their first day.
 	FileQuotaBytes int64 `protobuf:"varint,9,opt,name=file_quota_bytes,json=fileQuotaBytes,proto3" json:"file_quota_bytes,omitempty"`
 	// The same for a guest. The default is 100 MiB.
 	GuestFileQuotaBytes int64 `protobuf:"varint,10,opt,name=guest_file_quota_bytes,json=guestFileQuotaBytes,proto3" json:"guest_file_quota_bytes,omitempty"`

@@ -3716,9 +3716,9 @@ definitions:
           gone, or for a day if it is never used. An account with a quota can also
           have only 100,000 files for each year, and 1,000 unused uploads.
 
-          On one day (UTC), an account can upload twice its quota. All guests from
-          one address share this limit, and so do the accounts from one address on
-          their first day.
+          On one day (UTC), an account can upload twice its quota, and can begin
+          10,000 uploads. All guests from one address share these limits, and so do
+          the accounts from one address on their first day.
       guestFileQuotaBytes:
         type: string
         format: int64
