@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net/http"
 	"sync"
 	"time"
@@ -62,6 +63,22 @@ func withConnection(next http.Handler) http.Handler {
 		if c.write.usesTimer { // net/http would write the rest without a deadline
 			_ = c.Flush() // fails if the caller has disconnected
 		}
+	})
+}
+
+// requireDeadlines removes the write deadline for the transfer of a file, and
+// refuses the transfer if a middleware hides the deadlines. Nothing could then
+// end a transfer that stalls, and the timeouts of the server would end a long
+// one. A request without a server, as in a test, needs no deadlines.
+func requireDeadlines(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		err := connectionFromContext(r.Context()).SetWriteDeadline(time.Time{})
+		if errors.Is(err, http.ErrNotSupported) && r.Context().Value(http.ServerContextKey) != nil {
+			writeError(w, http.StatusInternalServerError,
+				"the middleware of the host program breaks the transfer of files: %T needs a method Unwrap", w)
+			return
+		}
+		next.ServeHTTP(w, r)
 	})
 }
 

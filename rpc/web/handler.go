@@ -173,7 +173,7 @@
 // timeouts of a server do not end them, but [http.TimeoutHandler] does, so do
 // not put it around this handler.
 // Middleware that wraps the [http.ResponseWriter] needs a method Unwrap; see
-// [http.ResponseController].
+// [http.ResponseController]. Without it, the handler refuses to transfer files.
 //
 // Calls with a password fail if they come from another machine without TLS.
 // Behind a proxy that ends TLS, set chat.Options.ClientAddress.
@@ -304,19 +304,21 @@ func (s *serviceMux) RegisterService(d *grpc.ServiceDesc, service any) {
 	}
 	for _, m := range d.Streams {
 		path := fmt.Sprintf("/%s/%s", d.ServiceName, m.StreamName)
+		stream := prepareStream(s.streamHandler(path, m, service))
 		switch path {
 		case chatpb.FileService_UploadFile_FullMethodName:
 			for _, method := range []string{http.MethodPost, http.MethodPut} {
-				s.mux.Handle(method+" /files", s.uploadHandler(path, m, service))
-				s.mux.Handle(method+" /files/{name...}", s.uploadHandler(path, m, service))
+				s.mux.Handle(method+" /files", requireDeadlines(s.uploadHandler(path, m, service)))
+				s.mux.Handle(method+" /files/{name...}", requireDeadlines(s.uploadHandler(path, m, service)))
 			}
 		case chatpb.FileService_DownloadFile_FullMethodName:
-			s.mux.Handle("GET /files/{id}", s.downloadHandler(path, m, service))
+			s.mux.Handle("GET /files/{id}", requireDeadlines(s.downloadHandler(path, m, service)))
+			stream = requireDeadlines(stream)
 		}
 		if m.ClientStreams { // browsers cannot send streams
 			continue
 		}
-		s.handleMethod(path, "application/connect+", streamUsage, prepareStream(s.streamHandler(path, m, service)))
+		s.handleMethod(path, "application/connect+", streamUsage, stream)
 		if m.StreamName == "Subscribe" {
 			s.mux.Handle("GET /events", prepareStream(s.eventsHandler(path, m, service)))
 			s.addSocketMethod(&socketMethod{path: path, service: service, stream: m})
