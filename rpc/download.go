@@ -20,13 +20,7 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-const (
-	downloadMethod = chatpb.FileService_DownloadFile_FullMethodName
-
-	// accessCheckInterval is the time after which a running download checks the
-	// access of its caller again.
-	accessCheckInterval = 5 * time.Second
-)
+const downloadMethod = chatpb.FileService_DownloadFile_FullMethodName
 
 // DownloadFile sends a file. It reads the newest state first, because a node
 // that lags behind would miss a new file, and would serve a deleted one.
@@ -67,9 +61,8 @@ func (s *Service) waitForNewestState(ctx context.Context) error {
 // download is one call of DownloadFile.
 type download struct {
 	*transfer
-	stream    grpc.ServerStreamingServer[chatpb.DownloadFileResponse]
-	file      state.File // has only its ID before checkAccess
-	lastCheck time.Time
+	stream grpc.ServerStreamingServer[chatpb.DownloadFileResponse]
+	file   state.File // has only its ID before checkAccess
 }
 
 // checkAccess reads the record of the file, if the session of the caller is
@@ -120,10 +113,29 @@ func (d *download) checkAgain() error {
 func (s *Service) authorizeDownload(
 	ctx context.Context, f state.File, authorizer func(context.Context, Action) error,
 ) error {
+	if err := s.askAboutFile(ctx, f, authorizer, newDownloadAction(f)); err != nil || f.Access != state.FileOfMessage {
+		return err
+	}
+	return s.askAboutFile(ctx, f, authorizer, Action{
+		Method: chatpb.MessageService_ListMessages_FullMethodName,
+		Request: &chatpb.ListMessagesRequest{
+			Target: &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: formatRoomID(f.Room)}},
+		},
+	})
+}
+
+func newDownloadAction(f state.File) Action {
+	return Action{Method: downloadMethod, Request: &chatpb.DownloadFileRequest{Uri: state.FileScheme + f.ID}}
+}
+
+// askAboutFile adds the room or the account of a file to an action, and asks an
+// Authorizer, which may be nil.
+func (s *Service) askAboutFile(
+	ctx context.Context, f state.File, authorizer func(context.Context, Action) error, a Action,
+) error {
 	if _, local := localUser(ctx); local || authorizer == nil {
 		return nil
 	}
-	a := Action{Method: downloadMethod, Request: &chatpb.DownloadFileRequest{Uri: state.FileScheme + f.ID}}
 	if f.Room != 0 {
 		a.RoomID = formatRoomID(f.Room)
 	}
@@ -138,15 +150,7 @@ func (s *Service) authorizeDownload(
 	if err := s.completeAction(ctx, &a); err != nil {
 		return err
 	}
-	err := s.callHost(ctx, func() error { return authorizer(ctx, a) })
-	if err == nil && f.Access == state.FileOfMessage {
-		a.Method = chatpb.MessageService_ListMessages_FullMethodName
-		a.Request = &chatpb.ListMessagesRequest{
-			Target: &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: formatRoomID(f.Room)}},
-		}
-		err = s.callHost(ctx, func() error { return authorizer(ctx, a) })
-	}
-	if err != nil {
+	if err := s.callHost(ctx, func() error { return authorizer(ctx, a) }); err != nil {
 		return new(hostCall).refuse(err, a.Request)
 	}
 	return nil

@@ -22,6 +22,9 @@ type Bucket interface {
 	// Exists returns an error if the node has no bucket.
 	Exists() error
 
+	// Ready is like Exists, but also fails while the bucket is known to hang.
+	Ready() error
+
 	// Put stores the size bytes of r durably. Only the calling goroutine reads
 	// r, and Put returns the error of r.
 	Put(ctx context.Context, key string, r io.Reader, size int64) error

@@ -137,49 +137,45 @@ func (s fileService) BatchGetFileURLs(
 }
 
 // signFileURLs returns the URLs of the files that the host program lets the
-// caller download. It asks once about all files of a room.
+// caller download. It asks about each file, because the host program may refuse
+// a single one. The further questions are the same for all files of a room, so
+// it does not repeat them after they were allowed.
 func (s *Service) signFileURLs(ctx context.Context, files []state.File) (urls []*chatpb.FileURL, err error) {
 	type place struct {
 		access         state.FileAccess
 		room, uploader uint64
 	}
-	grants := map[place]*fileGrant{} // nil after a refusal
+	grants := map[place]fileGrant{}
 	for _, f := range files {
 		p := place{access: f.Access, room: f.Room}
 		if f.Room == 0 {
 			p.uploader = f.Uploader
 		}
-		grant, ok := grants[p]
-		if !ok {
-			if grant, err = s.newFileGrant(ctx, f); err != nil {
-				return nil, err
-			}
-			grants[p] = grant
+		if _, ok := grants[p]; ok {
+			err = s.askAboutFile(ctx, f, s.options.Authorizer, newDownloadAction(f))
+		} else if err = s.authorizeDownload(ctx, f, s.options.Authorizer); err == nil {
+			grants[p] = s.newFileGrant(ctx, f)
 		}
-		if grant != nil {
+		if err == nil {
 			urls = append(urls, &chatpb.FileURL{
-				Uri: state.FileScheme + f.ID, Url: fmt.Sprintf("files/%s?token=%s", f.ID, grant.sign(f.URLKey)),
-				ExpireTime: timestamppb.New(grant.expiry),
+				Uri: state.FileScheme + f.ID, Url: fmt.Sprintf("files/%s?token=%s", f.ID, grants[p].sign(f.URLKey)),
+				ExpireTime: timestamppb.New(grants[p].expiry),
 			})
+		} else if isTemporary(err) { // a refusal only omits the file
+			return nil, err
 		}
 	}
 	return urls, nil
 }
 
-// newFileGrant returns nil if the host program refuses the download of a file.
-func (s *Service) newFileGrant(ctx context.Context, f state.File) (*fileGrant, error) {
-	if err := s.authorizeDownload(ctx, f, s.options.Authorizer); err != nil {
-		if isTemporary(err) {
-			return nil, err
-		}
-		return nil, nil //nolint:nilnil // A refusal only omits the file.
-	}
+// newFileGrant returns the grant for a file that the caller may download.
+func (s *Service) newFileGrant(ctx context.Context, f state.File) fileGrant {
 	_, local := localUser(ctx)
-	return &fileGrant{
+	return fileGrant{
 		caller: callerFromContext(ctx), expiry: time.Now().Truncate(urlPeriod).Add(2 * urlPeriod),
 		asksAuthorizer: !local && s.options.Authorizer != nil &&
 			s.authorizeDownload(ctx, f, s.authorizeWithoutValues) == nil,
-	}, nil
+	}
 }
 
 // authorizeWithoutValues calls the Authorizer with a context that has no

@@ -252,6 +252,7 @@ type testHost struct {
 type memoryBucket struct{ *buckettest.Memory }
 
 func (memoryBucket) Exists() error { return nil }
+func (memoryBucket) Ready() error  { return nil }
 
 // newTestHost starts a testHost, which stops at the end of the test.
 func newTestHost(t testing.TB, log *zap.Logger, opts ...grpc.ServerOption) *testHost {

@@ -28,6 +28,10 @@ const (
 	// or read [transport.FileFrameBytes].
 	progressTimeout = 30 * time.Second
 
+	// accessCheckInterval is the time after which a running transfer checks the
+	// access of its caller again.
+	accessCheckInterval = 5 * time.Second
+
 	// fileBytesPerProcessor is the rate in bytes per second at which files pass
 	// through a node, for each of its processors. Go has no priorities, so
 	// without a limit, each step of a message would wait behind the hashing and
@@ -112,12 +116,14 @@ type transfer struct {
 	// many bytes, since it has last completed a whole frame.
 	waited time.Duration
 	passed int
+
+	lastCheck time.Time // see accessCheckInterval
 }
 
 // runTransfer calls run with a new transfer of the caller. If the node has
 // ended the transfer, the result is the reason for that.
 func (s *Service) runTransfer(ctx context.Context, kind *transfers, method string, run func(*transfer) error) error {
-	if err := s.options.Bucket.Exists(); err != nil {
+	if err := s.options.Bucket.Ready(); err != nil {
 		return err
 	}
 	t := &transfer{Service: s, kind: kind, method: method}

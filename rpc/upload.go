@@ -173,9 +173,13 @@ func (u *upload) store() error {
 
 // proposeFor proposes a command whose repetition changes nothing, and waits up
 // to limit for a leader.
+//
+// The end of the call does not end an attempt. Otherwise the command of abandon
+// could overtake the reservation, which would then use quota for a day. And a
+// client could cause that command, which has no rate, without a reservation.
 func (u *upload) proposeFor(limit time.Duration, payload proto.Message) error {
 	return repeatForLeader(u.ctx, limit, func() error {
-		_, err := u.proposeCommand(u.ctx, "", payload)
+		_, err := u.proposeCommand(context.WithoutCancel(u.ctx), "", payload)
 		return err
 	})
 }
@@ -230,5 +234,17 @@ func (u *upload) receiveFrame() (*chatpb.UploadFileRequest, error) {
 		return nil, grpcerr.Invalid("data", "has %d bytes, at most %d are allowed in a frame", n, maxUploadFrameBytes)
 	}
 	u.data = frame.Data
-	return frame, u.pass(len(frame.Data))
+	return frame, cmp.Or(u.checkAgain(), u.pass(len(frame.Data)))
+}
+
+// checkAgain fails soon after the end of the session, because the file could
+// not be confirmed any more. A slow upload of a disabled account would
+// otherwise keep its place for hours. The Authenticator is not asked, because
+// an upload may take longer than a token of the host program lasts.
+func (u *upload) checkAgain() error {
+	if time.Since(u.lastCheck) < accessCheckInterval {
+		return nil
+	}
+	u.lastCheck = time.Now()
+	return u.withView(func(v *state.View) error { return requireSession(v, callerFromContext(u.ctx)) })
 }

@@ -63,6 +63,7 @@ type Bucket struct {
 	cancel context.CancelCauseFunc
 
 	abandoned atomic.Int64   // calls that still run although nobody waits
+	hangs     atomic.Bool    // the last check by Run has got no answer
 	logRate   rate.Sometimes // for failed calls
 
 	// marking has an element while a goroutine is in claim.
@@ -96,6 +97,16 @@ func (b *Bucket) Exists() error {
 		return fmt.Errorf("%w: an operator must set Options.Bucket, or --bucket for standalone", chaterr.ErrNoBucket)
 	}
 	return nil
+}
+
+// Ready is like [Bucket.Exists], but also fails while the bucket does not
+// answer the checks of [Bucket.Run]. A user then need not wait 30 seconds for
+// the error of each attempt.
+func (b *Bucket) Ready() error {
+	if b.hangs.Load() {
+		return privateError{chaterr.ErrBucketUnavailable, errStalled}
+	}
+	return b.Exists()
 }
 
 // Put implements [bucket.Bucket], if [Bucket.Check] succeeds. Only the calling

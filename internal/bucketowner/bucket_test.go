@@ -284,3 +284,17 @@ func TestBucket_SlowClient(t *testing.T) {
 		wantFinding(t, b, "")
 	})
 }
+
+// TestBucket_Ready: while the checks get no answer, users need not wait.
+func TestBucket_Ready(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := buckettest.NewMemory()
+		b := newNode(t, newReplica(t, "a"), host)
+		host.Hang()
+		b.probe(t.Context())
+		want(t, b.Ready(), chaterr.ErrBucketUnavailable)
+		host.Heal()
+		b.probe(t.Context())
+		want(t, b.Ready(), nil)
+	})
+}

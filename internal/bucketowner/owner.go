@@ -93,6 +93,7 @@ func (b *Bucket) probe(ctx context.Context) {
 			err = b.delete(ctx, probeKey)
 		}
 	}
+	b.hangs.Store(errors.Is(Cause(err), errStalled))
 	if failed && (err == nil || errors.Is(err, errOtherCluster) || errors.Is(err, errOtherBucket)) {
 		b.mu.Lock()
 		defer b.mu.Unlock()

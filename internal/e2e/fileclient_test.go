@@ -3,6 +3,7 @@ package e2e
 import (
 	"archive/zip"
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -11,7 +12,9 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -42,6 +45,25 @@ func TestTransfer_NodeIsKilled(t *testing.T) {
 		got := mustGet(io.ReadAll(io.LimitReader(download, 100_000)))
 		leader.Kill()
 		if got = append(got, mustGet(io.ReadAll(download))...); !bytes.Equal(got, content) {
+			t.Errorf("got %d other bytes", len(got))
+		}
+	})
+}
+
+// TestTransfer_HostClient: the host program transfers a file in the name of a
+// user, without the quota and the Authorizer.
+func TestTransfer_HostClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, ctx := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Authorizer = func(context.Context, chat.Action) error { return errors.New("refused") }
+		})), t.Context()
+		mustGet(c.Nodes[0].Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{FileQuotaBytes: new(int64(1))}))
+		host := mustGet(c.Nodes[0].Client(ctx, "alice"))
+		defer host.Close()
+		file := mustGet(host.Upload(ctx, bytes.NewReader(transferredPhoto), client.UploadOptions{}))
+		download := mustGet(host.Download(ctx, file.URI))
+		defer download.Close()
+		if got := mustGet(io.ReadAll(download)); !bytes.Equal(got, transferredPhoto) {
 			t.Errorf("got %d other bytes", len(got))
 		}
 	})
