@@ -38,7 +38,9 @@ export function createFile(a) {
   const [width, height] = a.width && a.height ? [a.width, a.height] : [maxSide, 0.75 * maxSide];
   const scale = Math.min(1, maxSide / width, maxSide / height);
   const props = { alt: name, loading: "lazy", width: Math.ceil(scale * width), height: Math.ceil(scale * height) };
-  button.replaceChildren(createImage(a.uri, props, () => button.replaceChildren(...label())));
+  const image = createImage(a.uri, props, () => button.replaceChildren(...label()));
+  image.style.aspectRatio = `${props.width} / ${props.height}`; // A narrow window also reduces the height.
+  button.replaceChildren(image);
   return button;
 }
 
