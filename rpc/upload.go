@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"hash"
 	"io"
 	"math"
@@ -85,12 +86,26 @@ func (u *upload) run() error {
 	if err == nil {
 		err = u.store()
 	} else if !errors.Is(err, chaterr.ErrUnknownOutcome) {
-		return err
+		return u.explainRefusal(err)
 	}
 	if err != nil {
 		u.abandon()
 	}
 	return err
+}
+
+// explainRefusal adds the limit to the error about a file that is too large.
+func (u *upload) explainRefusal(refusal error) error {
+	if !errors.Is(refusal, chaterr.ErrFileTooLarge) {
+		return refusal
+	}
+	return u.withView(func(v *state.View) error {
+		settings, err := v.Settings()
+		if err != nil {
+			return refusal
+		}
+		return fmt.Errorf("%w (the limit is %d bytes)", refusal, settings.GetMaxFileBytes())
+	})
 }
 
 // receiveDescription receives and validates the first frame.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -145,6 +146,9 @@ func TestTransfer_BadInput(t *testing.T) {
 		}
 		_, err := f.upload(-1, noPause, nil)
 		expectError(t, err, chaterr.ErrFileTooLarge)
+		if !strings.Contains(fmt.Sprint(err), "the limit is 104857600 bytes") {
+			t.Errorf("the error does not name the limit: %v", err)
+		}
 		_, err = f.upload(10, func() { time.Sleep(7 * time.Second) }, slices.Repeat([][]byte{{'x'}}, 10)...)
 		expectError(t, err, chaterr.ErrTransferStalled)
 		ctx, cancel := context.WithCancel(f.ctx)
