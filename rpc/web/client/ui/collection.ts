@@ -1,0 +1,1 @@
+export function showSaved(_from: Element) {}

@@ -1,0 +1,1 @@
+export function showDetails(_from: Element, _roomId: string) {}

@@ -1,0 +1,144 @@
+import { AccountKind, isStoredFile, PresenceState, timestampDate, type Account, type Message } from "chat-client";
+import { html, nothing } from "lit";
+import { keyed } from "lit/directives/keyed.js";
+import { storedSource, style } from "./directives.ts";
+import { formatDayAndTime, formatList, t } from "./locale.ts";
+import { session } from "./session.ts";
+
+const maxWatched = 500; // the limit of Mirror.watchPresence
+const profileTimeoutMs = 3000;
+
+// Users choose the address of their picture. A foreign server would learn who
+// reads the chat, and another path of this server would receive requests with
+// the cookies of each reader. So pictures come only from the cluster, and from
+// this path.
+const picturePath = /^\/?avatars\/[\w-]+\.\w+$/;
+
+const profile = (user: string) => session.mirror.profile(user);
+
+/** isGuest reports whether the user of the page is a guest. */
+export const isGuest = () => profile(session.user)?.kind === AccountKind.GUEST;
+
+/**
+ * hasID reports whether the name of a user is an ID from the host program,
+ * which the elements never show. Until the profile of the user is loaded, the
+ * account of the page's own user decides.
+ */
+export const hasID = (user: string) =>
+  !!user && ((profile(user) ?? profile(session.user))?.nameIsId ?? session.mirror.state === "loading");
+
+/**
+ * displayName returns the display name of an account without the characters
+ * with which it could imitate or reverse the unique name, or push it out of
+ * view.
+ */
+export const displayName = (account?: Pick<Account, "displayName">) =>
+  (account?.displayName ?? "").replace(/[@＠﹫\s\p{Cc}\p{Bidi_Control}\u115f\u1160\u2800\u3164\uffa0]+/gu, " ").trim();
+
+/** isolate keeps the direction of a text to itself, as the element bdi does. */
+export const isolate = (text: string) => `\u2068${text}\u2069`;
+
+/**
+ * shortName returns the name of a user for a sentence: the unique name, or the
+ * display name in place of an ID.
+ */
+export function shortName(user: string): string {
+  if (!hasID(user)) return user || t("deletedAccount");
+  return displayName(profile(user)) || (profile(user) ? t("unnamedUser") : "…");
+}
+
+/** senderName is shortName for the sender of a message, which may have none. */
+export const senderName = (m: Message) => (m.system ? t("system") : shortName(m.sender));
+
+/**
+ * renderName shows the name of a user. Anybody can choose any display name, so
+ * the unique name follows it, unless that is an ID.
+ */
+export function renderName(user: string) {
+  const chosen = hasID(user) ? "" : displayName(profile(user));
+  const unique = chosen ? html` <bdi class="unique">@${user}</bdi>` : nothing;
+  const kind = profile(user)?.kind;
+  const tag = kind === AccountKind.GUEST ? t("guest") : kind === AccountKind.BOT ? t("bot") : "";
+  return html`<span class="person" part="name"><bdi>${chosen || shortName(user)}</bdi>${unique}${
+    tag ? html` <span class="tag">${tag}</span>` : nothing
+  }</span>`;
+}
+
+/**
+ * nameText returns what renderName shows, as plain text. It shortens the
+ * display name, so that the unique name remains visible.
+ */
+export function nameText(user: string): string {
+  const letters = hasID(user) ? [] : [...displayName(profile(user))];
+  if (!letters.length) return isolate(shortName(user));
+  return `${isolate(letters.slice(0, 24).join("") + (letters.length > 24 ? "…" : ""))} ${isolate(`@${user}`)}`;
+}
+
+/** listNames returns a text such as "alice, bob, and 3 others". */
+export function listNames(users: readonly string[]): string {
+  const names = users.slice(0, 3).map(nameText);
+  return formatList(users.length > 3 ? [...names.slice(0, 2), t("others", { count: users.length - 2 })] : names);
+}
+
+/**
+ * loadNames waits for the profiles that the names of users need. It is for
+ * texts that are not drawn again after each change of the session.
+ */
+export function loadNames(users: readonly string[]): Promise<void> {
+  const isLoaded = () => users.filter((user) => user && !profile(user)).length === 0;
+  if (isLoaded()) return Promise.resolve();
+  return new Promise((resolve) => {
+    const finish = () => (unsubscribe(), resolve());
+    const unsubscribe = session.mirror.subscribe(() => isLoaded() && finish());
+    setTimeout(finish, profileTimeoutMs);
+  });
+}
+
+/**
+ * renderAvatar shows the picture or the first letter of a user, and a dot for
+ * the presence. The CSS variable --size sets its size.
+ */
+export function renderAvatar(user: string) {
+  const label = displayName(profile(user)) || (user ? shortName(user) : "–");
+  let hash = 7;
+  for (const c of user) hash = (hash * 31 + c.codePointAt(0)!) % 9973;
+  const hue = (hash * 137.5) % 360; // neighboring numbers get distant colors
+  const uri = profile(user)?.avatarUri ?? "";
+  return html`<span class="avatar" part="avatar" aria-hidden="true" data-presence=${presenceState(user)}
+    ${style({ "--hue": hue })}>${[...label][0].toUpperCase()}${keyed(uri, renderPicture(uri))}</span>`;
+}
+
+/** A picture without a text for screen readers is invisible if it fails. */
+function renderPicture(uri: string) {
+  if (isStoredFile(uri)) return html`<img alt="" ${storedSource(uri)} />`;
+  return picturePath.test(uri) ? html`<img alt="" src=${uri} />` : nothing;
+}
+
+/** presenceState returns "" if the presence of a user is unknown or hidden. */
+export function presenceState(user: string): "online" | "away" | "offline" | "" {
+  const state = session.mirror.presence(user)?.state;
+  if (state === PresenceState.ONLINE) return "online";
+  return state === PresenceState.AWAY ? "away" : state === PresenceState.OFFLINE ? "offline" : "";
+}
+
+export function presenceText(user: string): string {
+  const state = presenceState(user);
+  const time = state === "offline" && session.mirror.presence(user)!.lastActivityTime;
+  return time ? t("lastSeen", { time: formatDayAndTime(timestampDate(time)) }) : state && t(state);
+}
+
+const watched = new WeakMap<object, Set<string>>(); // by mirror
+
+/**
+ * watchPeople asks for the presence of users who are shown. Each change of the
+ * watched users needs a new stream, so users who are no longer shown stay
+ * watched until newer ones displace them.
+ */
+export function watchPeople(shown: readonly string[]) {
+  const old = watched.get(session.mirror) ?? new Set();
+  const users = shown.filter(Boolean).slice(0, maxWatched / 2);
+  if (users.every((user) => old.has(user))) return;
+  const all = new Set([...new Set([...users, ...old])].slice(0, maxWatched));
+  watched.set(session.mirror, all);
+  session.mirror.watchPresence(all);
+}

@@ -1,0 +1,1 @@
+export function showSearch(_from: Element, _roomId: string, _words?: string) {}
