@@ -1,7 +1,6 @@
 # What a change has to pass, and the tools for it. Tools are installed at these versions into .bin,
 # which git ignores: as tool lines of go.mod they would burden everybody who imports the library.
 BUF_VERSION                = v1.75.0
-ESBUILD_VERSION            = v0.28.2
 GOLANGCI_LINT_VERSION      = v2.15.0
 PROTOC_GEN_OPENAPI_VERSION = v2.34.0
 PROTOC_GEN_GO_VERSION      = v1.36.12
@@ -83,17 +82,16 @@ lint-proto: $(BUF)
 checkgenerate: generate
 	@git diff --exit-code --stat -- '*.pb.go' '*.proto' rpc/web/openapi.yaml || { echo "run make generate and commit"; exit 1; }
 
-# client builds client.js and admin.js in rpc/web, the JavaScript client, from its sources and the schema. It needs npm.
+# client builds the JavaScript client and the components in rpc/web from their sources and the schema. It needs npm.
 client: $(BUF)
 	cd rpc/web/client && npm ci --ignore-scripts --no-audit --no-fund
 	cd rpc/web/client && $(BUF) generate
 	cd rpc/web/client && node_modules/.bin/tsc --noEmit
-	cd rpc/web/client && $(GO) run github.com/evanw/esbuild/cmd/esbuild@$(ESBUILD_VERSION) client=script.ts admin.ts \
-		--bundle --format=esm --target=es2022 --minify --log-level=warning --outdir=..
+	cd rpc/web/client && npm run --silent bundle
 
 # checkclient fails when the committed files are not what client makes.
 checkclient: client
-	@test -z "$$(git status --porcelain rpc/web/client.js rpc/web/admin.js rpc/web/client/gen)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
+	@test -z "$$(git status --porcelain rpc/web/client.js rpc/web/admin.js rpc/web/ui/dist rpc/web/client/gen)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
 
 # picture draws the pictures of the README: the page of the demo while it replaces the leader. It needs chromium.
 SHOT = $(GO) -C internal/dev/browsertest run ./shot -demo -w 1200 -h 700 -after 2500ms \

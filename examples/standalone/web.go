@@ -13,6 +13,7 @@ import (
 	"example.com/chat/examples/page"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/web"
+	"example.com/chat/rpc/web/ui"
 )
 
 // website describes how browsers reach a node.
@@ -49,7 +50,7 @@ func newWebHandler(node *chat.Node, site website) http.Handler {
 		return nil
 	}
 	mux := http.NewServeMux()
-	api := web.NewHandler(node, web.Options{AllowOrigin: allow, RegisterAdmin: node.RegisterAdmin})
+	api := web.NewHandler(node, web.Options{AllowOrigin: allow, RegisterAdmin: node.RegisterAdmin, UI: ui.Handler()})
 	mux.Handle("/chat/", http.StripPrefix("/chat", api))
 	mux.HandleFunc("GET /session.json", func(w http.ResponseWriter, r *http.Request) {
 		page.Session{Endpoints: page.Endpoints(urlsForPage(r)), PushKey: site.pushKey}.ServeHTTP(w, r)

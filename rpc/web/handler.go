@@ -19,7 +19,8 @@
 //		}
 //	}
 //
-// The README in the directory client describes the JavaScript client.
+// The README in the directory client describes the JavaScript client. Package
+// [example.com/chat/rpc/web/ui] adds a complete user interface.
 //
 // # Paths
 //
@@ -30,6 +31,7 @@
 //	GET  /files/ID                returns a file
 //	GET  /client.js               the JavaScript client
 //	GET  /admin.js                its module for operators
+//	GET  /ui.js, /ui/NAME         the components, with [Options.UI]
 //	GET  /openapi.yaml            a description of the methods
 //
 // Browsers cannot send streams. So EventService.Connect is missing, and /files
@@ -235,6 +237,11 @@ type Options struct {
 	// the handler does not serve these methods.
 	RegisterAdmin func(grpc.ServiceRegistrar)
 
+	// UI serves the components for web pages, such as <chat-room>. Set it to
+	// the Handler of package [example.com/chat/rpc/web/ui]. If it is nil, the
+	// handler does not serve them, and the program does not contain them.
+	UI http.Handler
+
 	// UnaryInterceptor runs around each unary call, as on a [grpc.Server]. nil
 	// means no interceptor.
 	UnaryInterceptor grpc.UnaryServerInterceptor
@@ -266,8 +273,13 @@ func NewHandler(n Registrar, o Options) http.Handler {
 	if o.RegisterAdmin != nil {
 		o.RegisterAdmin(s)
 	}
-	s.mux.HandleFunc("GET /client.js", serveScript)
-	s.mux.HandleFunc("GET /admin.js", serveScript)
+	s.mux.Handle("GET /client.js", scripts)
+	s.mux.Handle("GET /admin.js", scripts)
+	if o.UI == nil {
+		o.UI = http.HandlerFunc(refuseUI)
+	}
+	s.mux.Handle("GET /ui.js", o.UI)
+	s.mux.Handle("GET /ui/{name}", o.UI)
 	s.mux.HandleFunc("GET /openapi.yaml", serveDescription)
 	s.mux.HandleFunc(socketPath, refuseSocket)
 	s.mux.HandleFunc("/", refuseUnknownPath)
@@ -392,6 +404,11 @@ func refuseUnknownPath(w http.ResponseWriter, r *http.Request) {
 		"There are POST /chat.v1.SERVICE/METHOD, GET /events, GET /socket, PUT /files, GET /files/ID, "+
 		"GET /client.js and GET /openapi.yaml, which describes all methods. "+
 		"Only gRPC has EventService.Connect and FileService.UploadFile.", r.Method, r.URL.Path)
+}
+
+func refuseUI(w http.ResponseWriter, _ *http.Request) {
+	writeError(w, http.StatusNotFound, "this handler has no components: "+
+		"set Options.UI of package web to the Handler of package web/ui")
 }
 
 // writeError writes an error of the handler itself, in the same format as the

@@ -17,6 +17,7 @@ import (
 	"example.com/chat/examples/page"
 	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/web"
+	"example.com/chat/rpc/web/ui"
 )
 
 //go:embed static
@@ -90,8 +91,7 @@ func (p *demoPage) newHandler() http.Handler {
 		w.Header().Set("Cache-Control", "no-cache")
 		content.ServeHTTP(w, r)
 	})
-	mux.Handle("GET /chat/client.js", web.Script())
-	mux.Handle("GET /chat/admin.js", web.Script())
+	mux.Handle("GET /chat/", http.StripPrefix("/chat", ui.Handler()))
 	mux.HandleFunc("GET /me/", func(w http.ResponseWriter, r *http.Request) {
 		http.StripPrefix("/me", page.Handler(p.nodeURLs()...)).ServeHTTP(w, r)
 	})

@@ -35,6 +35,7 @@ var allowedImports = map[string][]string{
 	"rpc/chatpb":           {},
 	"rpc/adminpb":          {"rpc/chatpb"},
 	"rpc/web":              {"rpc/chatpb", "internal/grpcerr", "internal/guard", "internal/limit", "internal/transport", "internal/mediatype"},
+	"rpc/web/ui":           {"rpc/web"},
 	"rpc/client":           {"rpc/chatpb", "internal/text/caseless", "internal/grpcdial", "internal/grpcerr", "internal/cursor"},
 	"internal/peer":        {"internal/peer/peerpb", "internal/guard", "internal/limit", "internal/grpcdial", "internal/grpcerr", "internal/node"},
 	"internal/peer/peerpb": {},
@@ -90,7 +91,7 @@ var allowedImports = map[string][]string{
 
 	// Examples.
 	"examples/standalone": {
-		"", "rpc/web", "examples/page", "examples/webpush", "examples/internal/cli", "examples/internal/ctl",
+		"", "rpc/web", "rpc/web/ui", "examples/page", "examples/webpush", "examples/internal/cli", "examples/internal/ctl",
 		"examples/internal/demo", "examples/internal/config", "examples/internal/nearest", "examples/internal/bucketurl",
 	},
 	"examples/internal/ctl": {
@@ -101,16 +102,16 @@ var allowedImports = map[string][]string{
 	"examples/internal/history": {"rpc/admin", "rpc/adminpb", "rpc/chatpb", "rpc/client"},
 	"examples/internal/demo": {
 		"rpc/admin",
-		"", "rpc/client", "rpc/web", "examples/page", "examples/internal/cli", "examples/internal/ctl",
+		"", "rpc/client", "rpc/web", "rpc/web/ui", "examples/page", "examples/internal/cli", "examples/internal/ctl",
 		"examples/internal/config", "examples/internal/bucketurl",
 	},
 	"examples/internal/bucketurl": {"fsm/bucket", "fsm/bucket/s3", "examples/internal/config"},
 
-	"examples/page":             {},
+	"examples/page":             {"rpc/web"},
 	"examples/webhook":          {"", "rpc/client", "rpc/chatpb"},
 	"examples/webpush":          {"", "rpc/client"},
 	"examples/cli":              {"examples/internal/cli"},
-	"examples/embed":            {"", "rpc/client", "rpc/admin", "rpc/web", "examples/page", "fsm/bucket"},
+	"examples/embed":            {"", "rpc/client", "rpc/admin", "rpc/web", "rpc/web/ui", "examples/page", "fsm/bucket"},
 	"examples/internal/cli":     {"rpc/client", "examples/internal/config", "examples/internal/nearest"},
 	"examples/internal/config":  {"examples/internal/nearest"},
 	"examples/internal/nearest": {},

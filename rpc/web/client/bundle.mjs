@@ -1,0 +1,117 @@
+// This script builds the modules that nodes serve. Run it with make client.
+//
+//   ../client.js       the client
+//   ../admin.js        its module for operators
+//   ../ui/dist/ui.js   the components, which import the chunks in dist/ui
+//
+// The results are committed, so that a host program needs only Go. They must
+// therefore be the same on each machine.
+import { build } from "esbuild";
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, relative, sep } from "node:path";
+import { fileURLToPath } from "node:url";
+
+process.chdir(dirname(fileURLToPath(import.meta.url)));
+
+const dist = "../ui/dist";
+const main = "ui/index.ts";
+
+const common = {
+  absWorkingDir: process.cwd(),
+  bundle: true,
+  format: "esm",
+  target: "es2022",
+  minify: true,
+  legalComments: "none", // licenses.txt has the complete notices
+  logLevel: "warning",
+  metafile: true,
+  write: false,
+  preserveSymlinks: true, // the hash of a chunk includes the paths of its sources
+};
+
+const client = await build({ ...common, entryPoints: { client: "script.ts", admin: "admin.ts" }, outdir: ".." });
+const ui = await buildComponents();
+
+rmSync(dist, { recursive: true, force: true });
+mkdirSync(`${dist}/ui`, { recursive: true });
+for (const file of client.outputFiles) writeFileSync(file.path, summarizeLicenses(client) + file.text);
+for (const file of ui.outputFiles) writeFileSync(file.path, file.contents);
+writeFileSync(`${dist}/ui.js`, summarizeLicenses(ui) + entryModule(ui));
+writeFileSync(`${dist}/ui/licenses.txt`, listPackages(client, ui).map(licenseNotice).join("\n\n"));
+
+/**
+ * buildComponents splits the components into chunks. esbuild makes a chunk for
+ * each combination of lazy modules that share code, which would cut the first
+ * load into dozens of files. So a first pass finds the lazy modules, and the
+ * second pass lets each of them import all eager modules. These modules then
+ * have the same combination, and become one chunk.
+ */
+async function buildComponents() {
+  const run = (...plugins) =>
+    build({
+      ...common,
+      entryPoints: [main],
+      outdir: `${dist}/ui`,
+      splitting: true,
+      entryNames: "[name]-[hash]",
+      chunkNames: "[name]-[hash]",
+      plugins: [{ name: "client", setup: useServedClient }, ...plugins],
+    });
+  const eager = staticImports((await run()).metafile.inputs, main);
+  const load = ({ path }) => {
+    const name = relative(".", path).replaceAll(sep, "/");
+    if (!name.startsWith("ui/")) return;
+    const source = readFileSync(path, "utf8");
+    return { loader: "ts", contents: eager.has(name) ? source : `${source}\nimport ${JSON.stringify(join(process.cwd(), main))};` };
+  };
+  return run({ name: "eager", setup: (b) => b.onLoad({ filter: /\.ts$/ }, load) });
+}
+
+/** useServedClient lets the components share client.js with the host's page. */
+function useServedClient(b) {
+  b.onResolve({ filter: /^chat-client$/ }, () => ({ path: "../client.js", external: true }));
+}
+
+/** staticImports returns a module and all modules that are loaded with it. */
+function staticImports(graph, root) {
+  const found = new Set([root]);
+  for (const name of found) {
+    for (const i of graph[name].imports) if (i.kind === "import-statement" && !i.external) found.add(i.path);
+  }
+  return found;
+}
+
+/**
+ * entryModule returns ui.js, the only module of the components whose name has
+ * no hash. It names all files of the first load, so that a browser requests
+ * them at the same time.
+ */
+function entryModule({ metafile: { outputs } }) {
+  const entry = Object.keys(outputs).find((name) => outputs[name].entryPoint === main);
+  const [first, ...others] = [...staticImports(outputs, entry)].map((name) => `"./ui/${basename(name)}";\n`);
+  return `import "./client.js";\nexport * from ${first}${others.map((name) => `import ${name}`).join("")}`;
+}
+
+/** listPackages returns the packages that builds contain, sorted by name. */
+function listPackages(...builds) {
+  const inputs = builds.flatMap((b) => Object.keys(b.metafile.inputs));
+  const dirs = new Set(inputs.flatMap((name) => name.match(/^.*node_modules\/(?:@[^/]+\/)?[^/]+/) ?? []));
+  return [...dirs].sort().map((dir) => ({ ...JSON.parse(readFileSync(`${dir}/package.json`, "utf8")), dir }));
+}
+
+function summarizeLicenses(result) {
+  const lines = listPackages(result).map((p) => `  ${p.name}: ${p.license}\n`);
+  return `/*! chat: Apache-2.0. ui/licenses.txt has the notices of these parts:\n${lines.join("")}*/\n`;
+}
+
+/**
+ * licenseNotice returns the license of a package. Some packages have no file
+ * for it, and state their copyright at the beginning of each source instead.
+ */
+function licenseNotice({ name, version, license, dir }) {
+  const files = readdirSync(dir).filter((file) => /^(licen[cs]e|notice)/i.test(file));
+  const sources = [client, ui].flatMap((b) => Object.keys(b.metafile.inputs)).filter((s) => s.startsWith(`${dir}/`));
+  const header = (source) => readFileSync(source, "utf8").match(/^\/\/ Copyright.*\n(\/\/.*\n)*/)?.[0] ?? [];
+  const texts = files.length ? files.sort().map((f) => readFileSync(`${dir}/${f}`, "utf8")) : sources.sort().flatMap(header);
+  return `==== ${name} ${version}: ${license} ====\n\n${[...new Set(texts)].join("\n").replaceAll("\r", "").trim()}\n`;
+}

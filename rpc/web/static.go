@@ -1,0 +1,145 @@
+package web
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"mime"
+	"net/http"
+	"path"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// Static returns a handler for files that never change while the program runs,
+// such as those of an [embed.FS]. Unlike [http.FileServerFS], it compresses
+// them with gzip, and gives them an ETag. It does both at the first request for
+// a file, and keeps the results in memory. So create the handler only once.
+//
+// Browsers check their copy before each use, unless the header Cache-Control of
+// the response is already set. A path that ends with a slash stands for its
+// index.html. The handler lists no directories, and ignores ranges.
+func Static(fsys fs.FS) http.Handler {
+	files := staticFiles{}
+	// A file that cannot be listed gets the status 404, like a missing file.
+	_ = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			files[name] = sync.OnceValues(func() (*staticFile, error) { return loadStaticFile(fsys, name) })
+		}
+		return nil
+	})
+	return files
+}
+
+// staticFiles has a function for each path, which loads the file only once.
+type staticFiles map[string]func() (*staticFile, error)
+
+func (s staticFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	name := strings.TrimPrefix(r.URL.Path, "/")
+	if name == "" || strings.HasSuffix(name, "/") {
+		name += "index.html"
+	}
+	switch load := s[name]; {
+	case r.Method != http.MethodGet && r.Method != http.MethodHead:
+		w.Header().Set("Allow", "GET, HEAD")
+		refuseStatic(w, http.StatusMethodNotAllowed)
+	case load != nil:
+		if f, err := load(); err != nil {
+			refuseStatic(w, http.StatusInternalServerError)
+		} else {
+			f.serve(w, r)
+		}
+	case s[name+"/index.html"] != nil:
+		// http.Redirect would make the path absolute, and lose a prefix that
+		// the host program has stripped.
+		w.Header().Set("Location", "./"+path.Base(name)+"/")
+		w.WriteHeader(http.StatusMovedPermanently)
+	default:
+		refuseStatic(w, http.StatusNotFound)
+	}
+}
+
+// refuseStatic writes an error that no cache may store, because the next
+// version of the program may have the file.
+func refuseStatic(w http.ResponseWriter, status int) {
+	w.Header().Set("Cache-Control", "no-store")
+	http.Error(w, http.StatusText(status), status)
+}
+
+// staticFile is a file that is ready to be sent.
+type staticFile struct {
+	mediaType  string
+	etag       string // with quotation marks
+	content    []byte
+	compressed []byte // nil if gzip saves too little
+}
+
+// mediaTypes has the types on which browsers insist. Package mime reads its
+// types from the operating system, where they can be missing or wrong.
+var mediaTypes = map[string]string{
+	".js":          "text/javascript; charset=utf-8",
+	".css":         "text/css; charset=utf-8",
+	".webmanifest": "application/manifest+json",
+}
+
+func loadStaticFile(fsys fs.FS, name string) (*staticFile, error) {
+	content, err := fs.ReadFile(fsys, name)
+	if err != nil {
+		return nil, err
+	}
+	ext, hash := path.Ext(name), sha256.Sum256(content)
+	f := &staticFile{
+		mediaType: cmp.Or(mediaTypes[ext], mime.TypeByExtension(ext), http.DetectContentType(content)),
+		etag:      fmt.Sprintf(`"%x"`, hash[:16]),
+		content:   content,
+	}
+	var b bytes.Buffer
+	// The level is valid, and a write to a buffer cannot fail.
+	z, _ := gzip.NewWriterLevel(&b, gzip.BestCompression)
+	_, _ = z.Write(content)
+	_ = z.Close()
+	if b.Len() < len(content)*9/10 {
+		f.compressed = bytes.Clone(b.Bytes())
+	}
+	return f, nil
+}
+
+func (f *staticFile) serve(w http.ResponseWriter, r *http.Request) {
+	h := w.Header()
+	if h.Get("Cache-Control") == "" {
+		h.Set("Cache-Control", "no-cache") // use the copy only if it has the same ETag
+	}
+	h.Set("ETag", "W/"+f.etag) // weak, because both encodings have it
+	h.Add("Vary", "Accept-Encoding")
+	if strings.Contains(r.Header.Get("If-None-Match"), f.etag) {
+		w.WriteHeader(http.StatusNotModified)
+		return
+	}
+	body := f.content
+	if f.compressed != nil && acceptsGzip(r) {
+		body = f.compressed
+		h.Set("Content-Encoding", "gzip")
+	}
+	h.Set("Content-Type", f.mediaType)
+	h.Set("Content-Length", strconv.Itoa(len(body)))
+	h.Set("X-Content-Type-Options", "nosniff")
+	// http.ServeContent would hold a buffer of 32 KiB for as long as the caller
+	// takes to read.
+	_, _ = w.Write(body)
+}
+
+// acceptsGzip reports whether Accept-Encoding names gzip with a weight above
+// zero (RFC 9110, section 12.5.3).
+func acceptsGzip(r *http.Request) bool {
+	for coding := range strings.SplitSeq(r.Header.Get("Accept-Encoding"), ",") {
+		name, weight, hasWeight := strings.Cut(coding, ";")
+		if strings.EqualFold(strings.TrimSpace(name), "gzip") {
+			return !hasWeight || strings.ContainsAny(weight, "123456789")
+		}
+	}
+	return false
+}

@@ -1,0 +1,139 @@
+package ui_test
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"example.com/chat/rpc/web"
+	"example.com/chat/rpc/web/ui"
+)
+
+const allowedOrigin = "https://app.example"
+
+// noServices is a node without services.
+type noServices struct{}
+
+func (noServices) RegisterClients(grpc.ServiceRegistrar) {}
+
+func newNode(components http.Handler) http.Handler {
+	allow := func(origin string) bool { return origin == allowedOrigin }
+	return http.StripPrefix("/chat", web.NewHandler(noServices{}, web.Options{UI: components, AllowOrigin: allow}))
+}
+
+// handlerTransport passes requests to a handler without a network.
+type handlerTransport struct{ http.Handler }
+
+func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, r)
+	return w.Result(), nil
+}
+
+// response is a response whose body has been read.
+type response struct {
+	status int
+	header http.Header
+	body   string
+}
+
+// get requests a file below /chat/ as a page of allowedOrigin, and follows
+// redirects.
+func get(t *testing.T, h http.Handler, name string, header ...string) response {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), "GET", "http://node.example/chat/"+name, http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set("Origin", allowedOrigin)
+	for i := 0; i < len(header); i += 2 {
+		r.Header.Set(header[i], header[i+1])
+	}
+	res, err := (&http.Client{Transport: handlerTransport{h}}).Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = res.Body.Close() }()
+	body, err := io.ReadAll(res.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return response{res.StatusCode, res.Header, string(body)}
+}
+
+// firstLoad returns ui.js and the files that it imports.
+func firstLoad(t *testing.T) []string {
+	t.Helper()
+	names := []string{"ui.js"}
+	for _, m := range regexp.MustCompile(`"\./(.*)"`).FindAllStringSubmatch(get(t, newNode(ui.Handler()), "ui.js").body, -1) {
+		names = append(names, m[1])
+	}
+	return names
+}
+
+func TestHandler_FirstLoad(t *testing.T) {
+	const maxBytes, maxFiles = 130_000, 4
+	node, names, size := newNode(ui.Handler()), firstLoad(t), 0
+	for _, name := range names {
+		res := get(t, node, name, "Accept-Encoding", "gzip")
+		size += len(res.body)
+		if res.status != http.StatusOK || res.header.Get("Access-Control-Allow-Origin") != allowedOrigin {
+			t.Errorf("%s: got %d with %v", name, res.status, res.header)
+		}
+		if got := res.header.Get("Cache-Control"); strings.Contains(got, "immutable") != strings.HasPrefix(name, "ui/") {
+			t.Errorf("%s has Cache-Control %q, but only chunks are immutable", name, got)
+		}
+		if got := get(t, node, name, "If-None-Match", res.header.Get("ETag")).status; got != http.StatusNotModified {
+			t.Errorf("%s with its ETag: got %d, want 304", name, got)
+		}
+		if got := get(t, http.StripPrefix("/chat/", ui.Handler()), name).status; got != http.StatusOK {
+			t.Errorf("%s without a node: got %d, want 200", name, got)
+		}
+	}
+	t.Logf("%d bytes in %q", size, names)
+	if size > maxBytes || len(names) < 3 || len(names) > maxFiles {
+		t.Errorf("got %d bytes in %q, want at most %d bytes in %d files", size, names, maxBytes, maxFiles)
+	}
+}
+
+// TestHandler_RollingUpgrade puts a load balancer in front of five nodes, of
+// which only one has the chunk of a page.
+func TestHandler_RollingUpgrade(t *testing.T) {
+	node, chunk := newNode(ui.Handler()), firstLoad(t)[2]
+	var requests atomic.Int32
+	balancer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if requests.Add(1)%5 != 0 {
+			r = r.Clone(r.Context())
+			r.URL.Path = "/chat/ui/unknown-AAAAAAAA.js"
+		}
+		node.ServeHTTP(w, r)
+	})
+	if got := get(t, balancer, chunk); got.body != get(t, node, chunk).body {
+		t.Errorf("%s: got %d %.80q, want the chunk", chunk, got.status, got.body)
+	}
+	got := get(t, node, "ui/unknown-AAAAAAAA.js")
+	if got.status != http.StatusNotFound || got.header.Get("Cache-Control") != "no-store" {
+		t.Errorf("a chunk that no node has: got %d with %v, want 404 with no-store", got.status, got.header)
+	}
+}
+
+func TestHandler_Licenses(t *testing.T) {
+	got := get(t, newNode(ui.Handler()), "ui/licenses.txt").body
+	for _, want := range []string{"==== lit ", "Google LLC", "==== @bufbuild/protobuf ", "Buf Technologies"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("licenses.txt lacks %q", want)
+		}
+	}
+}
+
+func TestHandler_NotSet(t *testing.T) {
+	if got := get(t, newNode(nil), "ui.js"); got.status != http.StatusNotFound || !strings.Contains(got.body, "Options.UI") {
+		t.Errorf("got %d %s, want 404 with the name of the option", got.status, got.body)
+	}
+}
