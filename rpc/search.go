@@ -65,12 +65,21 @@ func (s messageService) SearchMessages(
 		next, err := search.ReadPage(v, s.searchCache, q, from, func(m state.Message) bool {
 			pageBytes += m.Bytes()
 			resp.Messages = append(resp.Messages, toMessage(m))
+			resp.Highlights = append(resp.Highlights, findHighlights(m.Text, q.Terms))
 			return len(resp.Messages) < p.size && pageBytes < maxPageBytes
 		})
 		resp.NextPageToken = encodeCursor(next)
 		return err
 	})
 	return resp, s.ignoreMissingAccount(ctx, r.Target, err)
+}
+
+func findHighlights(messageText string, terms []text.Term) *chatpb.Highlights {
+	h := &chatpb.Highlights{}
+	for _, r := range text.Locate(messageText, terms) {
+		h.Ranges = append(h.Ranges, &chatpb.TextRange{Start: uint32(r.Start), End: uint32(r.End)})
+	}
+	return h
 }
 
 // parseQuery returns the terms and the times of a request, and the canonical

@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat/fsm/state"
@@ -26,6 +27,17 @@ func TestSearchMessages_Invalid(t *testing.T) {
 	} {
 		_, err := chatpb.NewMessageServiceClient(h.conn).SearchMessages(ctx, r)
 		wantStatus(t, r.String(), err, codes.InvalidArgument, "INVALID")
+	}
+}
+
+func TestSearchMessages_Highlights(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	alice := h.newUser("alice")
+	h.mustPropose(alice.Actor, &state.SendMessage{Target: state.ToUser("alice"), Text: "🎉 in Łódź"})
+	resp, err := chatpb.NewMessageServiceClient(h.conn).SearchMessages(alice.withToken(t.Context()), &chatpb.SearchMessagesRequest{Words: "lodz"})
+	want := &chatpb.Highlights{Ranges: []*chatpb.TextRange{{Start: 5, End: 9}}}
+	if err != nil || len(resp.Highlights) != 1 || !proto.Equal(resp.Highlights[0], want) {
+		t.Errorf("got %v, %v, want the highlights %v", resp, err, want)
 	}
 }
 

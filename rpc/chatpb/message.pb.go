@@ -1408,6 +1408,8 @@ type SearchMessagesResponse struct {
 	// The page_token of the next page. Empty only on the last page. A page may be
 	// short or empty although more pages follow.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// One entry for each message, in the same order.
+	Highlights    []*Highlights `protobuf:"bytes,3,rep,name=highlights,proto3" json:"highlights,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1456,6 +1458,116 @@ func (x *SearchMessagesResponse) GetNextPageToken() string {
 	return ""
 }
 
+func (x *SearchMessagesResponse) GetHighlights() []*Highlights {
+	if x != nil {
+		return x.Highlights
+	}
+	return nil
+}
+
+// Highlights says where a search has found its terms in the text of a message.
+// A client can mark these places without knowing the rules of the search.
+type Highlights struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The first 20 places, in order and without overlaps. Empty if the terms are
+	// only in the names of attachments.
+	Ranges        []*TextRange `protobuf:"bytes,1,rep,name=ranges,proto3" json:"ranges,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Highlights) Reset() {
+	*x = Highlights{}
+	mi := &file_chat_v1_message_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Highlights) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Highlights) ProtoMessage() {}
+
+func (x *Highlights) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_message_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Highlights.ProtoReflect.Descriptor instead.
+func (*Highlights) Descriptor() ([]byte, []int) {
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Highlights) GetRanges() []*TextRange {
+	if x != nil {
+		return x.Ranges
+	}
+	return nil
+}
+
+// TextRange is a part of a text. Its bounds count Unicode code points from 0,
+// like the indexes of [...text] in JavaScript and of []rune(text) in Go.
+type TextRange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Start uint32                 `protobuf:"varint,1,opt,name=start,proto3" json:"start,omitempty"`
+	// The first code point after the range.
+	End           uint32 `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TextRange) Reset() {
+	*x = TextRange{}
+	mi := &file_chat_v1_message_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TextRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TextRange) ProtoMessage() {}
+
+func (x *TextRange) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_message_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TextRange.ProtoReflect.Descriptor instead.
+func (*TextRange) Descriptor() ([]byte, []int) {
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *TextRange) GetStart() uint32 {
+	if x != nil {
+		return x.Start
+	}
+	return 0
+}
+
+func (x *TextRange) GetEnd() uint32 {
+	if x != nil {
+		return x.End
+	}
+	return 0
+}
+
 // UpdateMessageRequest has the content and the limits of SendRequest.
 type UpdateMessageRequest struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -1477,7 +1589,7 @@ type UpdateMessageRequest struct {
 
 func (x *UpdateMessageRequest) Reset() {
 	*x = UpdateMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[15]
+	mi := &file_chat_v1_message_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1489,7 +1601,7 @@ func (x *UpdateMessageRequest) String() string {
 func (*UpdateMessageRequest) ProtoMessage() {}
 
 func (x *UpdateMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[15]
+	mi := &file_chat_v1_message_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1502,7 +1614,7 @@ func (x *UpdateMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessageRequest.ProtoReflect.Descriptor instead.
 func (*UpdateMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{15}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *UpdateMessageRequest) GetOperationId() string {
@@ -1577,7 +1689,7 @@ type UpdateMessageResponse struct {
 
 func (x *UpdateMessageResponse) Reset() {
 	*x = UpdateMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[16]
+	mi := &file_chat_v1_message_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1589,7 +1701,7 @@ func (x *UpdateMessageResponse) String() string {
 func (*UpdateMessageResponse) ProtoMessage() {}
 
 func (x *UpdateMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[16]
+	mi := &file_chat_v1_message_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1602,7 +1714,7 @@ func (x *UpdateMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessageResponse.ProtoReflect.Descriptor instead.
 func (*UpdateMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{16}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UpdateMessageResponse) GetMessage() *Message {
@@ -1624,7 +1736,7 @@ type DeleteMessagesRequest struct {
 
 func (x *DeleteMessagesRequest) Reset() {
 	*x = DeleteMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[17]
+	mi := &file_chat_v1_message_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1636,7 +1748,7 @@ func (x *DeleteMessagesRequest) String() string {
 func (*DeleteMessagesRequest) ProtoMessage() {}
 
 func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[17]
+	mi := &file_chat_v1_message_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1649,7 +1761,7 @@ func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{17}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DeleteMessagesRequest) GetOperationId() string {
@@ -1681,7 +1793,7 @@ type DeleteMessagesResponse struct {
 
 func (x *DeleteMessagesResponse) Reset() {
 	*x = DeleteMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[18]
+	mi := &file_chat_v1_message_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1693,7 +1805,7 @@ func (x *DeleteMessagesResponse) String() string {
 func (*DeleteMessagesResponse) ProtoMessage() {}
 
 func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[18]
+	mi := &file_chat_v1_message_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1706,7 +1818,7 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{18}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{20}
 }
 
 type ReactRequest struct {
@@ -1730,7 +1842,7 @@ type ReactRequest struct {
 
 func (x *ReactRequest) Reset() {
 	*x = ReactRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[19]
+	mi := &file_chat_v1_message_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1742,7 +1854,7 @@ func (x *ReactRequest) String() string {
 func (*ReactRequest) ProtoMessage() {}
 
 func (x *ReactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[19]
+	mi := &file_chat_v1_message_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1755,7 +1867,7 @@ func (x *ReactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReactRequest.ProtoReflect.Descriptor instead.
 func (*ReactRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{19}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReactRequest) GetOperationId() string {
@@ -1809,7 +1921,7 @@ type ReactResponse struct {
 
 func (x *ReactResponse) Reset() {
 	*x = ReactResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[20]
+	mi := &file_chat_v1_message_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1821,7 +1933,7 @@ func (x *ReactResponse) String() string {
 func (*ReactResponse) ProtoMessage() {}
 
 func (x *ReactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[20]
+	mi := &file_chat_v1_message_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1834,7 +1946,7 @@ func (x *ReactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReactResponse.ProtoReflect.Descriptor instead.
 func (*ReactResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{20}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReactResponse) GetMessage() *Message {
@@ -1856,7 +1968,7 @@ type ListReactionsRequest struct {
 
 func (x *ListReactionsRequest) Reset() {
 	*x = ListReactionsRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[21]
+	mi := &file_chat_v1_message_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1868,7 +1980,7 @@ func (x *ListReactionsRequest) String() string {
 func (*ListReactionsRequest) ProtoMessage() {}
 
 func (x *ListReactionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[21]
+	mi := &file_chat_v1_message_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1881,7 +1993,7 @@ func (x *ListReactionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReactionsRequest.ProtoReflect.Descriptor instead.
 func (*ListReactionsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{21}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListReactionsRequest) GetRoomId() string {
@@ -1922,7 +2034,7 @@ type ListReactionsResponse struct {
 
 func (x *ListReactionsResponse) Reset() {
 	*x = ListReactionsResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[22]
+	mi := &file_chat_v1_message_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1934,7 +2046,7 @@ func (x *ListReactionsResponse) String() string {
 func (*ListReactionsResponse) ProtoMessage() {}
 
 func (x *ListReactionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[22]
+	mi := &file_chat_v1_message_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1947,7 +2059,7 @@ func (x *ListReactionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReactionsResponse.ProtoReflect.Descriptor instead.
 func (*ListReactionsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{22}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListReactionsResponse) GetUsers() []*UserReactions {
@@ -1976,7 +2088,7 @@ type PinMessageRequest struct {
 
 func (x *PinMessageRequest) Reset() {
 	*x = PinMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[23]
+	mi := &file_chat_v1_message_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1988,7 +2100,7 @@ func (x *PinMessageRequest) String() string {
 func (*PinMessageRequest) ProtoMessage() {}
 
 func (x *PinMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[23]
+	mi := &file_chat_v1_message_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2001,7 +2113,7 @@ func (x *PinMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessageRequest.ProtoReflect.Descriptor instead.
 func (*PinMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{23}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PinMessageRequest) GetOperationId() string {
@@ -2040,7 +2152,7 @@ type PinMessageResponse struct {
 
 func (x *PinMessageResponse) Reset() {
 	*x = PinMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[24]
+	mi := &file_chat_v1_message_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2164,7 @@ func (x *PinMessageResponse) String() string {
 func (*PinMessageResponse) ProtoMessage() {}
 
 func (x *PinMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[24]
+	mi := &file_chat_v1_message_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2177,7 @@ func (x *PinMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessageResponse.ProtoReflect.Descriptor instead.
 func (*PinMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{24}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{26}
 }
 
 type SaveMessageRequest struct {
@@ -2080,7 +2192,7 @@ type SaveMessageRequest struct {
 
 func (x *SaveMessageRequest) Reset() {
 	*x = SaveMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[25]
+	mi := &file_chat_v1_message_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2092,7 +2204,7 @@ func (x *SaveMessageRequest) String() string {
 func (*SaveMessageRequest) ProtoMessage() {}
 
 func (x *SaveMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[25]
+	mi := &file_chat_v1_message_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2105,7 +2217,7 @@ func (x *SaveMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessageRequest.ProtoReflect.Descriptor instead.
 func (*SaveMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{25}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SaveMessageRequest) GetOperationId() string {
@@ -2144,7 +2256,7 @@ type SaveMessageResponse struct {
 
 func (x *SaveMessageResponse) Reset() {
 	*x = SaveMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[26]
+	mi := &file_chat_v1_message_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2156,7 +2268,7 @@ func (x *SaveMessageResponse) String() string {
 func (*SaveMessageResponse) ProtoMessage() {}
 
 func (x *SaveMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[26]
+	mi := &file_chat_v1_message_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2169,7 +2281,7 @@ func (x *SaveMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessageResponse.ProtoReflect.Descriptor instead.
 func (*SaveMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{26}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{28}
 }
 
 type ReportMessageRequest struct {
@@ -2185,7 +2297,7 @@ type ReportMessageRequest struct {
 
 func (x *ReportMessageRequest) Reset() {
 	*x = ReportMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[27]
+	mi := &file_chat_v1_message_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2197,7 +2309,7 @@ func (x *ReportMessageRequest) String() string {
 func (*ReportMessageRequest) ProtoMessage() {}
 
 func (x *ReportMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[27]
+	mi := &file_chat_v1_message_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2210,7 +2322,7 @@ func (x *ReportMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessageRequest.ProtoReflect.Descriptor instead.
 func (*ReportMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{27}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ReportMessageRequest) GetOperationId() string {
@@ -2249,7 +2361,7 @@ type ReportMessageResponse struct {
 
 func (x *ReportMessageResponse) Reset() {
 	*x = ReportMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[28]
+	mi := &file_chat_v1_message_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2261,7 +2373,7 @@ func (x *ReportMessageResponse) String() string {
 func (*ReportMessageResponse) ProtoMessage() {}
 
 func (x *ReportMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[28]
+	mi := &file_chat_v1_message_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2274,7 +2386,7 @@ func (x *ReportMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessageResponse.ProtoReflect.Descriptor instead.
 func (*ReportMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{28}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{30}
 }
 
 // Report is a complaint about a message. The cluster keeps it for 30 days.
@@ -2303,7 +2415,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_chat_v1_message_proto_msgTypes[29]
+	mi := &file_chat_v1_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2427,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[29]
+	mi := &file_chat_v1_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2440,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{29}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Report) GetId() string {
@@ -2376,7 +2488,7 @@ type ListSavedMessagesRequest struct {
 
 func (x *ListSavedMessagesRequest) Reset() {
 	*x = ListSavedMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[30]
+	mi := &file_chat_v1_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2388,7 +2500,7 @@ func (x *ListSavedMessagesRequest) String() string {
 func (*ListSavedMessagesRequest) ProtoMessage() {}
 
 func (x *ListSavedMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[30]
+	mi := &file_chat_v1_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2401,7 +2513,7 @@ func (x *ListSavedMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSavedMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListSavedMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{30}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListSavedMessagesRequest) GetPageSize() int32 {
@@ -2430,7 +2542,7 @@ type ListSavedMessagesResponse struct {
 
 func (x *ListSavedMessagesResponse) Reset() {
 	*x = ListSavedMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[31]
+	mi := &file_chat_v1_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2442,7 +2554,7 @@ func (x *ListSavedMessagesResponse) String() string {
 func (*ListSavedMessagesResponse) ProtoMessage() {}
 
 func (x *ListSavedMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[31]
+	mi := &file_chat_v1_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2455,7 +2567,7 @@ func (x *ListSavedMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSavedMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListSavedMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{31}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListSavedMessagesResponse) GetMessages() []*Message {
@@ -2484,7 +2596,7 @@ type HideMessagesRequest struct {
 
 func (x *HideMessagesRequest) Reset() {
 	*x = HideMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[32]
+	mi := &file_chat_v1_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2496,7 +2608,7 @@ func (x *HideMessagesRequest) String() string {
 func (*HideMessagesRequest) ProtoMessage() {}
 
 func (x *HideMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[32]
+	mi := &file_chat_v1_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2509,7 +2621,7 @@ func (x *HideMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessagesRequest.ProtoReflect.Descriptor instead.
 func (*HideMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{32}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *HideMessagesRequest) GetOperationId() string {
@@ -2541,7 +2653,7 @@ type HideMessagesResponse struct {
 
 func (x *HideMessagesResponse) Reset() {
 	*x = HideMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[33]
+	mi := &file_chat_v1_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2553,7 +2665,7 @@ func (x *HideMessagesResponse) String() string {
 func (*HideMessagesResponse) ProtoMessage() {}
 
 func (x *HideMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[33]
+	mi := &file_chat_v1_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2566,7 +2678,7 @@ func (x *HideMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessagesResponse.ProtoReflect.Descriptor instead.
 func (*HideMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{33}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{35}
 }
 
 type MarkReadRequest struct {
@@ -2582,7 +2694,7 @@ type MarkReadRequest struct {
 
 func (x *MarkReadRequest) Reset() {
 	*x = MarkReadRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[34]
+	mi := &file_chat_v1_message_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2594,7 +2706,7 @@ func (x *MarkReadRequest) String() string {
 func (*MarkReadRequest) ProtoMessage() {}
 
 func (x *MarkReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[34]
+	mi := &file_chat_v1_message_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2607,7 +2719,7 @@ func (x *MarkReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkReadRequest.ProtoReflect.Descriptor instead.
 func (*MarkReadRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{34}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *MarkReadRequest) GetOperationId() string {
@@ -2639,7 +2751,7 @@ type MarkReadResponse struct {
 
 func (x *MarkReadResponse) Reset() {
 	*x = MarkReadResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[35]
+	mi := &file_chat_v1_message_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2651,7 +2763,7 @@ func (x *MarkReadResponse) String() string {
 func (*MarkReadResponse) ProtoMessage() {}
 
 func (x *MarkReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[35]
+	mi := &file_chat_v1_message_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2664,7 +2776,7 @@ func (x *MarkReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkReadResponse.ProtoReflect.Descriptor instead.
 func (*MarkReadResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{35}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{37}
 }
 
 var File_chat_v1_message_proto protoreflect.FileDescriptor
@@ -2775,10 +2887,19 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\bend_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x1b\n" +
 	"\tpage_size\x18\x06 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\a \x01(\tR\tpageToken\"n\n" +
+	"page_token\x18\a \x01(\tR\tpageToken\"\xa3\x01\n" +
 	"\x16SearchMessagesResponse\x12,\n" +
 	"\bmessages\x18\x01 \x03(\v2\x10.chat.v1.MessageR\bmessages\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xba\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x123\n" +
+	"\n" +
+	"highlights\x18\x03 \x03(\v2\x13.chat.v1.HighlightsR\n" +
+	"highlights\"8\n" +
+	"\n" +
+	"Highlights\x12*\n" +
+	"\x06ranges\x18\x01 \x03(\v2\x12.chat.v1.TextRangeR\x06ranges\"3\n" +
+	"\tTextRange\x12\x14\n" +
+	"\x05start\x18\x01 \x01(\rR\x05start\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\rR\x03end\"\xba\x02\n" +
 	"\x14UpdateMessageRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x10\n" +
@@ -2895,7 +3016,7 @@ func file_chat_v1_message_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_v1_message_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_chat_v1_message_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_chat_v1_message_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_chat_v1_message_proto_goTypes = []any{
 	(MessageFilter)(0),                // 0: chat.v1.MessageFilter
 	(Order)(0),                        // 1: chat.v1.Order
@@ -2914,42 +3035,44 @@ var file_chat_v1_message_proto_goTypes = []any{
 	(*BatchGetMessagesResponse)(nil),  // 14: chat.v1.BatchGetMessagesResponse
 	(*SearchMessagesRequest)(nil),     // 15: chat.v1.SearchMessagesRequest
 	(*SearchMessagesResponse)(nil),    // 16: chat.v1.SearchMessagesResponse
-	(*UpdateMessageRequest)(nil),      // 17: chat.v1.UpdateMessageRequest
-	(*UpdateMessageResponse)(nil),     // 18: chat.v1.UpdateMessageResponse
-	(*DeleteMessagesRequest)(nil),     // 19: chat.v1.DeleteMessagesRequest
-	(*DeleteMessagesResponse)(nil),    // 20: chat.v1.DeleteMessagesResponse
-	(*ReactRequest)(nil),              // 21: chat.v1.ReactRequest
-	(*ReactResponse)(nil),             // 22: chat.v1.ReactResponse
-	(*ListReactionsRequest)(nil),      // 23: chat.v1.ListReactionsRequest
-	(*ListReactionsResponse)(nil),     // 24: chat.v1.ListReactionsResponse
-	(*PinMessageRequest)(nil),         // 25: chat.v1.PinMessageRequest
-	(*PinMessageResponse)(nil),        // 26: chat.v1.PinMessageResponse
-	(*SaveMessageRequest)(nil),        // 27: chat.v1.SaveMessageRequest
-	(*SaveMessageResponse)(nil),       // 28: chat.v1.SaveMessageResponse
-	(*ReportMessageRequest)(nil),      // 29: chat.v1.ReportMessageRequest
-	(*ReportMessageResponse)(nil),     // 30: chat.v1.ReportMessageResponse
-	(*Report)(nil),                    // 31: chat.v1.Report
-	(*ListSavedMessagesRequest)(nil),  // 32: chat.v1.ListSavedMessagesRequest
-	(*ListSavedMessagesResponse)(nil), // 33: chat.v1.ListSavedMessagesResponse
-	(*HideMessagesRequest)(nil),       // 34: chat.v1.HideMessagesRequest
-	(*HideMessagesResponse)(nil),      // 35: chat.v1.HideMessagesResponse
-	(*MarkReadRequest)(nil),           // 36: chat.v1.MarkReadRequest
-	(*MarkReadResponse)(nil),          // 37: chat.v1.MarkReadResponse
-	(*timestamppb.Timestamp)(nil),     // 38: google.protobuf.Timestamp
+	(*Highlights)(nil),                // 17: chat.v1.Highlights
+	(*TextRange)(nil),                 // 18: chat.v1.TextRange
+	(*UpdateMessageRequest)(nil),      // 19: chat.v1.UpdateMessageRequest
+	(*UpdateMessageResponse)(nil),     // 20: chat.v1.UpdateMessageResponse
+	(*DeleteMessagesRequest)(nil),     // 21: chat.v1.DeleteMessagesRequest
+	(*DeleteMessagesResponse)(nil),    // 22: chat.v1.DeleteMessagesResponse
+	(*ReactRequest)(nil),              // 23: chat.v1.ReactRequest
+	(*ReactResponse)(nil),             // 24: chat.v1.ReactResponse
+	(*ListReactionsRequest)(nil),      // 25: chat.v1.ListReactionsRequest
+	(*ListReactionsResponse)(nil),     // 26: chat.v1.ListReactionsResponse
+	(*PinMessageRequest)(nil),         // 27: chat.v1.PinMessageRequest
+	(*PinMessageResponse)(nil),        // 28: chat.v1.PinMessageResponse
+	(*SaveMessageRequest)(nil),        // 29: chat.v1.SaveMessageRequest
+	(*SaveMessageResponse)(nil),       // 30: chat.v1.SaveMessageResponse
+	(*ReportMessageRequest)(nil),      // 31: chat.v1.ReportMessageRequest
+	(*ReportMessageResponse)(nil),     // 32: chat.v1.ReportMessageResponse
+	(*Report)(nil),                    // 33: chat.v1.Report
+	(*ListSavedMessagesRequest)(nil),  // 34: chat.v1.ListSavedMessagesRequest
+	(*ListSavedMessagesResponse)(nil), // 35: chat.v1.ListSavedMessagesResponse
+	(*HideMessagesRequest)(nil),       // 36: chat.v1.HideMessagesRequest
+	(*HideMessagesResponse)(nil),      // 37: chat.v1.HideMessagesResponse
+	(*MarkReadRequest)(nil),           // 38: chat.v1.MarkReadRequest
+	(*MarkReadResponse)(nil),          // 39: chat.v1.MarkReadResponse
+	(*timestamppb.Timestamp)(nil),     // 40: google.protobuf.Timestamp
 }
 var file_chat_v1_message_proto_depIdxs = []int32{
-	38, // 0: chat.v1.Message.create_time:type_name -> google.protobuf.Timestamp
-	38, // 1: chat.v1.Message.update_time:type_name -> google.protobuf.Timestamp
-	38, // 2: chat.v1.Message.delete_time:type_name -> google.protobuf.Timestamp
+	40, // 0: chat.v1.Message.create_time:type_name -> google.protobuf.Timestamp
+	40, // 1: chat.v1.Message.update_time:type_name -> google.protobuf.Timestamp
+	40, // 2: chat.v1.Message.delete_time:type_name -> google.protobuf.Timestamp
 	4,  // 3: chat.v1.Message.attachments:type_name -> chat.v1.Attachment
 	5,  // 4: chat.v1.Message.reactions:type_name -> chat.v1.Reaction
-	38, // 5: chat.v1.Message.pin_time:type_name -> google.protobuf.Timestamp
-	38, // 6: chat.v1.Message.thread_reply_time:type_name -> google.protobuf.Timestamp
+	40, // 5: chat.v1.Message.pin_time:type_name -> google.protobuf.Timestamp
+	40, // 6: chat.v1.Message.thread_reply_time:type_name -> google.protobuf.Timestamp
 	3,  // 7: chat.v1.Target.thread_root:type_name -> chat.v1.MessageId
 	7,  // 8: chat.v1.SendRequest.target:type_name -> chat.v1.Target
 	4,  // 9: chat.v1.SendRequest.attachments:type_name -> chat.v1.Attachment
 	10, // 10: chat.v1.SendResponse.receipt:type_name -> chat.v1.Receipt
-	38, // 11: chat.v1.Receipt.create_time:type_name -> google.protobuf.Timestamp
+	40, // 11: chat.v1.Receipt.create_time:type_name -> google.protobuf.Timestamp
 	7,  // 12: chat.v1.ListMessagesRequest.target:type_name -> chat.v1.Target
 	1,  // 13: chat.v1.ListMessagesRequest.order:type_name -> chat.v1.Order
 	0,  // 14: chat.v1.ListMessagesRequest.filter:type_name -> chat.v1.MessageFilter
@@ -2957,49 +3080,51 @@ var file_chat_v1_message_proto_depIdxs = []int32{
 	2,  // 16: chat.v1.ListMessagesResponse.quoted_messages:type_name -> chat.v1.Message
 	2,  // 17: chat.v1.BatchGetMessagesResponse.messages:type_name -> chat.v1.Message
 	7,  // 18: chat.v1.SearchMessagesRequest.target:type_name -> chat.v1.Target
-	38, // 19: chat.v1.SearchMessagesRequest.start_time:type_name -> google.protobuf.Timestamp
-	38, // 20: chat.v1.SearchMessagesRequest.end_time:type_name -> google.protobuf.Timestamp
+	40, // 19: chat.v1.SearchMessagesRequest.start_time:type_name -> google.protobuf.Timestamp
+	40, // 20: chat.v1.SearchMessagesRequest.end_time:type_name -> google.protobuf.Timestamp
 	2,  // 21: chat.v1.SearchMessagesResponse.messages:type_name -> chat.v1.Message
-	4,  // 22: chat.v1.UpdateMessageRequest.attachments:type_name -> chat.v1.Attachment
-	2,  // 23: chat.v1.UpdateMessageResponse.message:type_name -> chat.v1.Message
-	2,  // 24: chat.v1.ReactResponse.message:type_name -> chat.v1.Message
-	6,  // 25: chat.v1.ListReactionsResponse.users:type_name -> chat.v1.UserReactions
-	2,  // 26: chat.v1.Report.message:type_name -> chat.v1.Message
-	2,  // 27: chat.v1.Report.context:type_name -> chat.v1.Message
-	2,  // 28: chat.v1.ListSavedMessagesResponse.messages:type_name -> chat.v1.Message
-	8,  // 29: chat.v1.MessageService.Send:input_type -> chat.v1.SendRequest
-	11, // 30: chat.v1.MessageService.ListMessages:input_type -> chat.v1.ListMessagesRequest
-	13, // 31: chat.v1.MessageService.BatchGetMessages:input_type -> chat.v1.BatchGetMessagesRequest
-	15, // 32: chat.v1.MessageService.SearchMessages:input_type -> chat.v1.SearchMessagesRequest
-	17, // 33: chat.v1.MessageService.UpdateMessage:input_type -> chat.v1.UpdateMessageRequest
-	19, // 34: chat.v1.MessageService.DeleteMessages:input_type -> chat.v1.DeleteMessagesRequest
-	21, // 35: chat.v1.MessageService.React:input_type -> chat.v1.ReactRequest
-	23, // 36: chat.v1.MessageService.ListReactions:input_type -> chat.v1.ListReactionsRequest
-	25, // 37: chat.v1.MessageService.PinMessage:input_type -> chat.v1.PinMessageRequest
-	27, // 38: chat.v1.MessageService.SaveMessage:input_type -> chat.v1.SaveMessageRequest
-	32, // 39: chat.v1.MessageService.ListSavedMessages:input_type -> chat.v1.ListSavedMessagesRequest
-	29, // 40: chat.v1.MessageService.ReportMessage:input_type -> chat.v1.ReportMessageRequest
-	34, // 41: chat.v1.MessageService.HideMessages:input_type -> chat.v1.HideMessagesRequest
-	36, // 42: chat.v1.MessageService.MarkRead:input_type -> chat.v1.MarkReadRequest
-	9,  // 43: chat.v1.MessageService.Send:output_type -> chat.v1.SendResponse
-	12, // 44: chat.v1.MessageService.ListMessages:output_type -> chat.v1.ListMessagesResponse
-	14, // 45: chat.v1.MessageService.BatchGetMessages:output_type -> chat.v1.BatchGetMessagesResponse
-	16, // 46: chat.v1.MessageService.SearchMessages:output_type -> chat.v1.SearchMessagesResponse
-	18, // 47: chat.v1.MessageService.UpdateMessage:output_type -> chat.v1.UpdateMessageResponse
-	20, // 48: chat.v1.MessageService.DeleteMessages:output_type -> chat.v1.DeleteMessagesResponse
-	22, // 49: chat.v1.MessageService.React:output_type -> chat.v1.ReactResponse
-	24, // 50: chat.v1.MessageService.ListReactions:output_type -> chat.v1.ListReactionsResponse
-	26, // 51: chat.v1.MessageService.PinMessage:output_type -> chat.v1.PinMessageResponse
-	28, // 52: chat.v1.MessageService.SaveMessage:output_type -> chat.v1.SaveMessageResponse
-	33, // 53: chat.v1.MessageService.ListSavedMessages:output_type -> chat.v1.ListSavedMessagesResponse
-	30, // 54: chat.v1.MessageService.ReportMessage:output_type -> chat.v1.ReportMessageResponse
-	35, // 55: chat.v1.MessageService.HideMessages:output_type -> chat.v1.HideMessagesResponse
-	37, // 56: chat.v1.MessageService.MarkRead:output_type -> chat.v1.MarkReadResponse
-	43, // [43:57] is the sub-list for method output_type
-	29, // [29:43] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	17, // 22: chat.v1.SearchMessagesResponse.highlights:type_name -> chat.v1.Highlights
+	18, // 23: chat.v1.Highlights.ranges:type_name -> chat.v1.TextRange
+	4,  // 24: chat.v1.UpdateMessageRequest.attachments:type_name -> chat.v1.Attachment
+	2,  // 25: chat.v1.UpdateMessageResponse.message:type_name -> chat.v1.Message
+	2,  // 26: chat.v1.ReactResponse.message:type_name -> chat.v1.Message
+	6,  // 27: chat.v1.ListReactionsResponse.users:type_name -> chat.v1.UserReactions
+	2,  // 28: chat.v1.Report.message:type_name -> chat.v1.Message
+	2,  // 29: chat.v1.Report.context:type_name -> chat.v1.Message
+	2,  // 30: chat.v1.ListSavedMessagesResponse.messages:type_name -> chat.v1.Message
+	8,  // 31: chat.v1.MessageService.Send:input_type -> chat.v1.SendRequest
+	11, // 32: chat.v1.MessageService.ListMessages:input_type -> chat.v1.ListMessagesRequest
+	13, // 33: chat.v1.MessageService.BatchGetMessages:input_type -> chat.v1.BatchGetMessagesRequest
+	15, // 34: chat.v1.MessageService.SearchMessages:input_type -> chat.v1.SearchMessagesRequest
+	19, // 35: chat.v1.MessageService.UpdateMessage:input_type -> chat.v1.UpdateMessageRequest
+	21, // 36: chat.v1.MessageService.DeleteMessages:input_type -> chat.v1.DeleteMessagesRequest
+	23, // 37: chat.v1.MessageService.React:input_type -> chat.v1.ReactRequest
+	25, // 38: chat.v1.MessageService.ListReactions:input_type -> chat.v1.ListReactionsRequest
+	27, // 39: chat.v1.MessageService.PinMessage:input_type -> chat.v1.PinMessageRequest
+	29, // 40: chat.v1.MessageService.SaveMessage:input_type -> chat.v1.SaveMessageRequest
+	34, // 41: chat.v1.MessageService.ListSavedMessages:input_type -> chat.v1.ListSavedMessagesRequest
+	31, // 42: chat.v1.MessageService.ReportMessage:input_type -> chat.v1.ReportMessageRequest
+	36, // 43: chat.v1.MessageService.HideMessages:input_type -> chat.v1.HideMessagesRequest
+	38, // 44: chat.v1.MessageService.MarkRead:input_type -> chat.v1.MarkReadRequest
+	9,  // 45: chat.v1.MessageService.Send:output_type -> chat.v1.SendResponse
+	12, // 46: chat.v1.MessageService.ListMessages:output_type -> chat.v1.ListMessagesResponse
+	14, // 47: chat.v1.MessageService.BatchGetMessages:output_type -> chat.v1.BatchGetMessagesResponse
+	16, // 48: chat.v1.MessageService.SearchMessages:output_type -> chat.v1.SearchMessagesResponse
+	20, // 49: chat.v1.MessageService.UpdateMessage:output_type -> chat.v1.UpdateMessageResponse
+	22, // 50: chat.v1.MessageService.DeleteMessages:output_type -> chat.v1.DeleteMessagesResponse
+	24, // 51: chat.v1.MessageService.React:output_type -> chat.v1.ReactResponse
+	26, // 52: chat.v1.MessageService.ListReactions:output_type -> chat.v1.ListReactionsResponse
+	28, // 53: chat.v1.MessageService.PinMessage:output_type -> chat.v1.PinMessageResponse
+	30, // 54: chat.v1.MessageService.SaveMessage:output_type -> chat.v1.SaveMessageResponse
+	35, // 55: chat.v1.MessageService.ListSavedMessages:output_type -> chat.v1.ListSavedMessagesResponse
+	32, // 56: chat.v1.MessageService.ReportMessage:output_type -> chat.v1.ReportMessageResponse
+	37, // 57: chat.v1.MessageService.HideMessages:output_type -> chat.v1.HideMessagesResponse
+	39, // 58: chat.v1.MessageService.MarkRead:output_type -> chat.v1.MarkReadResponse
+	45, // [45:59] is the sub-list for method output_type
+	31, // [31:45] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_chat_v1_message_proto_init() }
@@ -3013,14 +3138,14 @@ func file_chat_v1_message_proto_init() {
 		(*Target_ThreadRoot)(nil),
 		(*Target_RoomKey)(nil),
 	}
-	file_chat_v1_message_proto_msgTypes[15].OneofWrappers = []any{}
+	file_chat_v1_message_proto_msgTypes[17].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_message_proto_rawDesc), len(file_chat_v1_message_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   36,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

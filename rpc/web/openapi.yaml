@@ -2472,6 +2472,19 @@ definitions:
         description: 1 to 100 sequence numbers.
   HideMessagesResponse:
     type: object
+  Highlights:
+    type: object
+    properties:
+      ranges:
+        type: array
+        items:
+          $ref: '#/definitions/TextRange'
+        description: |-
+          The first 20 places, in order and without overlaps. Empty if the terms are
+          only in the names of attachments.
+    description: |-
+      Highlights says where a search has found its terms in the text of a message.
+      A client can mark these places without knowing the rules of the search.
   JoinRoomRequest:
     type: object
     properties:
@@ -3498,6 +3511,11 @@ definitions:
         description: |-
           The page_token of the next page. Empty only on the last page. A page may be
           short or empty although more pages follow.
+      highlights:
+        type: array
+        items:
+          $ref: '#/definitions/Highlights'
+        description: One entry for each message, in the same order.
   SearchRoomsRequest:
     type: object
     properties:
@@ -3749,6 +3767,19 @@ definitions:
     description: |-
       Target is the destination of a message: a room, the direct room with a user,
       or a thread.
+  TextRange:
+    type: object
+    properties:
+      start:
+        type: integer
+        format: int64
+      end:
+        type: integer
+        format: int64
+        description: The first code point after the range.
+    description: |-
+      TextRange is a part of a text. Its bounds count Unicode code points from 0,
+      like the indexes of [...text] in JavaScript and of []rune(text) in Go.
   UpdateAccountRequest:
     type: object
     properties:

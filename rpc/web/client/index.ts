@@ -44,6 +44,7 @@ export type {
 } from "./gen/chat/v1/event_pb.ts";
 export type { ReadMarker, SettingsChanged, Signal, UserSignal } from "./gen/chat/v1/event_pb.ts";
 export { MessageFilter, Order } from "./gen/chat/v1/message_pb.ts";
+export type { Highlights, TextRange } from "./gen/chat/v1/message_pb.ts";
 export type { Attachment, Message, Reaction, Receipt, Target, UserReactions } from "./gen/chat/v1/message_pb.ts";
 export { MemberRole, NotificationLevel, RoomKind } from "./gen/chat/v1/room_pb.ts";
 export type { Member, NotificationSettings, Room, Rules } from "./gen/chat/v1/room_pb.ts";

@@ -12,7 +12,7 @@ import type { Message as Message$1 } from "@bufbuild/protobuf";
  * Describes the file chat/v1/message.proto.
  */
 export const file_chat_v1_message: GenFile = /*@__PURE__*/
-  fileDesc("ChVjaGF0L3YxL21lc3NhZ2UucHJvdG8SB2NoYXQudjEi3AQKB01lc3NhZ2USDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQSDgoGc2VuZGVyGAMgASgJEgwKBHRleHQYBCABKAkSLwoLY3JlYXRlX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJldmlzaW9uGAYgASgNEi8KC3VwZGF0ZV90aW1lGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIvCgtkZWxldGVfdGltZRgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVwbHlfdG8YCSABKAQSEAoIbWVudGlvbnMYCiADKAkSGQoRbWVudGlvbnNfZXZlcnlvbmUYCyABKAgSDgoGc2lsZW50GAwgASgIEigKC2F0dGFjaG1lbnRzGA0gAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYDiABKAkSJAoJcmVhY3Rpb25zGA8gAygLMhEuY2hhdC52MS5SZWFjdGlvbhIsCghwaW5fdGltZRgQIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNb3duX3JlYWN0aW9ucxgRIAMoCRIRCgl0aHJlYWRfaWQYEiABKAkSFgoOdGhyZWFkX3JlcGxpZXMYEyABKAQSNQoRdGhyZWFkX3JlcGx5X3RpbWUYFCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBHR5cGUYLSABKAkSDgoGc3lzdGVtGC4gASgIIikKCU1lc3NhZ2VJZBIPCgdyb29tX2lkGAEgASgJEgsKA3NlcRgCIAEoBCKjAQoKQXR0YWNobWVudBILCgN1cmkYASABKAkSDAoEbmFtZRgCIAEoCRISCgptZWRpYV90eXBlGAMgASgJEhIKCnNpemVfYnl0ZXMYBCABKAQSDgoGc2hhMjU2GAUgASgMEgwKBGRhdGEYBiABKAkSFQoNdGh1bWJuYWlsX3VyaRgHIAEoCRINCgV3aWR0aBgIIAEoDRIOCgZoZWlnaHQYCSABKA0iJgoIUmVhY3Rpb24SCwoDa2V5GAEgASgJEg0KBWNvdW50GAIgASgEIisKDVVzZXJSZWFjdGlvbnMSDAoEdXNlchgBIAEoCRIMCgRrZXlzGAIgAygJInAKBlRhcmdldBIRCgdyb29tX2lkGAEgASgJSAASDgoEdXNlchgCIAEoCUgAEikKC3RocmVhZF9yb290GAMgASgLMhIuY2hhdC52MS5NZXNzYWdlSWRIABISCghyb29tX2tleRgtIAEoCUgAQgQKAnRvIucBCgtTZW5kUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSHwoGdGFyZ2V0GAIgASgLMg8uY2hhdC52MS5UYXJnZXQSDAoEdGV4dBgDIAEoCRIQCghyZXBseV90bxgEIAEoBBIQCghtZW50aW9ucxgFIAMoCRIZChFtZW50aW9uc19ldmVyeW9uZRgGIAEoCBIOCgZzaWxlbnQYByABKAgSKAoLYXR0YWNobWVudHMYCCADKAsyEy5jaGF0LnYxLkF0dGFjaG1lbnQSDAoEZGF0YRgJIAEoCRIMCgR0eXBlGC0gASgJIjEKDFNlbmRSZXNwb25zZRIhCgdyZWNlaXB0GAEgASgLMhAuY2hhdC52MS5SZWNlaXB0ImsKB1JlY2VpcHQSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhEKCWR1cGxpY2F0ZRgEIAEoCCLLAQoTTGlzdE1lc3NhZ2VzUmVxdWVzdBIfCgZ0YXJnZXQYASABKAsyDy5jaGF0LnYxLlRhcmdldBIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIdCgVvcmRlchgEIAEoDjIOLmNoYXQudjEuT3JkZXISEQoJYWZ0ZXJfc2VxGAUgASgEEhIKCmJlZm9yZV9zZXEYBiABKAQSJgoGZmlsdGVyGAcgASgOMhYuY2hhdC52MS5NZXNzYWdlRmlsdGVyIn4KFExpc3RNZXNzYWdlc1Jlc3BvbnNlEiIKCG1lc3NhZ2VzGAEgAygLMhAuY2hhdC52MS5NZXNzYWdlEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIpCg9xdW90ZWRfbWVzc2FnZXMYAyADKAsyEC5jaGF0LnYxLk1lc3NhZ2UiOAoXQmF0Y2hHZXRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIMCgRzZXFzGAIgAygEIj4KGEJhdGNoR2V0TWVzc2FnZXNSZXNwb25zZRIiCghtZXNzYWdlcxgBIAMoCzIQLmNoYXQudjEuTWVzc2FnZSLcAQoVU2VhcmNoTWVzc2FnZXNSZXF1ZXN0Eh8KBnRhcmdldBgBIAEoCzIPLmNoYXQudjEuVGFyZ2V0Eg0KBXdvcmRzGAIgASgJEg4KBnNlbmRlchgDIAEoCRIuCgpzdGFydF90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIsCghlbmRfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEQoJcGFnZV9zaXplGAYgASgFEhIKCnBhZ2VfdG9rZW4YByABKAkiVQoWU2VhcmNoTWVzc2FnZXNSZXNwb25zZRIiCghtZXNzYWdlcxgBIAMoCzIQLmNoYXQudjEuTWVzc2FnZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAki4QEKFFVwZGF0ZU1lc3NhZ2VSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBBIMCgR0ZXh0GAQgASgJEhAKCG1lbnRpb25zGAUgAygJEhkKEW1lbnRpb25zX2V2ZXJ5b25lGAYgASgIEigKC2F0dGFjaG1lbnRzGAcgAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCCABKAkSFQoIcmV2aXNpb24YCSABKA1IAIgBAUILCglfcmV2aXNpb24iOgoVVXBkYXRlTWVzc2FnZVJlc3BvbnNlEiEKB21lc3NhZ2UYASABKAsyEC5jaGF0LnYxLk1lc3NhZ2UiTAoVRGVsZXRlTWVzc2FnZXNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHNlcXMYAyADKAQiGAoWRGVsZXRlTWVzc2FnZXNSZXNwb25zZSJyCgxSZWFjdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEEgsKA2tleRgEIAEoCRIOCgZyZW1vdmUYBSABKAgSEQoJZXZlcnlib2R5GAYgASgIIjIKDVJlYWN0UmVzcG9uc2USIQoHbWVzc2FnZRgBIAEoCzIQLmNoYXQudjEuTWVzc2FnZSJbChRMaXN0UmVhY3Rpb25zUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEgsKA3NlcRgCIAEoBBIRCglwYWdlX3NpemUYAyABKAUSEgoKcGFnZV90b2tlbhgEIAEoCSJXChVMaXN0UmVhY3Rpb25zUmVzcG9uc2USJQoFdXNlcnMYASADKAsyFi5jaGF0LnYxLlVzZXJSZWFjdGlvbnMSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIlcKEVBpbk1lc3NhZ2VSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBBIOCgZyZW1vdmUYBCABKAgiFAoSUGluTWVzc2FnZVJlc3BvbnNlIlgKElNhdmVNZXNzYWdlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRILCgNzZXEYAyABKAQSDgoGcmVtb3ZlGAQgASgIIhUKE1NhdmVNZXNzYWdlUmVzcG9uc2UiWgoUUmVwb3J0TWVzc2FnZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEEg4KBnJlYXNvbhgEIAEoCSIXChVSZXBvcnRNZXNzYWdlUmVzcG9uc2UifAoGUmVwb3J0EgoKAmlkGAEgASgJEhAKCHJlcG9ydGVyGAIgASgJEg4KBnJlYXNvbhgDIAEoCRIhCgdtZXNzYWdlGAQgASgLMhAuY2hhdC52MS5NZXNzYWdlEiEKB2NvbnRleHQYBSADKAsyEC5jaGF0LnYxLk1lc3NhZ2UiQQoYTGlzdFNhdmVkTWVzc2FnZXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIlgKGUxpc3RTYXZlZE1lc3NhZ2VzUmVzcG9uc2USIgoIbWVzc2FnZXMYASADKAsyEC5jaGF0LnYxLk1lc3NhZ2USFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIkoKE0hpZGVNZXNzYWdlc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEc2VxcxgDIAMoBCIWChRIaWRlTWVzc2FnZXNSZXNwb25zZSJFCg9NYXJrUmVhZFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEIhIKEE1hcmtSZWFkUmVzcG9uc2UqgQEKDU1lc3NhZ2VGaWx0ZXISHgoaTUVTU0FHRV9GSUxURVJfVU5TUEVDSUZJRUQQABIZChVNRVNTQUdFX0ZJTFRFUl9QSU5ORUQQARIYChRNRVNTQUdFX0ZJTFRFUl9GSUxFUxACEhsKF01FU1NBR0VfRklMVEVSX01FTlRJT05TEAMqTgoFT3JkZXISFQoRT1JERVJfVU5TUEVDSUZJRUQQABIWChJPUkRFUl9ORVdFU1RfRklSU1QQARIWChJPUkRFUl9PTERFU1RfRklSU1QQAjK0CAoOTWVzc2FnZVNlcnZpY2USMwoEU2VuZBIULmNoYXQudjEuU2VuZFJlcXVlc3QaFS5jaGF0LnYxLlNlbmRSZXNwb25zZRJLCgxMaXN0TWVzc2FnZXMSHC5jaGF0LnYxLkxpc3RNZXNzYWdlc1JlcXVlc3QaHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlElcKEEJhdGNoR2V0TWVzc2FnZXMSIC5jaGF0LnYxLkJhdGNoR2V0TWVzc2FnZXNSZXF1ZXN0GiEuY2hhdC52MS5CYXRjaEdldE1lc3NhZ2VzUmVzcG9uc2USUQoOU2VhcmNoTWVzc2FnZXMSHi5jaGF0LnYxLlNlYXJjaE1lc3NhZ2VzUmVxdWVzdBofLmNoYXQudjEuU2VhcmNoTWVzc2FnZXNSZXNwb25zZRJOCg1VcGRhdGVNZXNzYWdlEh0uY2hhdC52MS5VcGRhdGVNZXNzYWdlUmVxdWVzdBoeLmNoYXQudjEuVXBkYXRlTWVzc2FnZVJlc3BvbnNlElEKDkRlbGV0ZU1lc3NhZ2VzEh4uY2hhdC52MS5EZWxldGVNZXNzYWdlc1JlcXVlc3QaHy5jaGF0LnYxLkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2USNgoFUmVhY3QSFS5jaGF0LnYxLlJlYWN0UmVxdWVzdBoWLmNoYXQudjEuUmVhY3RSZXNwb25zZRJOCg1MaXN0UmVhY3Rpb25zEh0uY2hhdC52MS5MaXN0UmVhY3Rpb25zUmVxdWVzdBoeLmNoYXQudjEuTGlzdFJlYWN0aW9uc1Jlc3BvbnNlEkUKClBpbk1lc3NhZ2USGi5jaGF0LnYxLlBpbk1lc3NhZ2VSZXF1ZXN0GhsuY2hhdC52MS5QaW5NZXNzYWdlUmVzcG9uc2USSAoLU2F2ZU1lc3NhZ2USGy5jaGF0LnYxLlNhdmVNZXNzYWdlUmVxdWVzdBocLmNoYXQudjEuU2F2ZU1lc3NhZ2VSZXNwb25zZRJaChFMaXN0U2F2ZWRNZXNzYWdlcxIhLmNoYXQudjEuTGlzdFNhdmVkTWVzc2FnZXNSZXF1ZXN0GiIuY2hhdC52MS5MaXN0U2F2ZWRNZXNzYWdlc1Jlc3BvbnNlEk4KDVJlcG9ydE1lc3NhZ2USHS5jaGF0LnYxLlJlcG9ydE1lc3NhZ2VSZXF1ZXN0Gh4uY2hhdC52MS5SZXBvcnRNZXNzYWdlUmVzcG9uc2USSwoMSGlkZU1lc3NhZ2VzEhwuY2hhdC52MS5IaWRlTWVzc2FnZXNSZXF1ZXN0Gh0uY2hhdC52MS5IaWRlTWVzc2FnZXNSZXNwb25zZRI/CghNYXJrUmVhZBIYLmNoYXQudjEuTWFya1JlYWRSZXF1ZXN0GhkuY2hhdC52MS5NYXJrUmVhZFJlc3BvbnNlQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw", [file_google_protobuf_timestamp]);
+  fileDesc("ChVjaGF0L3YxL21lc3NhZ2UucHJvdG8SB2NoYXQudjEi3AQKB01lc3NhZ2USDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQSDgoGc2VuZGVyGAMgASgJEgwKBHRleHQYBCABKAkSLwoLY3JlYXRlX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJldmlzaW9uGAYgASgNEi8KC3VwZGF0ZV90aW1lGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIvCgtkZWxldGVfdGltZRgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVwbHlfdG8YCSABKAQSEAoIbWVudGlvbnMYCiADKAkSGQoRbWVudGlvbnNfZXZlcnlvbmUYCyABKAgSDgoGc2lsZW50GAwgASgIEigKC2F0dGFjaG1lbnRzGA0gAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYDiABKAkSJAoJcmVhY3Rpb25zGA8gAygLMhEuY2hhdC52MS5SZWFjdGlvbhIsCghwaW5fdGltZRgQIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNb3duX3JlYWN0aW9ucxgRIAMoCRIRCgl0aHJlYWRfaWQYEiABKAkSFgoOdGhyZWFkX3JlcGxpZXMYEyABKAQSNQoRdGhyZWFkX3JlcGx5X3RpbWUYFCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBHR5cGUYLSABKAkSDgoGc3lzdGVtGC4gASgIIikKCU1lc3NhZ2VJZBIPCgdyb29tX2lkGAEgASgJEgsKA3NlcRgCIAEoBCKjAQoKQXR0YWNobWVudBILCgN1cmkYASABKAkSDAoEbmFtZRgCIAEoCRISCgptZWRpYV90eXBlGAMgASgJEhIKCnNpemVfYnl0ZXMYBCABKAQSDgoGc2hhMjU2GAUgASgMEgwKBGRhdGEYBiABKAkSFQoNdGh1bWJuYWlsX3VyaRgHIAEoCRINCgV3aWR0aBgIIAEoDRIOCgZoZWlnaHQYCSABKA0iJgoIUmVhY3Rpb24SCwoDa2V5GAEgASgJEg0KBWNvdW50GAIgASgEIisKDVVzZXJSZWFjdGlvbnMSDAoEdXNlchgBIAEoCRIMCgRrZXlzGAIgAygJInAKBlRhcmdldBIRCgdyb29tX2lkGAEgASgJSAASDgoEdXNlchgCIAEoCUgAEikKC3RocmVhZF9yb290GAMgASgLMhIuY2hhdC52MS5NZXNzYWdlSWRIABISCghyb29tX2tleRgtIAEoCUgAQgQKAnRvIucBCgtTZW5kUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSHwoGdGFyZ2V0GAIgASgLMg8uY2hhdC52MS5UYXJnZXQSDAoEdGV4dBgDIAEoCRIQCghyZXBseV90bxgEIAEoBBIQCghtZW50aW9ucxgFIAMoCRIZChFtZW50aW9uc19ldmVyeW9uZRgGIAEoCBIOCgZzaWxlbnQYByABKAgSKAoLYXR0YWNobWVudHMYCCADKAsyEy5jaGF0LnYxLkF0dGFjaG1lbnQSDAoEZGF0YRgJIAEoCRIMCgR0eXBlGC0gASgJIjEKDFNlbmRSZXNwb25zZRIhCgdyZWNlaXB0GAEgASgLMhAuY2hhdC52MS5SZWNlaXB0ImsKB1JlY2VpcHQSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhEKCWR1cGxpY2F0ZRgEIAEoCCLLAQoTTGlzdE1lc3NhZ2VzUmVxdWVzdBIfCgZ0YXJnZXQYASABKAsyDy5jaGF0LnYxLlRhcmdldBIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIdCgVvcmRlchgEIAEoDjIOLmNoYXQudjEuT3JkZXISEQoJYWZ0ZXJfc2VxGAUgASgEEhIKCmJlZm9yZV9zZXEYBiABKAQSJgoGZmlsdGVyGAcgASgOMhYuY2hhdC52MS5NZXNzYWdlRmlsdGVyIn4KFExpc3RNZXNzYWdlc1Jlc3BvbnNlEiIKCG1lc3NhZ2VzGAEgAygLMhAuY2hhdC52MS5NZXNzYWdlEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIpCg9xdW90ZWRfbWVzc2FnZXMYAyADKAsyEC5jaGF0LnYxLk1lc3NhZ2UiOAoXQmF0Y2hHZXRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIMCgRzZXFzGAIgAygEIj4KGEJhdGNoR2V0TWVzc2FnZXNSZXNwb25zZRIiCghtZXNzYWdlcxgBIAMoCzIQLmNoYXQudjEuTWVzc2FnZSLcAQoVU2VhcmNoTWVzc2FnZXNSZXF1ZXN0Eh8KBnRhcmdldBgBIAEoCzIPLmNoYXQudjEuVGFyZ2V0Eg0KBXdvcmRzGAIgASgJEg4KBnNlbmRlchgDIAEoCRIuCgpzdGFydF90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIsCghlbmRfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEQoJcGFnZV9zaXplGAYgASgFEhIKCnBhZ2VfdG9rZW4YByABKAkifgoWU2VhcmNoTWVzc2FnZXNSZXNwb25zZRIiCghtZXNzYWdlcxgBIAMoCzIQLmNoYXQudjEuTWVzc2FnZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSJwoKaGlnaGxpZ2h0cxgDIAMoCzITLmNoYXQudjEuSGlnaGxpZ2h0cyIwCgpIaWdobGlnaHRzEiIKBnJhbmdlcxgBIAMoCzISLmNoYXQudjEuVGV4dFJhbmdlIicKCVRleHRSYW5nZRINCgVzdGFydBgBIAEoDRILCgNlbmQYAiABKA0i4QEKFFVwZGF0ZU1lc3NhZ2VSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBBIMCgR0ZXh0GAQgASgJEhAKCG1lbnRpb25zGAUgAygJEhkKEW1lbnRpb25zX2V2ZXJ5b25lGAYgASgIEigKC2F0dGFjaG1lbnRzGAcgAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCCABKAkSFQoIcmV2aXNpb24YCSABKA1IAIgBAUILCglfcmV2aXNpb24iOgoVVXBkYXRlTWVzc2FnZVJlc3BvbnNlEiEKB21lc3NhZ2UYASABKAsyEC5jaGF0LnYxLk1lc3NhZ2UiTAoVRGVsZXRlTWVzc2FnZXNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHNlcXMYAyADKAQiGAoWRGVsZXRlTWVzc2FnZXNSZXNwb25zZSJyCgxSZWFjdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEEgsKA2tleRgEIAEoCRIOCgZyZW1vdmUYBSABKAgSEQoJZXZlcnlib2R5GAYgASgIIjIKDVJlYWN0UmVzcG9uc2USIQoHbWVzc2FnZRgBIAEoCzIQLmNoYXQudjEuTWVzc2FnZSJbChRMaXN0UmVhY3Rpb25zUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEgsKA3NlcRgCIAEoBBIRCglwYWdlX3NpemUYAyABKAUSEgoKcGFnZV90b2tlbhgEIAEoCSJXChVMaXN0UmVhY3Rpb25zUmVzcG9uc2USJQoFdXNlcnMYASADKAsyFi5jaGF0LnYxLlVzZXJSZWFjdGlvbnMSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIlcKEVBpbk1lc3NhZ2VSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBBIOCgZyZW1vdmUYBCABKAgiFAoSUGluTWVzc2FnZVJlc3BvbnNlIlgKElNhdmVNZXNzYWdlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRILCgNzZXEYAyABKAQSDgoGcmVtb3ZlGAQgASgIIhUKE1NhdmVNZXNzYWdlUmVzcG9uc2UiWgoUUmVwb3J0TWVzc2FnZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEEg4KBnJlYXNvbhgEIAEoCSIXChVSZXBvcnRNZXNzYWdlUmVzcG9uc2UifAoGUmVwb3J0EgoKAmlkGAEgASgJEhAKCHJlcG9ydGVyGAIgASgJEg4KBnJlYXNvbhgDIAEoCRIhCgdtZXNzYWdlGAQgASgLMhAuY2hhdC52MS5NZXNzYWdlEiEKB2NvbnRleHQYBSADKAsyEC5jaGF0LnYxLk1lc3NhZ2UiQQoYTGlzdFNhdmVkTWVzc2FnZXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIlgKGUxpc3RTYXZlZE1lc3NhZ2VzUmVzcG9uc2USIgoIbWVzc2FnZXMYASADKAsyEC5jaGF0LnYxLk1lc3NhZ2USFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIkoKE0hpZGVNZXNzYWdlc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEc2VxcxgDIAMoBCIWChRIaWRlTWVzc2FnZXNSZXNwb25zZSJFCg9NYXJrUmVhZFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEIhIKEE1hcmtSZWFkUmVzcG9uc2UqgQEKDU1lc3NhZ2VGaWx0ZXISHgoaTUVTU0FHRV9GSUxURVJfVU5TUEVDSUZJRUQQABIZChVNRVNTQUdFX0ZJTFRFUl9QSU5ORUQQARIYChRNRVNTQUdFX0ZJTFRFUl9GSUxFUxACEhsKF01FU1NBR0VfRklMVEVSX01FTlRJT05TEAMqTgoFT3JkZXISFQoRT1JERVJfVU5TUEVDSUZJRUQQABIWChJPUkRFUl9ORVdFU1RfRklSU1QQARIWChJPUkRFUl9PTERFU1RfRklSU1QQAjK0CAoOTWVzc2FnZVNlcnZpY2USMwoEU2VuZBIULmNoYXQudjEuU2VuZFJlcXVlc3QaFS5jaGF0LnYxLlNlbmRSZXNwb25zZRJLCgxMaXN0TWVzc2FnZXMSHC5jaGF0LnYxLkxpc3RNZXNzYWdlc1JlcXVlc3QaHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlElcKEEJhdGNoR2V0TWVzc2FnZXMSIC5jaGF0LnYxLkJhdGNoR2V0TWVzc2FnZXNSZXF1ZXN0GiEuY2hhdC52MS5CYXRjaEdldE1lc3NhZ2VzUmVzcG9uc2USUQoOU2VhcmNoTWVzc2FnZXMSHi5jaGF0LnYxLlNlYXJjaE1lc3NhZ2VzUmVxdWVzdBofLmNoYXQudjEuU2VhcmNoTWVzc2FnZXNSZXNwb25zZRJOCg1VcGRhdGVNZXNzYWdlEh0uY2hhdC52MS5VcGRhdGVNZXNzYWdlUmVxdWVzdBoeLmNoYXQudjEuVXBkYXRlTWVzc2FnZVJlc3BvbnNlElEKDkRlbGV0ZU1lc3NhZ2VzEh4uY2hhdC52MS5EZWxldGVNZXNzYWdlc1JlcXVlc3QaHy5jaGF0LnYxLkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2USNgoFUmVhY3QSFS5jaGF0LnYxLlJlYWN0UmVxdWVzdBoWLmNoYXQudjEuUmVhY3RSZXNwb25zZRJOCg1MaXN0UmVhY3Rpb25zEh0uY2hhdC52MS5MaXN0UmVhY3Rpb25zUmVxdWVzdBoeLmNoYXQudjEuTGlzdFJlYWN0aW9uc1Jlc3BvbnNlEkUKClBpbk1lc3NhZ2USGi5jaGF0LnYxLlBpbk1lc3NhZ2VSZXF1ZXN0GhsuY2hhdC52MS5QaW5NZXNzYWdlUmVzcG9uc2USSAoLU2F2ZU1lc3NhZ2USGy5jaGF0LnYxLlNhdmVNZXNzYWdlUmVxdWVzdBocLmNoYXQudjEuU2F2ZU1lc3NhZ2VSZXNwb25zZRJaChFMaXN0U2F2ZWRNZXNzYWdlcxIhLmNoYXQudjEuTGlzdFNhdmVkTWVzc2FnZXNSZXF1ZXN0GiIuY2hhdC52MS5MaXN0U2F2ZWRNZXNzYWdlc1Jlc3BvbnNlEk4KDVJlcG9ydE1lc3NhZ2USHS5jaGF0LnYxLlJlcG9ydE1lc3NhZ2VSZXF1ZXN0Gh4uY2hhdC52MS5SZXBvcnRNZXNzYWdlUmVzcG9uc2USSwoMSGlkZU1lc3NhZ2VzEhwuY2hhdC52MS5IaWRlTWVzc2FnZXNSZXF1ZXN0Gh0uY2hhdC52MS5IaWRlTWVzc2FnZXNSZXNwb25zZRI/CghNYXJrUmVhZBIYLmNoYXQudjEuTWFya1JlYWRSZXF1ZXN0GhkuY2hhdC52MS5NYXJrUmVhZFJlc3BvbnNlQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw", [file_google_protobuf_timestamp]);
 
 /**
  * Message is a message in a room.
@@ -757,6 +757,13 @@ export type SearchMessagesResponse = Message$1<"chat.v1.SearchMessagesResponse">
    * @generated from field: string next_page_token = 2;
    */
   nextPageToken: string;
+
+  /**
+   * One entry for each message, in the same order.
+   *
+   * @generated from field: repeated chat.v1.Highlights highlights = 3;
+   */
+  highlights: Highlights[];
 };
 
 /**
@@ -765,6 +772,56 @@ export type SearchMessagesResponse = Message$1<"chat.v1.SearchMessagesResponse">
  */
 export const SearchMessagesResponseSchema: GenMessage<SearchMessagesResponse> = /*@__PURE__*/
   messageDesc(file_chat_v1_message, 14);
+
+/**
+ * Highlights says where a search has found its terms in the text of a message.
+ * A client can mark these places without knowing the rules of the search.
+ *
+ * @generated from message chat.v1.Highlights
+ */
+export type Highlights = Message$1<"chat.v1.Highlights"> & {
+  /**
+   * The first 20 places, in order and without overlaps. Empty if the terms are
+   * only in the names of attachments.
+   *
+   * @generated from field: repeated chat.v1.TextRange ranges = 1;
+   */
+  ranges: TextRange[];
+};
+
+/**
+ * Describes the message chat.v1.Highlights.
+ * Use `create(HighlightsSchema)` to create a new message.
+ */
+export const HighlightsSchema: GenMessage<Highlights> = /*@__PURE__*/
+  messageDesc(file_chat_v1_message, 15);
+
+/**
+ * TextRange is a part of a text. Its bounds count Unicode code points from 0,
+ * like the indexes of [...text] in JavaScript and of []rune(text) in Go.
+ *
+ * @generated from message chat.v1.TextRange
+ */
+export type TextRange = Message$1<"chat.v1.TextRange"> & {
+  /**
+   * @generated from field: uint32 start = 1;
+   */
+  start: number;
+
+  /**
+   * The first code point after the range.
+   *
+   * @generated from field: uint32 end = 2;
+   */
+  end: number;
+};
+
+/**
+ * Describes the message chat.v1.TextRange.
+ * Use `create(TextRangeSchema)` to create a new message.
+ */
+export const TextRangeSchema: GenMessage<TextRange> = /*@__PURE__*/
+  messageDesc(file_chat_v1_message, 16);
 
 /**
  * UpdateMessageRequest has the content and the limits of SendRequest.
@@ -827,7 +884,7 @@ export type UpdateMessageRequest = Message$1<"chat.v1.UpdateMessageRequest"> & {
  * Use `create(UpdateMessageRequestSchema)` to create a new message.
  */
 export const UpdateMessageRequestSchema: GenMessage<UpdateMessageRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 15);
+  messageDesc(file_chat_v1_message, 17);
 
 /**
  * @generated from message chat.v1.UpdateMessageResponse
@@ -844,7 +901,7 @@ export type UpdateMessageResponse = Message$1<"chat.v1.UpdateMessageResponse"> &
  * Use `create(UpdateMessageResponseSchema)` to create a new message.
  */
 export const UpdateMessageResponseSchema: GenMessage<UpdateMessageResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 16);
+  messageDesc(file_chat_v1_message, 18);
 
 /**
  * @generated from message chat.v1.DeleteMessagesRequest
@@ -873,7 +930,7 @@ export type DeleteMessagesRequest = Message$1<"chat.v1.DeleteMessagesRequest"> &
  * Use `create(DeleteMessagesRequestSchema)` to create a new message.
  */
 export const DeleteMessagesRequestSchema: GenMessage<DeleteMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 17);
+  messageDesc(file_chat_v1_message, 19);
 
 /**
  * @generated from message chat.v1.DeleteMessagesResponse
@@ -886,7 +943,7 @@ export type DeleteMessagesResponse = Message$1<"chat.v1.DeleteMessagesResponse">
  * Use `create(DeleteMessagesResponseSchema)` to create a new message.
  */
 export const DeleteMessagesResponseSchema: GenMessage<DeleteMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 18);
+  messageDesc(file_chat_v1_message, 20);
 
 /**
  * @generated from message chat.v1.ReactRequest
@@ -937,7 +994,7 @@ export type ReactRequest = Message$1<"chat.v1.ReactRequest"> & {
  * Use `create(ReactRequestSchema)` to create a new message.
  */
 export const ReactRequestSchema: GenMessage<ReactRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 19);
+  messageDesc(file_chat_v1_message, 21);
 
 /**
  * @generated from message chat.v1.ReactResponse
@@ -954,7 +1011,7 @@ export type ReactResponse = Message$1<"chat.v1.ReactResponse"> & {
  * Use `create(ReactResponseSchema)` to create a new message.
  */
 export const ReactResponseSchema: GenMessage<ReactResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 20);
+  messageDesc(file_chat_v1_message, 22);
 
 /**
  * @generated from message chat.v1.ListReactionsRequest
@@ -986,7 +1043,7 @@ export type ListReactionsRequest = Message$1<"chat.v1.ListReactionsRequest"> & {
  * Use `create(ListReactionsRequestSchema)` to create a new message.
  */
 export const ListReactionsRequestSchema: GenMessage<ListReactionsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 21);
+  messageDesc(file_chat_v1_message, 23);
 
 /**
  * @generated from message chat.v1.ListReactionsResponse
@@ -1008,7 +1065,7 @@ export type ListReactionsResponse = Message$1<"chat.v1.ListReactionsResponse"> &
  * Use `create(ListReactionsResponseSchema)` to create a new message.
  */
 export const ListReactionsResponseSchema: GenMessage<ListReactionsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 22);
+  messageDesc(file_chat_v1_message, 24);
 
 /**
  * @generated from message chat.v1.PinMessageRequest
@@ -1040,7 +1097,7 @@ export type PinMessageRequest = Message$1<"chat.v1.PinMessageRequest"> & {
  * Use `create(PinMessageRequestSchema)` to create a new message.
  */
 export const PinMessageRequestSchema: GenMessage<PinMessageRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 23);
+  messageDesc(file_chat_v1_message, 25);
 
 /**
  * @generated from message chat.v1.PinMessageResponse
@@ -1053,7 +1110,7 @@ export type PinMessageResponse = Message$1<"chat.v1.PinMessageResponse"> & {
  * Use `create(PinMessageResponseSchema)` to create a new message.
  */
 export const PinMessageResponseSchema: GenMessage<PinMessageResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 24);
+  messageDesc(file_chat_v1_message, 26);
 
 /**
  * @generated from message chat.v1.SaveMessageRequest
@@ -1085,7 +1142,7 @@ export type SaveMessageRequest = Message$1<"chat.v1.SaveMessageRequest"> & {
  * Use `create(SaveMessageRequestSchema)` to create a new message.
  */
 export const SaveMessageRequestSchema: GenMessage<SaveMessageRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 25);
+  messageDesc(file_chat_v1_message, 27);
 
 /**
  * @generated from message chat.v1.SaveMessageResponse
@@ -1098,7 +1155,7 @@ export type SaveMessageResponse = Message$1<"chat.v1.SaveMessageResponse"> & {
  * Use `create(SaveMessageResponseSchema)` to create a new message.
  */
 export const SaveMessageResponseSchema: GenMessage<SaveMessageResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 26);
+  messageDesc(file_chat_v1_message, 28);
 
 /**
  * @generated from message chat.v1.ReportMessageRequest
@@ -1132,7 +1189,7 @@ export type ReportMessageRequest = Message$1<"chat.v1.ReportMessageRequest"> & {
  * Use `create(ReportMessageRequestSchema)` to create a new message.
  */
 export const ReportMessageRequestSchema: GenMessage<ReportMessageRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 27);
+  messageDesc(file_chat_v1_message, 29);
 
 /**
  * @generated from message chat.v1.ReportMessageResponse
@@ -1145,7 +1202,7 @@ export type ReportMessageResponse = Message$1<"chat.v1.ReportMessageResponse"> &
  * Use `create(ReportMessageResponseSchema)` to create a new message.
  */
 export const ReportMessageResponseSchema: GenMessage<ReportMessageResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 28);
+  messageDesc(file_chat_v1_message, 30);
 
 /**
  * Report is a complaint about a message. The cluster keeps it for 30 days.
@@ -1199,7 +1256,7 @@ export type Report = Message$1<"chat.v1.Report"> & {
  * Use `create(ReportSchema)` to create a new message.
  */
 export const ReportSchema: GenMessage<Report> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 29);
+  messageDesc(file_chat_v1_message, 31);
 
 /**
  * @generated from message chat.v1.ListSavedMessagesRequest
@@ -1221,7 +1278,7 @@ export type ListSavedMessagesRequest = Message$1<"chat.v1.ListSavedMessagesReque
  * Use `create(ListSavedMessagesRequestSchema)` to create a new message.
  */
 export const ListSavedMessagesRequestSchema: GenMessage<ListSavedMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 30);
+  messageDesc(file_chat_v1_message, 32);
 
 /**
  * @generated from message chat.v1.ListSavedMessagesResponse
@@ -1246,7 +1303,7 @@ export type ListSavedMessagesResponse = Message$1<"chat.v1.ListSavedMessagesResp
  * Use `create(ListSavedMessagesResponseSchema)` to create a new message.
  */
 export const ListSavedMessagesResponseSchema: GenMessage<ListSavedMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 31);
+  messageDesc(file_chat_v1_message, 33);
 
 /**
  * @generated from message chat.v1.HideMessagesRequest
@@ -1275,7 +1332,7 @@ export type HideMessagesRequest = Message$1<"chat.v1.HideMessagesRequest"> & {
  * Use `create(HideMessagesRequestSchema)` to create a new message.
  */
 export const HideMessagesRequestSchema: GenMessage<HideMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 32);
+  messageDesc(file_chat_v1_message, 34);
 
 /**
  * @generated from message chat.v1.HideMessagesResponse
@@ -1288,7 +1345,7 @@ export type HideMessagesResponse = Message$1<"chat.v1.HideMessagesResponse"> & {
  * Use `create(HideMessagesResponseSchema)` to create a new message.
  */
 export const HideMessagesResponseSchema: GenMessage<HideMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 33);
+  messageDesc(file_chat_v1_message, 35);
 
 /**
  * @generated from message chat.v1.MarkReadRequest
@@ -1318,7 +1375,7 @@ export type MarkReadRequest = Message$1<"chat.v1.MarkReadRequest"> & {
  * Use `create(MarkReadRequestSchema)` to create a new message.
  */
 export const MarkReadRequestSchema: GenMessage<MarkReadRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 34);
+  messageDesc(file_chat_v1_message, 36);
 
 /**
  * @generated from message chat.v1.MarkReadResponse
@@ -1331,7 +1388,7 @@ export type MarkReadResponse = Message$1<"chat.v1.MarkReadResponse"> & {
  * Use `create(MarkReadResponseSchema)` to create a new message.
  */
 export const MarkReadResponseSchema: GenMessage<MarkReadResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 35);
+  messageDesc(file_chat_v1_message, 37);
 
 /**
  * MessageFilter selects the messages of a room that ListMessages returns.
