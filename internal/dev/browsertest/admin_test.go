@@ -288,19 +288,3 @@ func (a person) submit(title string, fields ...string) {
 	a.click("dialog :is(.primary, .danger)", "")
 	a.misses("dialog h2", title)
 }
-
-// setValue changes a field without submitting its form.
-func (a person) setValue(selector, value string) {
-	a.t.Helper()
-	a.run(`const e = document.querySelector(%q);
-	  e.value = %q;
-	  for (const type of ["input", "change"]) e.dispatchEvent(new Event(type))`, selector, value)
-}
-
-// expect checks the value of an expression or of its promise, as a string.
-func (a person) expect(js, want string) {
-	a.t.Helper()
-	if got := eval[string](a.t, a, "Promise.resolve("+js+").then(String)"); got != want {
-		a.t.Errorf("%s: got %q, want %q", js, got, want)
-	}
-}

@@ -36,7 +36,7 @@ func startCluster(t *testing.T) cluster {
 	for i, addr := range c.addrs {
 		id := fmt.Sprint("node", i+1)
 		host, port, _ := net.SplitHostPort(addr) // it has both
-		cmd := exec.CommandContext(t.Context(), binary, "--id", id, "--host", host, "--port", port, "--data-dir", filepath.Join(dir, id),
+		cmd := exec.CommandContext(t.Context(), standalone(t), "--id", id, "--host", host, "--port", port, "--data-dir", filepath.Join(dir, id),
 			"--expect", "3", "--join", strings.Join(c.addrs, ","), "--secret-file", c.secretFile, "--push", "mailto:a@example.com",
 			"--bucket", filepath.Join(dir, "bucket"), "--stop-with-stdin")
 		cmd.Stderr = t.Output()
@@ -97,7 +97,7 @@ func (c cluster) openPage(p profile, a person, path string) person {
 
 func (c cluster) makeOperator(a person) {
 	a.t.Helper()
-	cmd := exec.Command(binary, "admin", "update-account", a.name, "--operator", "--servers", c.addrs[0], "--secret-file", c.secretFile)
+	cmd := exec.Command(standalone(a.t), "admin", "update-account", a.name, "--operator", "--servers", c.addrs[0], "--secret-file", c.secretFile)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		a.t.Fatalf("%v: %v\n%s", cmd, err, out)
 	}

@@ -1,19 +1,48 @@
-// Package browsertest tests the JavaScript client and the web page in Chromium,
-// against the demo of examples/standalone. It is a module of its own, so that
-// programs that import the library do not depend on the tools.
+// Package browsertest tests the JavaScript client, the components and the web
+// pages in Chromium. It is a module of its own, so that programs that import
+// the library do not depend on the tools.
 //
 //	go test -C internal/dev/browsertest .
 //
-// All tests share one browser. Each test chooses a [lane], and opens its tabs
-// in a browser profile of its own:
+// Without Chromium the tests are skipped, and fail if CHAT_BROWSER=required.
+// All tests share one browser, and each test begins by choosing a [lane].
+//
+// # Tests of the components
+//
+// A [testSite] is a host program inside of the test process. Its users have Go
+// clients, so only the user whose screen matters needs a tab:
+//
+//	pages.enter(t)
+//	ann, ben, room := newPair(t)
+//	ben.send(room, "hello")
+//	tab := ann.open(room.tag(), pageOptions{dark: true})
+//	tab.sees("chat-message", "hello")
+//	tab.fill("textarea", "hello, ben")
+//	tab.press("ArrowUp")
+//	tab.waitFor(`$("textarea").value === %q`, "hello, ben")
+//
+// The files of the harness:
+//
+//	site_test.go    sites, users, rooms, and messages of the host program
+//	open_test.go    pages with any tags, their language, device and policy
+//	person_test.go  what a person sees and does; $ and $$ for shadow roots
+//
+// Most tests use [sharedSite]. [startSite] is for other options, such as
+// [hostUsers], and [demoSite] has three nodes for [killLeader].
+//
+// An uncaught exception, a violation of the content security policy, or a
+// request to another host fails the test. If CHAT_SCREENSHOTS names a
+// directory, a failed test leaves a picture of each tab there.
+//
+// # Tests of the client
+//
+// These tests open empty pages of the demo of examples/standalone, whose nodes
+// are processes:
 //
 //	faults.enter(t)
-//	p := newProfile(t)
-//	alice := p.openTab(t, "/me/?as=alice")
-//	waitFor(t, alice, `document.querySelector("#state").className === "live"`)
+//	carol := openClient(t, newProfile(t), "carol")
 //	killLeader(t)
-//
-// Without Chromium the tests are skipped, and fail if CHAT_BROWSER=required.
+//	eval[any](t, carol, `chat.rooms.listRooms({}).then(() => 0)`)
 package browsertest
 
 import (
@@ -28,6 +57,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -44,8 +74,21 @@ const (
 
 var (
 	browser context.Context // the browser, nil without Chromium
-	binary  string          // file of the program examples/standalone
+	tempDir string          // deleted after the last test
 )
+
+var buildStandalone = sync.OnceValue(func() error {
+	return build(filepath.Join(tempDir, "standalone"), "./examples/standalone")
+})
+
+// standalone returns the file of the program examples/standalone, which it
+// builds for the first test that needs it.
+func standalone(t *testing.T) string {
+	t.Helper()
+	needBrowser(t)
+	must(t, buildStandalone())
+	return filepath.Join(tempDir, "standalone")
+}
 
 func TestMain(m *testing.M) {
 	code, err := runTests(m)
@@ -65,6 +108,8 @@ func runTests(m *testing.M) (code int, err error) {
 		return m.Run(), nil
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU,
+		// Without a screen, Chromium would report that there is no mouse.
+		chromedp.Flag("blink-settings", "primaryHoverType=2,primaryPointerType=4,availableHoverTypes=2,availablePointerTypes=4"),
 		// For each profile, Chromium would start processes for an address bar
 		// that nobody sees, and a spare process.
 		chromedp.Flag("disable-features", "Translate,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,"+
@@ -79,22 +124,20 @@ func runTests(m *testing.M) (code int, err error) {
 	if err := chromedp.Do(browser); err != nil { // starts the browser
 		return 1, fmt.Errorf("start %s: %w", path, err)
 	}
-	dir, err := os.MkdirTemp("", "browsertest")
-	if err != nil {
+	if tempDir, err = os.MkdirTemp("", "browsertest"); err != nil {
 		return 1, err
 	}
-	defer os.RemoveAll(dir)
-	binary = filepath.Join(dir, "standalone")
-	if err := build(binary, "./examples/standalone"); err != nil {
-		return 1, err
-	}
+	defer os.RemoveAll(tempDir)
 	// A test that waits for its lane counts as running, so only the lanes may
 	// limit the number of tests.
 	if err := flag.Set("test.parallel", "1000"); err != nil {
 		return 1, err
 	}
 	code = m.Run()
-	return code, errors.Join(calmDemo.stop(), faultyDemo.stop())
+	if sharedHost.host != nil {
+		err = sharedHost.stop()
+	}
+	return code, errors.Join(err, calmDemo.stop(), faultyDemo.stop())
 }
 
 // build builds a program of the repository, unless file is current. It omits
@@ -116,15 +159,20 @@ type profile struct{ context.Context }
 // browser.
 func newProfile(t *testing.T) profile {
 	t.Helper()
-	if browser == nil {
-		t.Skip("no chromium; install it with: apt-get install chromium")
-	}
+	needBrowser(t)
 	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext())
 	t.Cleanup(cancel)
 	if err := chromedp.Do(ctx); err != nil {
 		t.Fatal(err)
 	}
 	return profile{ctx}
+}
+
+func needBrowser(t *testing.T) {
+	t.Helper()
+	if browser == nil {
+		t.Skip("no chromium; install it with: apt-get install chromium")
+	}
 }
 
 // openTab opens a page of the demo, such as "/me/?as=alice", or a URL in a new
@@ -148,9 +196,12 @@ func (p profile) openTab(t *testing.T, path string) (tab context.Context) {
 		}
 	}()
 	t.Cleanup(func() { cancel(); <-ended })
-	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: networkScript}
+	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: networkScript + queryScript}
 	if _, err := chromedp.Call(tab, page.AddScriptToEvaluateOnNewDocument, script); err != nil {
 		t.Fatal(err)
+	}
+	if path == "about:blank" { // which a new tab shows
+		return tab
 	}
 	ctx, cancelLoad := context.WithTimeout(tab, evalLimit)
 	defer cancelLoad()
@@ -213,6 +264,13 @@ func eval[T any](t *testing.T, tab context.Context, js string) T {
 		t.Fatalf("%s: %v", js, err)
 	}
 	return v
+}
+
+// quote returns a JavaScript literal of a string. The verb %q is wrong for some
+// characters, such as the tags of an emoji.
+func quote(s string) string {
+	literal, _ := json.Marshal(s) // cannot fail for a string
+	return string(literal)
 }
 
 // waitFor waits until a JavaScript expression is true in a tab. The page may

@@ -15,7 +15,7 @@ func TestHostRoom(t *testing.T) {
 		{"admin", "ensure-room", "order:1", "ann", "--title", "Order 1"},
 		{"admin", "post", "key=order:1", "Order placed", "--type", "order", "--data", "{}"},
 	} {
-		cmd := exec.Command(binary, append(args, "--servers", c.addrs[0], "--secret-file", c.secretFile)...)
+		cmd := exec.Command(standalone(t), append(args, "--servers", c.addrs[0], "--secret-file", c.secretFile)...)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", cmd, err, out)
 		}

@@ -12,7 +12,7 @@ import (
 // startHostUsers runs testdata/hostusers.go, and returns its URL.
 func startHostUsers(t *testing.T) (url string) {
 	t.Helper()
-	file := filepath.Join(filepath.Dir(binary), "hostusers")
+	file := filepath.Join(tempDir, "hostusers")
 	if err := build(file, "internal/dev/browsertest/testdata/hostusers.go"); err != nil {
 		t.Fatal(err)
 	}

@@ -58,8 +58,8 @@ func demoURL(t *testing.T) string {
 	if !ok {
 		t.Fatal("the test is in no lane; begin it with pages.enter(t)")
 	}
-	d := l.(*lane).demo
-	d.once.Do(func() { d.err = d.start() })
+	d, program := l.(*lane).demo, standalone(t)
+	d.once.Do(func() { d.err = d.start(program) })
 	if d.err != nil {
 		t.Fatal(d.err)
 	}
@@ -79,10 +79,10 @@ type demo struct {
 // demoStart keeps two demos from choosing the same free ports.
 var demoStart sync.Mutex
 
-func (d *demo) start() error {
+func (d *demo) start(program string) error {
 	demoStart.Lock()
 	defer demoStart.Unlock()
-	cmd := exec.Command(binary, "--json", "--stop-with-stdin")
+	cmd := exec.Command(program, "--json", "--stop-with-stdin")
 	cmd.Stderr = os.Stderr
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()

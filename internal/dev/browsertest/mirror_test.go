@@ -159,7 +159,7 @@ func TestMirror_Import(t *testing.T) {
 	if err := os.WriteFile(file, []byte(line), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(binary, "import", file, "--servers", c.addrs[0], "--secret-file", c.secretFile)
+	cmd := exec.Command(standalone(t), "import", file, "--servers", c.addrs[0], "--secret-file", c.secretFile)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", cmd, err, out)
 	}

@@ -32,12 +32,6 @@ func registerPair(t *testing.T) (ann, ben person, room string) {
 	return ann, ben, eval[string](t, ann, `roomId`)
 }
 
-// run formats JavaScript statements and runs them. They may use await.
-func (a person) run(format string, args ...any) {
-	a.t.Helper()
-	eval[any](a.t, a, "(async () => { "+fmt.Sprintf(format, args...)+" })()")
-}
-
 // loadPage loads the chat of a registered user, also if it is open already.
 func (a person) loadPage(room string) {
 	a.t.Helper()
@@ -45,13 +39,6 @@ func (a person) loadPage(room string) {
 		a.t.Fatal(err)
 	}
 	a.sees("#state.live", "")
-}
-
-// setHidden simulates a tab in the background, or its return.
-func (a person) setHidden(hidden bool) {
-	a.t.Helper()
-	a.run(`Object.defineProperty(document, "hidden", { value: %t, configurable: true });
-	  document.dispatchEvent(new Event("visibilitychange"))`, hidden)
 }
 
 // choose opens a menu and selects an item.

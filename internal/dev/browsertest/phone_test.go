@@ -1,25 +1,6 @@
 package browsertest
 
-import (
-	"testing"
-
-	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/chromedp"
-)
-
-// usePhone gives the page the size of a phone.
-func (a person) usePhone() {
-	a.t.Helper()
-	a.setSize(390, 844)
-}
-
-func (a person) setSize(width, height int64) {
-	a.t.Helper()
-	size := emulation.SetDeviceMetricsOverrideParams{Width: width, Height: height, DeviceScaleFactor: 1, Mobile: width < height}
-	if _, err := chromedp.Call(a, emulation.SetDeviceMetricsOverride, size); err != nil {
-		a.t.Fatal(err)
-	}
-}
+import "testing"
 
 // TestPhone_Actions: the buttons of a short message are on the screen, for the
 // sender and for the reader.
