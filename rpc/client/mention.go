@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -26,10 +25,6 @@ const (
 	mentionTimeout      = 3 * time.Second
 	everyoneName        = "everyone"
 )
-
-// mentionToken matches the start of code, a link or the sign of a mention.
-var mentionToken = regexp.MustCompile("`+|[@＠]|" + `~{3,}\w*\r?\n|` +
-	`(?:://|\b[wW]{3}\.|\w\.[a-zA-Z]{2,}/|\w:\d+/)[^\s\pZ<>"\x60，。、！？）」]*`)
 
 // FindMentions returns the values of [Draft.Mentions] and
 // [Draft.MentionsEveryone] for a text. Of members, it reads Name, NameIsID
@@ -164,7 +159,7 @@ func possibleNames(rest []rune) (names []string) {
 func scanMentions(text string, match func(rest []rune) int) {
 	text = string([]rune(text)) // replaces invalid bytes, whose length would change below
 	for at, signs := 0, 0; signs < maxMentionSigns; {
-		found := mentionToken.FindStringIndex(text[at:])
+		found := literalOrSign.FindStringIndex(text[at:])
 		if found == nil {
 			return
 		}
@@ -181,27 +176,6 @@ func scanMentions(text string, match func(rest []rune) int) {
 			}
 		}
 	}
-}
-
-// codeEnd returns the end of the code that a run of backticks or tildes opens
-// at text[start], or the end of the run if it opens none. As in CommonMark, an
-// equally long run of backticks closes code. A run of three or more at the
-// start of a line is a fence: a longer run closes it too, and it needs no end.
-func codeEnd(text string, start int) int {
-	sign := text[start : start+1]
-	runAt := func(at int) int { return len(text[at:]) - len(strings.TrimLeft(text[at:], sign)) }
-	opening, before := runAt(start), strings.TrimRight(text[:start], " ")
-	isFence := opening >= 3 && (before == "" || strings.HasSuffix(before, "\n"))
-	for at := start + opening; at < len(text) && (isFence || sign == "`"); at++ {
-		run := runAt(at)
-		if at += run; run == opening || isFence && run > opening {
-			return at
-		}
-	}
-	if isFence {
-		return len(text)
-	}
-	return start + opening
 }
 
 // mayPrecedeMention reports whether a sign after r can begin a mention, and is

@@ -16,6 +16,7 @@
 export { Client, type EventOptions, type Options, type Subscription } from "./client.ts";
 export { reason, retryable } from "./errors.ts";
 export type { Files, ShowOptions, UploadOptions } from "./files.ts";
+export { findLiterals, type Literal } from "./literal.ts";
 export { findMentions, findRoomMentions, type Mentions } from "./mention.ts";
 export { Mirror, type MirrorOptions } from "./mirror.ts";
 export { isFollowed, threadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";

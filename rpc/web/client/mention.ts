@@ -2,6 +2,7 @@
 // tests both.
 import { timeoutSignal } from "./abort.ts";
 import type { Client } from "./client.ts";
+import { nextLiteralOrSign } from "./literal.ts";
 
 const maxMentions = 50; // the limit of the cluster
 const maxSigns = 200; // bounds the work for one text
@@ -141,35 +142,14 @@ function* possibleNames(rest: string[]): Generator<string> {
  * mention. match returns the length of the name in code units.
  */
 function scan(text: string, match: (rest: string[], start: number) => number) {
-  const tokens =
-    /`+|[@＠]|(?<!~)~{3,}\w*\r?\n|(?::\/\/|\b[wW]{3}\.|\w\.[a-zA-Z]{2,}\/|\w:\d+\/)[^\s<>"`，。、！？）」]*/gu;
-  for (let signs = 0, found; signs < maxSigns && (found = tokens.exec(text)); ) {
-    const { 0: token, index } = found;
-    const at = tokens.lastIndex;
-    if (token[0] === "`" || token[0] === "~") {
-      tokens.lastIndex = Math.max(at, codeEnd(text, index));
-    } else if ((token === "@" || token === "＠") && mayPrecede([...text.slice(Math.max(0, index - 2), index)].at(-1))) {
-      signs++;
-      const rest = [...text.slice(at, at + 2 * maxNameLength)].slice(0, maxNameLength);
-      if (rest[0]?.trim()) tokens.lastIndex += match(rest, index);
-    }
+  for (let signs = 0, at = 0, found; signs < maxSigns && (found = nextLiteralOrSign(text, at)); ) {
+    const { kind, start } = found;
+    at = found.end;
+    if (kind !== "sign" || !mayPrecede([...text.slice(Math.max(0, start - 2), start)].at(-1))) continue;
+    signs++;
+    const rest = [...text.slice(at, at + 2 * maxNameLength)].slice(0, maxNameLength);
+    if (rest[0]?.trim()) at += match(rest, start);
   }
-}
-
-/**
- * codeEnd returns the end of the code that a run of backticks or tildes opens
- * at text[start], or the end of the run if it opens none. As in CommonMark, an
- * equally long run of backticks closes code. A run of three or more at the
- * start of a line is a fence: a longer run closes it too, and it needs no end.
- */
-function codeEnd(text: string, start: number): number {
-  const runs = new RegExp(`${text[start]}+`, "g");
-  runs.lastIndex = start;
-  const opening = runs.exec(text)![0].length;
-  const isFence = opening >= 3 && /^ *$/.test(text.slice(text.lastIndexOf("\n", start) + 1, start));
-  for (let run; (isFence || text[start] === "`") && (run = runs.exec(text)); )
-    if (isFence ? run[0].length >= opening : run[0].length === opening) return runs.lastIndex;
-  return isFence ? text.length : start + opening;
 }
 
 /**

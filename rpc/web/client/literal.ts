@@ -1,0 +1,81 @@
+// rpc/client/literal.go has the same rule. rpc/client/testdata/mentions.json
+// tests both.
+
+// An address ends before white space, a symbol, the punctuation of any script,
+// or a bracket without its partner. The exceptions occur in real addresses.
+const character = String.raw`=[\w+,:|]*\w|\*?[\w!#$%&'+,./:;=?@\\^~\p{L}\p{M}\p{N}\u200c–·・-]`;
+const inBrackets = String.raw`[^\p{Z}<>"\x60()[\]{}\p{C}]*`;
+const address =
+  String.raw`(?:(?:[hH][tT][tT][pP][sS]?)?://|\b[wW]{3}\.|\w\.[a-zA-Z]{2,}/|\w:\d+/)` +
+  String.raw`(?:${character}|\(${inBrackets}\)|\[${inBrackets}\]|\{${inBrackets}\})*`;
+const labeled =
+  String.raw`!?\[(?<label>(?:[^[\]\n]|\[[^[\]\n]*\])*)\]` +
+  String.raw`\((?<href>(?:https?://|mailto:)(?:[^\s()]|\([^\s()]*\))+)(?: "(?<title>[^"\n]*)")?\)`;
+const token = new RegExp(String.raw`\x60+|[@＠]|(?<!~)~{3,}\w*\r?\n|${labeled}|${address}`, "gu");
+
+/**
+ * Literal is a part of a text in which @ and the signs of Markdown have no
+ * meaning.
+ */
+export interface Literal {
+  /**
+   * Code includes its backticks or tildes. A link has the form [label](href).
+   * An address includes the ASCII punctuation after it, and may lack the start
+   * of its host name if it has no scheme.
+   */
+  kind: "code" | "link" | "address";
+
+  /** The position in the text, in code units. */
+  start: number;
+  end: number;
+
+  /** The parts of a link. */
+  link?: { label: string; href: string; title?: string };
+}
+
+/**
+ * findLiterals returns the code and the links in a text, which are the parts
+ * that mention nobody. A program that formats messages can use it to agree with
+ * findMentions.
+ */
+export function findLiterals(text: string): Literal[] {
+  const literals: Literal[] = [];
+  for (let found, at = 0; (found = nextLiteralOrSign(text, at)); at = found.end)
+    if (found.kind !== "sign") literals.push(found);
+  return literals;
+}
+
+/** nextLiteralOrSign returns the first literal, @ or ＠ from text[at] on. */
+export function nextLiteralOrSign(
+  text: string,
+  at: number,
+): Literal | { kind: "sign"; start: number; end: number } | undefined {
+  token.lastIndex = at;
+  for (let found; (found = token.exec(text)); ) {
+    const [start, end, first] = [found.index, token.lastIndex, found[0][0]];
+    if (first === "@" || first === "＠") return { kind: "sign", start, end };
+    if (found.groups?.href) return { kind: "link", start, end, link: found.groups as Literal["link"] };
+    if (first !== "`" && first !== "~") return { kind: "address", start, end };
+    const closed = codeEnd(text, start);
+    if (closed) return { kind: "code", start, end: closed };
+  }
+}
+
+/**
+ * codeEnd returns the end of the code that a run of backticks or tildes opens
+ * at text[start], or 0 if it opens none. As in CommonMark, an equally long run
+ * of backticks closes code. A run of three or more at the start of a line is a
+ * fence: a longer run closes it too, and it needs no end. A shorter run may be
+ * a stray one, so its code cannot reach past an empty line or a fence.
+ */
+function codeEnd(text: string, start: number): number {
+  const runs = text[start] === "`" ? /`+|\n(?= *(?:\r?\n|```))/g : /~+/g;
+  runs.lastIndex = start;
+  const opening = runs.exec(text)![0].length;
+  const isFence = opening >= 3 && /^ *$/.test(text.slice(text.lastIndexOf("\n", start) + 1, start));
+  for (let run; (isFence || text[start] === "`") && (run = runs.exec(text)); ) {
+    if (run[0] === "\n" && opening < 3) break;
+    if (isFence ? run[0].length >= opening : run[0].length === opening) return runs.lastIndex;
+  }
+  return isFence ? text.length : 0;
+}
