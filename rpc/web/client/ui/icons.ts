@@ -9,6 +9,7 @@ const paths = {
   block: "M10 17.5a7.5 7.5 0 1 0 0-15 7.5 7.5 0 0 0 0 15M4.7 4.7l10.6 10.6",
   check: "M4.5 10.5l3.5 3.5 7.5-8",
   close: "M5 5l10 10M15 5L5 15",
+  copy: "M7 7h10v10H7zM13 4V3H3v10h1",
   device: "M3 4h14v9.5H3zM7 17h6M10 13.5V17",
   down: "M6 8.5l4 4 4-4",
   file: "M11 3H5v14h10V7zM11 3v4h4",

@@ -5,5 +5,6 @@
  */
 import "./panel.ts";
 
+export { registerCard, type Card, type CardRenderer } from "./cards.ts";
 export { addStrings, type Strings } from "./locale.ts";
 export { configure, session, type Configuration } from "./session.ts";

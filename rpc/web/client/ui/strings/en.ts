@@ -39,6 +39,14 @@ export const en = {
   thread: "Thread",
 
   // Text and cards
+  codeCopied: "Copied",
+  copyCode: "Copy code",
+  showLess: "Show less",
+  showMore: "Show more",
+  table: "Table",
+  taskDone: "Done",
+  taskOpen: "Not done",
+  unknownCard: "This message cannot be shown here.",
 
   // Files and emoji
 

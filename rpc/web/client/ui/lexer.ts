@@ -1,0 +1,102 @@
+import { Lexer, Tokenizer, type Token } from "marked";
+
+const maxDepth = 8;
+const maxCells = 1000;
+
+// For each sign of emphasis, marked may search the rest of the paragraph. This
+// many characters take some milliseconds.
+const maxSearched = 500_000;
+
+const skip = () => undefined;
+
+/**
+ * ChatLexer is the lexer of marked without the rules that surprise people in a
+ * chat. It finds blocks and emphasis. Code and links have been taken out of its
+ * input, and HTML is text. It throws a RangeError if a text needs too much work.
+ */
+export class ChatLexer {
+  readonly #lexer = new Lexer({ gfm: true, tokenizer: new ChatTokenizer() });
+
+  /** blocks returns the blocks of a text, without their inline tokens. */
+  blocks(text: string): Token[] {
+    return this.#lexer.blockTokens(text, []);
+  }
+
+  /** inlines returns the tokens of the text of a block. */
+  inlines(text: string): Token[] {
+    return /[*_~]/.test(text) ? this.#lexer.inlineTokens(text) : [{ type: "text", raw: text, text }];
+  }
+}
+
+class ChatTokenizer extends Tokenizer {
+  #depth = 0;
+  #searched = 0;
+
+  code = skip;
+  fences = skip;
+  html = skip;
+  def = skip;
+  lheading = skip;
+  tag = skip;
+  link = skip;
+  reflink = skip;
+  codespan = skip;
+  br = skip;
+  autolink = skip;
+  url = skip;
+
+  heading(src: string) {
+    return /^ *#+ +[^\s#]/.test(src) ? super.heading(src) : undefined;
+  }
+
+  // In Markdown, the line after a quote, a list or a table continues it. In a
+  // chat, that line is the answer. Texts such as ">5" and "2024." are no blocks.
+  blockquote(src: string) {
+    const lines = /^ {0,3}>+(?: +\S|\p{L}).*(?:\n {0,3}>.*)*/u.exec(src)?.[0];
+    return lines ? this.#nest(lines.length, () => super.blockquote(lines)) : undefined;
+  }
+
+  list(src: string) {
+    const lines = /^ {0,3}(?:[-+*]|\d{1,3}[.)])[ \t]+\S.*(?:\n+(?:(?:[-+*]|\d{1,3}[.)])[ \t]|[ \t]).*)*/.exec(src)?.[0];
+    return lines ? this.#nest(lines.length, () => super.list(lines)) : undefined;
+  }
+
+  table(src: string) {
+    const lines = /^[^\n|]*\|.*\n[ \t|:-]+(?=\n|$)(?:\n[^\n|]*\|.*)*/.exec(src)?.[0];
+    if (!lines) return;
+    this.#search(lines.length);
+    // marked drops the cells that the header lacks, and adds those that a row
+    // lacks, which could be millions.
+    const widths = lines.split("\n").map(countCells);
+    if (widths[0] * widths.length > maxCells || widths.some((width) => width > widths[0])) return;
+    return super.table(lines);
+  }
+
+  emStrong(src: string, masked: string, before?: string) {
+    return /^[*_]+[^\s*_]/.test(src) ? this.#nest(src.length, () => super.emStrong(src, masked, before)) : undefined;
+  }
+
+  // A single tilde means "about" or a home directory.
+  del(src: string, masked: string, before?: string) {
+    return src.startsWith("~~") ? this.#nest(src.length, () => super.del(src, masked, before)) : undefined;
+  }
+
+  #nest<T>(length: number, lex: () => T): T | undefined {
+    this.#search(length);
+    if (this.#depth === maxDepth) return;
+    this.#depth++;
+    const token = lex();
+    this.#depth--;
+    return token;
+  }
+
+  #search(length: number) {
+    if ((this.#searched += length) > maxSearched) throw new RangeError("too much Markdown");
+  }
+}
+
+const countCells = (row: string) =>
+  row
+    .trim()
+    .replace(/^\||\\\||\|$/g, "")
+    .split("|").length;

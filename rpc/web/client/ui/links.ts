@@ -1,0 +1,76 @@
+/** Link is a link in a text. Its scheme is http, https or mailto. */
+export interface Link {
+  href: string;
+
+  /** The real target, if the label of the link suggests another one. */
+  target?: string;
+}
+
+/** email matches an e-mail address, but not an address of git or scp. */
+export const email = /(?<![\w.+@/-])((?:mailto:)?\w[\w.+-]{0,63}@(?:[a-z\d-]{1,63}\.){1,8}[a-z]{2,24})(?![\w@-]|[.:]\w)/i;
+
+const unspaced = String.raw`[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}]`;
+
+// Some languages continue a sentence without a space. Their letters can be part
+// of a path, but do not follow a Latin host name, and a particle does not
+// follow a Latin word.
+const beforeWords = new RegExp(
+  String.raw`^(?:\w+://)?[\w.-]+\.[a-z]+(?::\d+)?(?=${unspaced})|^[!-~]*[a-z\d](?=[\p{sc=Hira}\p{sc=Hang}])`,
+  "iu",
+);
+
+/**
+ * trimAddress removes the end of the sentence from an address that findLiterals
+ * has found. before is the character in front of the address.
+ */
+export function trimAddress(address: string, before: string): string {
+  address = beforeWords.exec(address)?.[0] ?? address;
+  if (before === "'") address = address.split("'")[0];
+  // An ID can end with an underscore, so that is only taken for emphasis.
+  const signs = `.,;:!?'~–·・\\${before === "_" ? "_" : ""}`;
+  let end = address.length;
+  // A regular expression would take quadratic time here.
+  while (end > 0 && signs.includes(address[end - 1])) end--;
+  return address.slice(0, end);
+}
+
+/**
+ * toLink returns the link to an address, or undefined if the address is not
+ * valid or could run a script.
+ */
+export function toLink(address: string, label = address): Link | undefined {
+  const url = parse(/^www\./i.test(address) ? `https://${address}` : address);
+  if (!url || !/^(https?|mailto):$/.test(url.protocol)) return;
+  return { href: url.href, target: label === address ? hiddenHost(url) : otherTarget(url, label) };
+}
+
+/**
+ * hiddenHost returns the host of an address that a reader can get wrong: a user
+ * name precedes it, or it has letters that may look like Latin ones.
+ */
+const hiddenHost = (url: URL) => (url.username || url.password || url.host.includes("xn--") ? url.host : undefined);
+
+/**
+ * otherTarget returns the target of a link if its label contains something like
+ * an address, and the link leads elsewhere.
+ */
+function otherTarget(url: URL, label: string): string | undefined {
+  const visible = label.normalize("NFKC").replace(/[\p{DI}\p{Cc}]/gu, "");
+  const isMail = url.protocol === "mailto:";
+  for (const word of visible.split(/[\s()<>"]+/)) {
+    if (!/:\/\/|[\p{L}\p{N}][.\u0660\u06d4\u06f0\u0701\u0702\ua4f8\ua60e]\p{L}{2}|[a-z]。[a-z]{2}|\d(\.\d+){3}/iu.test(word))
+      continue;
+    if (isMail) {
+      if (word !== url.pathname) return url.pathname;
+      continue;
+    }
+    const address = trimAddress(word, "");
+    const claimed = parse(address.includes("://") ? address : `https://${address}`);
+    if (!claimed || hiddenHost(claimed) || site(claimed) !== site(url)) return url.host;
+    if (claimed.pathname !== "/" && path(claimed) !== path(url)) return url.host + url.pathname;
+  }
+}
+
+const site = (url: URL) => url.host.replace(/^www\./, "");
+const path = (url: URL) => url.pathname.replace(/\/$/, "");
+const parse = (address: string) => (URL.canParse(address) ? new URL(address) : undefined);

@@ -1,0 +1,253 @@
+// This file turns the text of a message into a tree, without a DOM.
+//
+// The client decides what is a mention, code or a link, so what is shown agrees
+// with who is notified. Placeholders stand for these parts while marked finds
+// the blocks and the emphasis around them.
+import { findLiterals, type Literal, type Mentions } from "chat-client";
+import type { Token, Tokens } from "marked";
+import { ChatLexer } from "./lexer.ts";
+import { email, toLink, trimAddress, type Link } from "./links.ts";
+
+/** Part is a node of the tree of a text. */
+export type Part =
+  | string
+  | { kind: "paragraph" | "quote" | "rule" | "em" | "strong" | "del" | "table" | "row"; parts: Part[] }
+  | { kind: "heading"; level: number; parts: Part[] }
+  | { kind: "list"; marker: string; parts: Part[] }
+  | { kind: "item"; number?: number; checked?: boolean; parts: Part[] }
+  | { kind: "cell"; isHeader: boolean; align: string; parts: Part[] }
+  | ({ kind: "link"; title?: string; isAddress: boolean; parts: Part[] } & Link)
+  | { kind: "mention"; name: string; parts: [string] }
+  | { kind: "code"; parts: [string] }
+  | { kind: "codeblock"; label: string; parts: [string] };
+
+const maxParts = 1500;
+
+/**
+ * parse returns the tree of a text. A text that needs too much work or too many
+ * elements is one paragraph without formatting.
+ */
+export function parse(text: string, mentions: Mentions["ranges"] = []): Part[] {
+  try {
+    const parts = new Parser().parse(text, mentions);
+    if (count(parts) <= maxParts) return parts;
+  } catch {
+    // The text is shown as it was typed.
+  }
+  return [{ kind: "paragraph", parts: [text] }];
+}
+
+const count = (parts: Part[]): number => parts.reduce((n, p) => (typeof p === "string" ? n : n + 1 + count(p.parts)), 0);
+
+/** textOf returns the text of inline parts. */
+export const textOf = (parts: Part[]): string => parts.map((p) => (typeof p === "string" ? p : textOf(p.parts))).join("");
+
+// Unicode reserves these characters for the internal use of programs. To
+// marked, a placeholder is a word.
+const placeholder = /\ufdd0(\d*)\ufdd1/;
+const emptyPlaceholder = "\ufdd0\ufdd1";
+
+const wide = String.raw`[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}\uff01-\uff60]`;
+const sign = String.raw`(?![*_~])[\p{P}\p{S}]`;
+
+// CommonMark expects a space beside emphasis that begins or ends with
+// punctuation, as in **「重要」**です. An empty word beside the sign cures that.
+const besideWide = new RegExp(
+  String.raw`(?<=${wide}|\p{L}(?=[*~]{1,3}${wide}))(?:\*{1,3}|~~)(?=${sign})|` +
+    String.raw`(?<=${sign})(?=(?:\*{1,3}|~~)(?:${wide}|(?<=${wide}[*~]{1,3})\p{L}))`,
+  "gu",
+);
+
+// A backslash is removed only where it prevents formatting: before a pair of
+// signs around words, and before the sign of a block. Elsewhere it belongs to a
+// path, a pattern or a shrug.
+const escapes = /(?<=^|[\s(])(?:\\[*_~]){1,3}[^\s\\][^\n\\]*(?:\\[*_~]){1,3}|(?<=^ {0,3})(?:\\[#>*+-]|\d+\\\.)(?=[ #])/gm;
+
+class Parser {
+  readonly #lexer = new ChatLexer();
+  readonly #hidden: Part[] = [];
+
+  parse(text: string, mentions: Mentions["ranges"]): Part[] {
+    const source = this.#hideLiterals(text.replace(/[\ufdd0\ufdd1]/g, "\ufffd"), mentions)
+      .replace(/\r\n?|[\u2028\u2029]/g, "\n")
+      .replace(escapes, (escaped) => escaped.replace(/\\(.)/g, (_, sign) => this.#hide(sign)));
+    const parts = this.#blocks(this.#lexer.blocks(source));
+    // A line of signs that separates nothing is meant as it is.
+    return parts.every((p) => typeof p !== "string" && p.kind === "rule") ? paragraph([text.trim()]) : parts;
+  }
+
+  #hide(part: Part): string {
+    return `\ufdd0${this.#hidden.push(part) - 1}\ufdd1`;
+  }
+
+  #hideLiterals(text: string, mentions: Mentions["ranges"], inLink = false): string {
+    // A backtick in the name of a mentioned user does not begin code.
+    let unnamed = text;
+    for (const { start, end } of mentions) unnamed = unnamed.slice(0, start) + "@".repeat(end - start) + text.slice(end);
+    let source = "";
+    let at = 0;
+    for (const range of [...mentions, ...findLiterals(unnamed)].sort((a, b) => a.start - b.start)) {
+      if (range.start < at) continue;
+      let typed = text.slice(range.start, range.end);
+      let part: Part;
+      if ("name" in range) part = { kind: "mention", name: range.name, parts: [typed] };
+      else if (range.kind === "code") part = toCode(typed, text, range.start);
+      else if (range.link) part = this.#link(range.link, inLink) ?? typed;
+      else {
+        typed = trimAddress(typed, text[range.start - 1]);
+        const link = inLink ? undefined : toLink(typed);
+        part = link ? { kind: "link", ...link, isAddress: true, parts: [typed] } : typed;
+      }
+      source += text.slice(at, range.start) + this.#hide(part);
+      at = range.start + typed.length;
+    }
+    return source + text.slice(at);
+  }
+
+  // An image is a link too, because its server would learn who reads the text.
+  #link({ label, href, title }: NonNullable<Literal["link"]>, inLink: boolean): Part | undefined {
+    if (inLink) return label;
+    const parts = this.#inlines(this.#hideLiterals(label, [], true), true);
+    const isAddress = !/[^\s\p{DI}\u2800]/u.test(textOf(parts));
+    const link = toLink(href, isAddress ? href : textOf(parts));
+    return link && { kind: "link", ...link, title, isAddress, parts: isAddress ? [href] : parts };
+  }
+
+  #blocks(tokens: Token[]): Part[] {
+    return (tokens as (Tokens.Generic & { text: string })[]).flatMap((token): Part[] => {
+      switch (token.type) {
+        case "space":
+        case "checkbox":
+          return [];
+        case "hr":
+          return [{ kind: "rule", parts: [] }];
+        case "heading":
+          return [{ kind: "heading", level: token.depth, parts: this.#inlines(token.text) }];
+        case "blockquote":
+          return [{ kind: "quote", parts: this.#blocks(token.tokens!) }];
+        case "list":
+          return [this.#list(token as unknown as Tokens.List)];
+        case "table":
+          return [this.#table(token as unknown as Tokens.Table)];
+        default: {
+          // Unlike text, raw has the indentation of the lines.
+          const hasCheckbox = token.tokens?.[0]?.type === "checkbox";
+          return splitAtCode(this.#inlines(token.raw.slice(hasCheckbox ? 4 : 0).trimEnd()));
+        }
+      }
+    });
+  }
+
+  #list({ items, ordered, raw }: Tokens.List): Part {
+    // Items keep their numbers, unless the author has left the counting to us.
+    const numbers = items.map((item) => parseInt(item.raw));
+    const counts = numbers.every((n) => n === numbers[0]);
+    const parts = items.map(({ checked, tokens }, i): Part => {
+      const number = counts ? numbers[0] + i : numbers[i];
+      return { kind: "item", number: ordered ? number : undefined, checked, parts: this.#blocks(tokens) };
+    });
+    return { kind: "list", marker: /[^\s\d]/.exec(raw)![0], parts };
+  }
+
+  #table({ header, rows }: Tokens.Table): Part {
+    const cell = ({ header, align, text }: Tokens.TableCell): Part => {
+      return { kind: "cell", isHeader: header, align: align ?? "", parts: this.#inlines(text) };
+    };
+    return { kind: "table", parts: [header, ...rows].map((row) => ({ kind: "row", parts: row.map(cell) })) };
+  }
+
+  #inlines(source: string, inLink = false): Part[] {
+    return this.#emphasis(this.#lexer.inlines(source.replace(besideWide, `$&${emptyPlaceholder}`)), inLink);
+  }
+
+  #emphasis(tokens: Token[], inLink: boolean): Part[] {
+    const parts: Part[] = [];
+    let text = "";
+    for (const [i, token] of tokens.entries()) {
+      if (token.type !== "em" && token.type !== "strong" && token.type !== "del") {
+        text += token.raw;
+        continue;
+      }
+      const inner = this.#emphasis(token.tokens!, inLink);
+      const signs = token.raw.slice(0, token.type === "em" ? 1 : 2);
+      parts.push(...this.#reveal(text, inLink));
+      text = "";
+      const [before, after] = [tokens[i - 1]?.raw ?? "", tokens[i + 1]?.raw ?? ""];
+      if (isMeant(before, signs, token.text.replaceAll(emptyPlaceholder, ""), after))
+        parts.push({ kind: token.type, parts: inner });
+      else parts.push(signs, ...inner, signs);
+    }
+    return [...parts, ...this.#reveal(text, inLink)];
+  }
+
+  #reveal(source: string, inLink: boolean): Part[] {
+    return source
+      .split(placeholder)
+      .flatMap((s, i) => (i % 2 ? (s ? this.#hidden[+s] : "") : inLink ? s : linkEmails(s)))
+      .filter(Boolean);
+  }
+}
+
+const paragraph = (parts: Part[]): Part[] => (textOf(parts).trim() ? [{ kind: "paragraph", parts }] : []);
+
+/** splitAtCode returns the paragraphs around the blocks of code in parts. */
+function splitAtCode(parts: Part[]): Part[] {
+  const blocks: Part[] = [];
+  let line: Part[] = [];
+  for (const part of parts) {
+    if (typeof part !== "string" && part.kind === "codeblock") {
+      blocks.push(...paragraph(line.map((p, i) => (i === line.length - 1 && typeof p === "string" ? p.trimEnd() : p))), part);
+      line = [];
+    } else line.push(blocks.length && !line.length && typeof part === "string" ? part.trimStart() : part);
+  }
+  return [...blocks, ...paragraph(line)];
+}
+
+const linkEmails = (text: string) =>
+  text.split(email).map((s, i): Part => {
+    const link = i % 2 ? toLink(s.replace(/^(mailto:)?/i, "mailto:")) : undefined;
+    return link ? { kind: "link", ...link, isAddress: true, parts: [s] } : s;
+  });
+
+const isWide = new RegExp(wide, "u");
+const isWord = (c = "") => /[\p{sc=Latn}\p{sc=Grek}\p{sc=Cyrl}\d]/u.test(c);
+
+/**
+ * isMeant reports whether signs around a text are emphasis. CommonMark also
+ * finds it in formulas, patterns of files, names in programs and emoticons.
+ */
+function isMeant(before: string, signs: string, text: string, after: string): boolean {
+  const [left, first, last, right] = [before.at(-1) ?? "", text[0] ?? "", text.at(-1) ?? "", after[0]];
+  const isInWord = (isWord(left) && !isWide.test(first)) || (isWord(right) && !isWide.test(last)); // 2*3*4
+  const isOperator = signs.length === 1 && /[)\]/^<>=.;-]/.test(left) && /[!-/:-@[-`{-~]/.test(first); // (a)*(b)*(c)
+  const isPattern = (signs === "*" && /^\.\w/.test(text)) || (first === "/" && last === "/"); // *.js,*.ts
+  const isName = signs === "__" && /^\w+$/.test(text); // __init__
+  return !isInWord && !isOperator && !isPattern && !isName && /[^ -/:-@[-`{-~]/.test(text); // *_*
+}
+
+/** toCode returns the part for the code that begins at text[start]. */
+function toCode(typed: string, text: string, start: number): Part {
+  const fence = /^(`+|~+)/.exec(typed)![0];
+  let end = typed.length;
+  while (end > fence.length && typed[end - 1] === fence[0]) end--;
+  const isClosed = typed.length - end >= fence.length;
+  const code = typed.slice(fence.length, isClosed ? end : undefined).replace(/\r\n?/g, "\n");
+  if (!code.trim()) return typed;
+  if (fence.length < 3 || !code.includes("\n"))
+    return isClosed ? { kind: "code", parts: [/^ .* $/s.test(code) ? code.slice(1, -1) : code] } : typed;
+  const before = text.slice(text.lastIndexOf("\n", start) + 1, start);
+  const beginsLine = /^[ \t>]*(?:(?:[-+*]|\d+[.)]) +)?$/.test(before);
+  const [first, ...rest] = code.split("\n");
+  const lines = beginsLine ? rest.map((line) => removeMargin(line, before)) : rest;
+  const isFenced = (beginsLine || !lines.at(-1)!.trim()) && lines.some((line) => line.trim());
+  const isLabel = !first.trim() || (isFenced && /^ ?[\w+#.-]{1,32}( \w+=.*)?\s*$/.test(first));
+  if (!isLabel) lines.unshift(first);
+  return { kind: "codeblock", label: isLabel ? first.trim() : "", parts: [lines.join("\n").trimEnd()] };
+}
+
+/** In a list or a quote, each line of code repeats the margin of the first. */
+function removeMargin(line: string, margin: string): string {
+  let n = 0;
+  while (n < margin.length && (line[n] === " " || (line[n] === margin[n] && /[\t>]/.test(line[n])))) n++;
+  return line.slice(n);
+}
