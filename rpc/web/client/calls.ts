@@ -1,5 +1,5 @@
 import type { Client } from "./client.ts";
-import type { Message } from "./gen/chat/v1/message_pb.ts";
+import { Order, type Message } from "./gen/chat/v1/message_pb.ts";
 import type { Room } from "./gen/chat/v1/room_pb.ts";
 import { toTarget } from "./mirroredroom.ts";
 
@@ -20,9 +20,9 @@ export async function listThreads(client: Client, roomId: string): Promise<Room[
 }
 
 /**
- * listMessages returns the newest messages in a range of a room or thread, at
- * most limit of them. In the result, complete is true if the messages include
- * the oldest message that the user can read.
+ * listMessages returns at most limit messages in a range of a room or thread:
+ * the newest ones, or the oldest ones if the range has afterSeq. In the result,
+ * isAll is true if the range has no further messages.
  */
 export async function listMessages(
   client: Client,
@@ -30,7 +30,8 @@ export async function listMessages(
   limit: number,
   range: { beforeSeq?: bigint; afterSeq?: bigint },
 ) {
-  const request = { ...range, target: toTarget(key), pageToken: "" };
+  const order = range.afterSeq === undefined ? Order.NEWEST_FIRST : Order.OLDEST_FIRST;
+  const request = { ...range, order, target: toTarget(key), pageToken: "" };
   const messages: Message[] = [];
   do {
     const page = await client.messages.listMessages({
@@ -40,7 +41,7 @@ export async function listMessages(
     messages.push(...page.messages);
     request.pageToken = page.nextPageToken;
   } while (request.pageToken && messages.length < limit);
-  return { messages, complete: !range.afterSeq && !request.pageToken };
+  return { messages, isAll: !request.pageToken };
 }
 
 /**

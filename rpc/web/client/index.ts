@@ -20,6 +20,7 @@ export { findLiterals, type Literal } from "./literal.ts";
 export { findMentions, findRoomMentions, type Mentions } from "./mention.ts";
 export { Mirror, type MirrorOptions } from "./mirror.ts";
 export { isFollowed, threadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
+export { countNotifying, isMuted, muteTimeLeft, notificationLevel } from "./notifications.ts";
 export type { Draft, DraftMentions } from "./outbox.ts";
 export type { TokenFunction } from "./renewal.ts";
 export { toKey, toRoom, toThread, toUser } from "./target.ts";

@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import { Badge } from "./badge.ts";
 import { getMessages, listMessages, listThreads } from "./calls.ts";
 import type { Client, Subscription } from "./client.ts";
 import { reason } from "./errors.ts";
@@ -13,10 +14,12 @@ import {
   insertMessages,
   mayChangeCounts,
   parseThreadKey,
+  quotedSeqs,
   roomKey,
   threadKey,
   withMarker,
   withMessage,
+  withPartlyRead,
   type MirroredRoom,
   type OutgoingMessage,
 } from "./mirroredroom.ts";
@@ -25,15 +28,11 @@ import { ProfileCache } from "./profiles.ts";
 import { repeat } from "./repeat.ts";
 import { RoomStore } from "./roomstore.ts";
 import { TypingTracker } from "./typing.ts";
+import { contains, keepNewest, keepOldest, maxWindowSize, windowSize, withMessages } from "./window.ts";
+import type { MessageWindow } from "./window.ts";
 
 /** Rooms with more members than this have no signals. */
 const maxSignalMembers = 100;
-
-/**
- * The number of new messages that a room may receive before the mirror drops
- * older messages that the reader has loaded.
- */
-const maxNewMessages = 500;
 
 /**
  * The milliseconds for which the mirror waits before it reads a room again, so
@@ -55,7 +54,7 @@ export interface MirrorOptions {
   /**
    * The number of messages that the mirror keeps of a room that nobody has
    * opened. It is also the number of messages that {@link Mirror.loadEarlier}
-   * reads. The default is 50.
+   * reads. The default is 50, and the maximum 100.
    */
   recent?: number;
 
@@ -67,9 +66,9 @@ export interface MirrorOptions {
 
   /**
    * The place where the mirror stores unsent messages, so that it can send them
-   * after a reload of the page. Without a storage, a reload loses them. Use
-   * sessionStorage, because the tabs would overwrite each other's messages in
-   * localStorage.
+   * after a reload of the page. Without a storage, a reload loses them. Tabs
+   * can share localStorage: a message that one tab has left is sent once by the
+   * next. Remove the item "chat outgoing USER" when the user logs out.
    */
   storage?: Pick<Storage, "getItem" | "setItem">;
 }
@@ -124,6 +123,7 @@ export class Mirror {
   #events: Subscription;
   #outbox: Outbox;
   #store: RoomStore;
+  #badge: Badge;
   #typing: TypingTracker;
   #profiles: ProfileCache;
   #account?: Account; // of the mirror's own user
@@ -139,8 +139,8 @@ export class Mirror {
    */
   #stale = new Map<string, boolean>();
 
-  /** The running calls of loadEarlier, by key. */
-  #earlier = new Map<string, Promise<void>>();
+  /** The running calls of loadEarlier and loadLater, by direction and key. */
+  #moves = new Map<string, Promise<void>>();
 
   /**
    * The constructor subscribes to the events of the client's session, and
@@ -150,10 +150,11 @@ export class Mirror {
     const { signal } = this.#closed;
     this.#client = client;
     this.user = o.user;
-    this.#recent = o.recent || 50;
+    this.#recent = Math.min(o.recent || 50, windowSize / 2);
     this.#pageSize = o.rooms || 50;
     this.#outbox = new Outbox(client, { ...o, signal, onChange: (key, sent) => this.#updateOutgoing(key, sent) });
     this.#store = new RoomStore(this.#outbox);
+    this.#badge = new Badge(client, this.#store, signal, () => this.#notify());
     this.#typing = new TypingTracker(client, (roomId, typing) => this.#publish(roomId, { typing }));
     this.#profiles = new ProfileCache(client, () => this.#notify());
     this.#events = client.events({
@@ -179,11 +180,18 @@ export class Mirror {
   /**
    * The active rooms of the user that are loaded, including the rooms to which
    * the user is invited. The room with the newest message is first.
-   * RoomService.GetUnreadCount also counts the messages of the other active
-   * rooms.
    */
   get rooms(): readonly MirroredRoom[] {
     return this.#store.rooms;
+  }
+
+  /**
+   * The number for a badge, from 0 to 100: the unread messages about which the
+   * user wants to be told, in all active rooms and followed threads, including
+   * those that are not loaded. See RoomService.GetUnreadCount.
+   */
+  get unread(): number {
+    return this.#badge.count(this.hasMoreRooms);
   }
 
   /** Whether {@link loadRooms} may find further rooms. */
@@ -220,6 +228,17 @@ export class Mirror {
    */
   get(key: string): MirroredRoom | undefined {
     return this.#store.get(key);
+  }
+
+  /**
+   * resolve returns the key in the mirror for the Room.key that the host
+   * program has given to a room, such as "order:4711". It waits while the
+   * cluster cannot be reached, and fails with NO_SUCH_ROOM unless the user is a
+   * member. Pass the result to {@link watch}, which loads the room.
+   */
+  async resolve(roomKey: string): Promise<string> {
+    const loaded = this.rooms.find(({ room }) => room.key && room.key === roomKey);
+    return loaded?.key ?? (await this.#repeat(() => this.#client.rooms.getRoom({ roomKey }))).room!.id;
   }
 
   /**
@@ -284,6 +303,7 @@ export class Mirror {
     return () => {
       if (isWatching) this.#store.watched.splice(this.#store.watched.indexOf(key), 1);
       isWatching = false;
+      if (!this.#store.watched.includes(key)) this.#closeWindow(key);
       this.#store.removeIfUnused(key);
     };
   }
@@ -304,31 +324,74 @@ export class Mirror {
   }
 
   /**
-   * loadEarlier reads the next older messages of a room. If from is set, it
-   * reads all messages from that sequence number on. Call loadEarlier when the
-   * reader opens a room or scrolls up. It fails if the cluster cannot be
-   * reached for 30 seconds.
+   * loadEarlier adds the next older messages to MirroredRoom.messages. Call it
+   * when the reader opens a room or scrolls up. Above 200 messages, the window
+   * drops its newest ones, and is no longer MirroredRoom.current.
+   *
+   * Like the other methods that move the window, it fails if the cluster cannot
+   * be reached for 30 seconds, and may then be called again.
    */
-  loadEarlier(key: string, from?: bigint): Promise<void> {
-    key = this.#store.toKey(key);
-    const running = this.#earlier.get(key);
-    if (running) return from ? running.then(() => this.loadEarlier(key, from)) : running;
-    const load = this.#exclusive(() => this.#loadEarlier(key, from)).finally(() => this.#earlier.delete(key));
-    this.#earlier.set(key, load);
-    return load;
+  loadEarlier(key: string): Promise<void> {
+    return this.#moveOnce("earlier", key, async ({ key, messages, complete }) => {
+      if (complete) return;
+      const page = await listMessages(this.#client, key, this.#recent, { beforeSeq: messages[0]?.seq });
+      // The room may have gained a sent message during the call.
+      const now = this.get(key);
+      if (!now || (messages.length && !now.messages.length)) return; // the thread was removed
+      return keepOldest({ ...withMessages(now, page.messages), complete: page.isAll }, windowSize);
+    });
   }
 
   /**
-   * markRead moves the read marker of the user to the last message of a room.
-   * The copy changes at once, and the cluster receives the marker about a
-   * second later.
+   * loadLater adds the next newer messages to a window that is not current.
+   * Above 200 messages, the window drops its oldest ones.
    */
-  markRead(key: string) {
-    const room = this.get(key)?.room;
-    if (!room || (room.readSeq >= room.lastSeq && !room.unread)) return;
+  loadLater(key: string): Promise<void> {
+    return this.#moveOnce("later", key, async (r) =>
+      r.current ? undefined : keepNewest(await this.#readAfter(r.key, r, r.messages.at(-1)!.seq), windowSize),
+    );
+  }
+
+  /**
+   * loadAround moves the window to the message with a sequence number, such as
+   * the first unread one, or to its neighbors if the user cannot read it.
+   */
+  loadAround(key: string, seq: bigint): Promise<void> {
+    return this.#move(key, async (r) => {
+      if (contains(r, seq)) return;
+      const { messages, isAll } = await listMessages(this.#client, r.key, this.#recent, { beforeSeq: seq || 1n });
+      return this.#readAfter(r.key, { messages, complete: isAll, current: false }, seq && seq - 1n);
+    });
+  }
+
+  /** loadNewest moves a window that is not current to the newest messages. */
+  loadNewest(key: string): Promise<void> {
+    return this.#move(key, async (r) => (r.current ? undefined : this.#readNewest(r.key, this.#recent)));
+  }
+
+  /**
+   * markRead moves the read marker of the user forward to a message, by default
+   * to the last one. The copy changes at once, and the cluster receives the
+   * marker about a second later.
+   *
+   * A window drops old messages only when it knows where the reader is: more
+   * than 200 messages before a new marker. Without markers, it stops being
+   * current at 300 messages.
+   */
+  markRead(key: string, seq?: bigint) {
+    const r = this.get(key);
+    if (!r) return;
+    const { room } = r;
+    // The last sequence numbers may belong to messages that the user cannot see.
+    const isAll = seq === undefined || seq >= (r.last?.seq ?? room.lastSeq);
+    const marker = isAll ? room.lastSeq : seq;
+    if (marker <= room.readSeq && !(isAll && room.unread)) return;
     if (!this.#store.markers.has(room.id)) setTimeout(() => this.#sendMarker(room.id), markerDelay);
-    this.#store.markers.set(room.id, room.lastSeq);
-    this.#publish(key, { room: withMarker(room, room.lastSeq) });
+    this.#store.markers.set(room.id, marker);
+    this.#publish(key, {
+      ...keepNewest(r, windowSize + r.messages.filter((m) => m.seq > marker).length),
+      room: isAll ? withMarker(room, marker) : withPartlyRead(r, marker, this.user),
+    });
   }
 
   /**
@@ -418,7 +481,9 @@ export class Mirror {
     // The rooms are read after the subscription has started, so that no change
     // is missing.
     if (live) this.#loading ??= this.#exclusive(() => this.#loadAll()).catch((err) => this.#end(err));
-    if (this.state !== "loading") this.#setState(live ? "live" : "lost");
+    if (this.state === "loading") return;
+    this.#setState(live ? "live" : "lost");
+    if (live) this.#outbox.restore(); // a tab may have closed without a connection
   }
 
   #setError(err: unknown) {
@@ -458,14 +523,18 @@ export class Mirror {
         return this.#replaceMessage(kind.value.message!, kind.value.userReactions);
       case "messagesHidden": {
         const { roomId, seqs } = kind.value;
-        this.#store.update(roomId, { messages: this.get(roomId)?.messages.filter((m) => !seqs.includes(m.seq)) });
+        const r = this.get(roomId);
+        const isShown = (m?: Message) => !!m && !seqs.includes(m.seq);
+        this.#store.update(roomId, { messages: r?.messages.filter(isShown), last: [r?.last].find(isShown) });
+        this.#store.forgetQuoted(roomId, (seq) => seqs.includes(seq));
         for (const seq of seqs) this.#store.update(threadKey({ roomId, seq }), { root: undefined });
         return this.#reload(roomId);
       }
       case "markerMoved": {
         const { roomId, seq } = kind.value;
         const room = this.get(roomId)?.room;
-        if (!room) return;
+        this.#badge.markerMoved();
+        if (!room) return this.hasMoreRooms ? this.#reload(roomId) : undefined;
         if (seq > room.readSeq && seq >= room.lastSeq) this.#store.update(roomId, { room: withMarker(room, seq) });
         // Also a marker that stays clears the mentions that edits have added.
         else if (room.unread || seq > room.readSeq) this.#reload(roomId);
@@ -480,7 +549,8 @@ export class Mirror {
         // joins has the role MEMBER. With another role that case is rare, so
         // the old messages remain until the new messages are read.
         const isOwn = member!.name === this.user;
-        if (isOwn && member!.role === MemberRole.MEMBER) this.#store.update(roomId, { messages: [], complete: false });
+        if (isOwn && member!.role === MemberRole.MEMBER)
+          this.#store.update(roomId, { messages: [], complete: false, current: true });
         // The number of members may have changed, too.
         return this.#reload(roomId, isOwn);
       }
@@ -543,19 +613,27 @@ export class Mirror {
     if (!r) return this.#reload(m.roomId, true);
     const { key } = r;
     this.#outbox.removeArrived(key, m);
-    const all = insertMessages(r.messages, [m]);
-    const messages = all.slice(-(this.#store.limits.get(key) ?? this.#recent));
-    const complete = r.complete && messages.length === all.length;
     this.#store.update(key, {
+      ...this.#withNewMessage(r, m),
+      last: r.last && r.last.seq > m.seq ? r.last : m,
       room: withMessage(r.room, m, this.user),
       outgoing: this.#outbox.get(key),
-      messages,
-      complete,
     });
     this.#typing.removeUser(m.roomId, m.sender);
     this.#moveReadMarker(key, m.sender, m.seq);
     // If the call fails, the reply is shown without the quoted text.
     if (m.replyTo) void this.#exclusive(() => this.#loadQuoted(key)).catch(() => {});
+  }
+
+  /**
+   * #withNewMessage returns the window after a new message. A reader may be
+   * looking at its oldest messages, so only their own message displaces those.
+   */
+  #withNewMessage(r: MirroredRoom, m: Message): MessageWindow {
+    const fits = !r.messages.length || contains(r, m.seq);
+    const all = withMessages(r, fits ? [m] : []);
+    if (!this.#store.opened.has(r.key)) return keepNewest(all, this.#recent);
+    return fits && m.sender === this.user ? keepNewest(all, windowSize) : keepOldest(all, maxWindowSize);
   }
 
   #replaceMessage(m: Message, reactions?: { user: string; keys: string[] }) {
@@ -568,6 +646,7 @@ export class Mirror {
     m = { ...m, ownReactions: reactions?.user === this.user ? reactions.keys : kept };
     if (old) this.#store.update(r.key, { messages: insertMessages(r.messages, [m]) });
     else if (r.quoted.has(m.seq)) this.#store.update(r.key, { quoted: new Map(r.quoted).set(m.seq, m) });
+    if (r.last?.seq === m.seq) this.#store.update(r.key, { last: m });
     if (thread?.root) this.#store.update(thread.key, { root: m });
     if (thread && m.threadId) {
       this.#store.setThreadId(thread.key, m.threadId);
@@ -584,12 +663,12 @@ export class Mirror {
   /**
    * #updateOutgoing copies the outgoing messages of a room from the outbox.
    * sent is a message that the cluster has accepted. It is added to the room
-   * unless its event has arrived first.
+   * unless its event has arrived first, or it was accepted in an earlier visit.
    */
   #updateOutgoing(key: string, sent?: Message) {
     const r = this.get(key);
     if (!r) return this.#reload(key);
-    if (sent && !r.messages.some((m) => m.seq === sent.seq)) {
+    if (sent && sent.seq > (r.last?.seq ?? 0n)) {
       this.#store.setThreadId(key, sent.roomId);
       this.#addMessage(sent);
     }
@@ -724,35 +803,75 @@ export class Mirror {
    * step, so that the reader keeps the scroll position.
    */
   async #reloadMessages(key: string) {
-    const { room, messages: old } = this.#require(key);
-    const limit = Math.min(Number(room.lastSeq - (old[0]?.seq ?? room.lastSeq)) + 1, this.#store.limits.get(key) ?? 0);
-    const { messages, complete } = await listMessages(this.#client, key, Math.max(limit, this.#recent), {});
-    for (const m of messages) if (m.seq > (old.at(-1)?.seq ?? 0n)) this.#outbox.removeArrived(key, m);
-    // These messages were sent during the call.
-    const sent = this.get(key)?.messages.filter((m) => !old.includes(m)) ?? [];
+    const { room, messages: old, current } = this.#require(key);
+    const first = old[0]?.seq ?? room.lastSeq;
+    const span = this.#store.opened.has(key) ? Number(room.lastSeq - first) + 1 : 0;
+    const window =
+      current && span <= maxWindowSize
+        ? await this.#readNewest(key, Math.max(span, this.#recent))
+        : await this.#readAfter(key, { messages: [], complete: false, current }, first - 1n, old.length + this.#recent);
+    for (const m of window.messages) if (m.seq > (old.at(-1)?.seq ?? 0n)) this.#outbox.removeArrived(key, m);
     this.#store.update(key, {
-      messages: insertMessages(sent, messages),
-      complete,
+      ...keepOldest(window, maxWindowSize),
       quoted: new Map(),
       outgoing: this.#outbox.get(key),
     });
     await this.#loadQuoted(key);
   }
 
-  async #loadEarlier(key: string, from?: bigint) {
+  /** #move replaces the window of a room by the result of read, if it has one. */
+  #move(key: string, read: (r: MirroredRoom) => Promise<MessageWindow | undefined>): Promise<void> {
+    return this.#exclusive(async () => {
+      const r = this.get(key);
+      if (!r) return;
+      this.#store.opened.add(r.key);
+      const window = await read(r);
+      if (!window) return;
+      this.#store.update(r.key, window);
+      await this.#loadQuoted(r.key).finally(() => this.#notify());
+    });
+  }
+
+  /** #moveOnce is #move for a call that each step of scrolling repeats. */
+  #moveOnce(direction: string, key: string, read: (r: MirroredRoom) => Promise<MessageWindow | undefined>) {
+    const id = `${direction} ${this.#store.toKey(key)}`;
+    const move = this.#moves.get(id) ?? this.#move(key, read).finally(() => this.#moves.delete(id));
+    this.#moves.set(id, move);
+    return move;
+  }
+
+  /** #closeWindow frees the messages of a room that is no longer shown. */
+  #closeWindow(key: string) {
     const r = this.get(key);
-    this.#store.limits.set(key, (r?.messages.length ?? 0) + maxNewMessages);
-    if (!r || r.complete || (from && r.messages.length && r.messages[0].seq <= from)) return;
-    const range = { beforeSeq: r.messages[0]?.seq, afterSeq: from ? from - 1n : 0n };
-    const loaded = await listMessages(this.#client, key, from ? Infinity : this.#recent, range);
-    // The room may have gained a sent message during the call.
-    const now = this.get(key)?.messages ?? [];
-    if (r.messages.length && !now.length) return; // the thread was removed
-    const messages = insertMessages(now, loaded.messages);
-    this.#store.limits.set(key, messages.length + maxNewMessages);
-    this.#store.update(key, { messages, complete: loaded.complete });
-    await this.#loadQuoted(key);
-    this.#notify();
+    if (!r || !this.#store.opened.delete(key)) return;
+    this.#store.update(key, r.current ? keepNewest(r, this.#recent) : { messages: [] });
+  }
+
+  #readNewest(key: string, limit: number): Promise<MessageWindow> {
+    return this.#read(key, async () => {
+      const { messages, isAll } = await listMessages(this.#client, key, limit, {});
+      return withMessages({ messages: [], complete: isAll, current: true }, messages);
+    });
+  }
+
+  /** #readAfter returns a window with the messages that follow a number. */
+  #readAfter(key: string, window: MessageWindow, afterSeq: bigint, limit = this.#recent): Promise<MessageWindow> {
+    return this.#read(key, async () => {
+      const { messages, isAll } = await listMessages(this.#client, key, limit, { afterSeq });
+      return { ...withMessages(window, messages), current: isAll };
+    });
+  }
+
+  /**
+   * Events wait for a read, but receipts do not. So #read adds a message that
+   * was sent during the call.
+   */
+  async #read(key: string, call: () => Promise<MessageWindow>): Promise<MessageWindow> {
+    const before = this.get(key)?.last;
+    const window = await call();
+    const last = this.get(key)?.last;
+    const isMissing = last && last !== before && window.current && last.seq > (window.messages.at(-1)?.seq ?? 0n);
+    return isMissing ? withMessages(window, [last]) : window;
   }
 
   /**
@@ -762,11 +881,10 @@ export class Mirror {
   async #loadQuoted(key: string) {
     const r = this.get(key);
     if (!r) return;
-    const known = new Set([0n, ...r.quoted.keys(), ...r.messages.map((m) => m.seq)]);
-    const seqs = [...new Set(r.messages.map((m) => m.replyTo))].filter((seq) => !known.has(seq));
+    const seqs = [...quotedSeqs(r.messages)].filter((seq) => !r.quoted.has(seq));
     if (!seqs.length) return;
     const found = await getMessages(this.#client, r.messages[0].roomId, seqs);
-    this.#publish(key, { quoted: new Map([...r.quoted, ...found]) });
+    this.#publish(key, { quoted: new Map([...(this.get(key)?.quoted ?? []), ...found]) });
   }
 
   /**

@@ -4,7 +4,7 @@ import { MemberRole, NotificationLevel, RoomKind, RoomSchema, type Room } from "
 import { toRoom, toThread } from "./target.ts";
 
 /** The number at which a node stops the counts of a room. */
-const maxUnread = 100n;
+export const maxUnread = 100n;
 
 /**
  * MirroredRoom is a room or a thread with its newest messages. The object never
@@ -19,7 +19,7 @@ export interface MirroredRoom {
 
   /**
    * The room with its current counts. Room.lastMessage is not kept current, so
-   * use {@link messages} instead.
+   * use {@link last} instead.
    *
    * Room.lastSeq may omit the newest messages of blocked users. The id of a
    * thread is empty until the thread has a reply and is loaded. Above 1,000
@@ -34,8 +34,9 @@ export interface MirroredRoom {
   readonly root?: Message;
 
   /**
-   * The newest messages that the user can read, oldest first. At first the list
-   * has only the last message. Mirror.loadEarlier adds older messages.
+   * A window of at most 300 consecutive messages that the user can read, oldest
+   * first. At first it has only the last message. Mirror.loadEarlier and the
+   * methods beside it move the window.
    */
   readonly messages: readonly Message[];
 
@@ -44,6 +45,15 @@ export interface MirroredRoom {
    * read.
    */
   readonly complete: boolean;
+
+  /**
+   * Whether {@link messages} includes the newest message, and receives new
+   * ones. Otherwise a new message changes only {@link last} and the counts.
+   */
+  readonly current: boolean;
+
+  /** The newest message that the user can read, wherever the window is. */
+  readonly last?: Message;
 
   /**
    * The older messages to which {@link messages} reply, by their sequence
@@ -122,10 +132,12 @@ export function createMirroredRoom(room: Room): MirroredRoom {
  * initialMessages returns the fields for a room of which only the last message
  * is known.
  */
-export function initialMessages(room: Room): Pick<MirroredRoom, "messages" | "complete" | "quoted"> {
+export function initialMessages(room: Room): Pick<MirroredRoom, "messages" | "complete" | "current" | "last" | "quoted"> {
   return {
     messages: room.lastMessage ? [room.lastMessage] : [],
     complete: !room.lastSeq || !canRead(room),
+    current: true,
+    last: room.lastMessage,
     quoted: new Map(),
   };
 }
@@ -209,6 +221,18 @@ export function withPendingMarker(room: Room, seq: bigint): Room {
 }
 
 /**
+ * withPartlyRead returns the room of r after the user has read up to a message
+ * that is not the last one.
+ */
+export function withPartlyRead(r: MirroredRoom, seq: bigint, user: string): Room {
+  const room = withPendingMarker(r.room, seq);
+  if (!r.current || !(r.messages[0]?.seq <= seq)) return room;
+  const unread = r.messages.filter((m) => m.seq > seq && m.sender !== user && !m.silent && !m.deleteTime);
+  const count = ({ length }: Message[]) => BigInt(Math.min(length, Number(maxUnread)));
+  return { ...room, unread: count(unread), unreadMentions: count(unread.filter((m) => isMentioned(m, user))) };
+}
+
+/**
  * insertMessages merges two lists of messages, and sorts the result by sequence
  * number. A message in added replaces an older version of itself.
  */
@@ -217,9 +241,29 @@ export function insertMessages(messages: readonly Message[], added: readonly Mes
   return [...all.values()].sort((a, b) => (a.seq < b.seq ? -1 : 1));
 }
 
+/** quotedSeqs returns the numbers of the other messages that some quote. */
+export function quotedSeqs(messages: readonly Message[]): Set<bigint> {
+  const seqs = new Set(messages.map((m) => m.replyTo));
+  for (const { seq } of [{ seq: 0n }, ...messages]) seqs.delete(seq);
+  return seqs;
+}
+
+/**
+ * keepQuoted returns MirroredRoom.quoted for other messages. A quoted message
+ * that leaves the window stays known, and all others are forgotten.
+ */
+export function keepQuoted(old: MirroredRoom, messages: readonly Message[]): MirroredRoom["quoted"] {
+  const quoted = new Map<bigint, Message | undefined>();
+  for (const seq of quotedSeqs(messages)) {
+    const dropped = seq < messages[0].seq && old.messages.find((m) => m.seq === seq);
+    if (dropped || old.quoted.has(seq)) quoted.set(seq, dropped || old.quoted.get(seq));
+  }
+  return quoted;
+}
+
 /** compareRooms sorts the room with the newest message first. */
 export function compareRooms(a: MirroredRoom, b: MirroredRoom): number {
-  const time = ({ room, messages }: MirroredRoom) => (messages.at(-1)?.createTime ?? room.createTime)?.seconds ?? 0n;
+  const time = ({ room, last }: MirroredRoom) => (last?.createTime ?? room.createTime)?.seconds ?? 0n;
   return Number(time(b) - time(a)) || (a.key < b.key ? -1 : 1);
 }
 

@@ -1,6 +1,7 @@
 import { create, fromJsonString, toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
 import { throwIfAborted } from "./abort.ts";
 import type { Client } from "./client.ts";
+import { ChatError, reason } from "./errors.ts";
 import {
   MessageSchema,
   SendRequestSchema,
@@ -46,9 +47,13 @@ export class Outbox {
   #sending = new Map<string, SendRequest>(); // one request for each room
   #lookups = new WeakMap<SendRequest, Promise<void>>(); // see send
 
+  /** The operation IDs of the stored messages for which this outbox answers. */
+  #stored = new Set<string>();
+
   constructor(client: Client, o: OutboxOptions) {
     this.#client = client;
     this.#options = o;
+    if (o.storage) globalThis.addEventListener?.("storage", () => this.#removeSettled(), { signal: o.signal });
   }
 
   get(key: string): readonly OutgoingMessage[] {
@@ -61,11 +66,10 @@ export class Outbox {
     const request = create(SendRequestSchema, { ...draft, target: toTarget(key), operationId });
     const complete = ({ mentions, mentionsEveryone }: DraftMentions) => {
       stored.delete(Object.assign(request, { mentions, mentionsEveryone }));
-      // After the end, the storage may belong to another mirror.
-      if (!this.#options.signal.aborted) this.#store();
+      this.#store();
     };
     if (lookup) this.#lookups.set(request, lookup.then(complete).catch(() => {}));
-    this.#add(request);
+    this.#add({ request, time: new Date() });
   }
 
   resend(m: OutgoingMessage) {
@@ -101,22 +105,34 @@ export class Outbox {
   }
 
   /**
-   * restore sends the messages that were unsent before the reload of the page.
+   * restore takes over the messages that an earlier visit or another tab has
+   * stored. That tab may be sending them, too, but under the same operation
+   * IDs. A refused message stays refused until the user decides.
    */
   restore() {
-    let requests: SendRequest[] = [];
-    try {
-      const texts: string[] = JSON.parse(this.#options.storage?.getItem(this.#storageKey) ?? "[]");
-      requests = texts.map((text) => fromJsonString(SendRequestSchema, text));
-    } catch {
-      // The stored text is invalid, or from another version of the client.
+    for (const { id, json, time, refusal } of this.#readStored()) {
+      if (this.#stored.has(id)) continue;
+      try {
+        const error = refusal && new ChatError(refusal.reason, refusal.message);
+        this.#add({ request: fromJsonString(SendRequestSchema, json), time: new Date(time), error });
+      } catch {
+        // The message is from another version of the client.
+      }
     }
-    for (const request of requests) this.#add(request);
   }
 
-  #add(request: SendRequest) {
-    const key = targetKey(request.target!);
-    this.#set(key, [...this.get(key), { request, time: new Date() }]);
+  /**
+   * #removeSettled removes the refused messages that the user has discarded or
+   * sent again in another tab.
+   */
+  #removeSettled() {
+    const ids = new Set(this.#readStored().map((s) => s.id));
+    for (const m of [...this.#messages.values()].flat()) if (m.error && !ids.has(m.request.operationId)) this.discard(m);
+  }
+
+  #add(m: OutgoingMessage) {
+    const key = targetKey(m.request.target!);
+    this.#set(key, [...this.get(key), m]);
     void this.#sendAll(key);
   }
 
@@ -152,13 +168,28 @@ export class Outbox {
     this.#options.onChange(key, sent);
   }
 
+  /** #store replaces the messages of this outbox, and keeps those of others. */
   #store() {
-    const requests = new Set([...this.#sending.values(), ...[...this.#messages.values()].flat().map((o) => o.request)]);
+    const { storage, signal } = this.#options;
+    // After the end, a logout may have emptied the storage.
+    if (!storage || signal.aborted) return;
+    const sending = [...this.#sending.values()].map((request) => ({ request, time: new Date() }));
+    const own = new Map([...sending, ...[...this.#messages.values()].flat()].map((m) => [m.request.operationId, m]));
+    const others = this.#readStored().filter(({ id }) => !this.#stored.has(id) && !own.has(id));
+    this.#stored = new Set(own.keys());
     try {
-      this.#options.storage?.setItem(this.#storageKey, JSON.stringify([...requests].map(toStored)));
+      storage.setItem(this.#storageKey, JSON.stringify([...others, ...[...own.values()].map(toStored)]));
     } catch {
       // The storage is full. The messages are still sent, but a reload of the
       // page loses them.
+    }
+  }
+
+  #readStored(): StoredMessage[] {
+    try {
+      return JSON.parse(this.#options.storage?.getItem(this.#storageKey) ?? "[]").filter((s: StoredMessage) => s.id);
+    } catch {
+      return []; // the text is not from this client
     }
   }
 
@@ -173,10 +204,19 @@ function toMessage(request: SendRequest, { roomId, seq, createTime }: Receipt, s
   return create(MessageSchema, { ...content, roomId, seq, createTime, sender });
 }
 
+/** StoredMessage is an OutgoingMessage in the storage. */
+interface StoredMessage {
+  id: string; // the operation ID
+  json: string; // the request
+  time: number;
+  refusal?: { reason: string; message: string };
+}
+
 /** Each change stores all unsent messages, so their JSON is cached. */
 const stored = new WeakMap<SendRequest, string>();
-function toStored(r: SendRequest): string {
-  let json = stored.get(r);
-  if (!json) stored.set(r, (json = toJsonString(SendRequestSchema, r)));
-  return json;
+function toStored({ request, time, error }: OutgoingMessage): StoredMessage {
+  let json = stored.get(request);
+  if (!json) stored.set(request, (json = toJsonString(SendRequestSchema, request)));
+  const refusal = error ? { reason: reason(error), message: (error as Error).message } : undefined;
+  return { id: request.operationId, json, time: time.getTime(), refusal };
 }

@@ -6,6 +6,7 @@ import {
   hasEvents,
   hasSameAccess,
   initialMessages,
+  keepQuoted,
   parseThreadKey,
   roomKey,
   withPendingMarker,
@@ -23,11 +24,8 @@ export class RoomStore {
    */
   readonly watched: string[] = [];
 
-  /**
-   * The largest number of messages to keep, for the rooms whose reader has
-   * loaded more messages than usual.
-   */
-  readonly limits = new Map<string, number>();
+  /** The keys of the rooms whose window a reader has moved. */
+  readonly opened = new Set<string>();
 
   /**
    * The user's own read markers that the cluster may not have yet, by Room.id.
@@ -71,10 +69,9 @@ export class RoomStore {
     } else {
       // The messages before firstSeq have expired.
       const messages = old.messages.filter((m) => m.seq >= room.firstSeq);
-      this.update(key, {
-        room,
-        messages: messages.length || hasStaleMessages ? messages : initialMessages(room).messages,
-      });
+      const isExpired = !messages.length && !(hasStaleMessages && old.current);
+      this.update(key, { room, ...(isExpired ? initialMessages(room) : { messages, last: room.lastMessage }) });
+      if (old.room.firstSeq !== room.firstSeq) this.forgetQuoted(key, (seq) => seq < room.firstSeq);
     }
     this.removeIfUnused(key);
   }
@@ -110,8 +107,20 @@ export class RoomStore {
   update(key: string, change: Partial<MirroredRoom>) {
     const r = this.get(key);
     if (!r) return;
-    this.#rooms.set(r.key, { ...r, ...change });
+    const next = { ...r, ...change };
+    // An empty window has no place from which a reader could move on.
+    if (!next.current && !next.messages.length)
+      Object.assign(next, initialMessages({ ...next.room, lastMessage: next.last }));
+    if (change.messages && !change.quoted) next.quoted = keepQuoted(r, next.messages);
+    if (next.current) next.last = next.messages.at(-1);
+    this.#rooms.set(r.key, next);
     this.#sorted = {};
+  }
+
+  /** forgetQuoted hides the quoted messages that the user can no longer read. */
+  forgetQuoted(key: string, isGone: (seq: bigint) => boolean) {
+    const quoted = [...(this.get(key)?.quoted ?? [])].map(([seq, m]) => [seq, isGone(seq) ? undefined : m] as const);
+    this.update(key, { quoted: new Map(quoted) });
   }
 
   /** setArchived marks a room and its threads as archived. */
@@ -139,7 +148,7 @@ export class RoomStore {
     for (const thread of this.selectThreads(key)) this.remove(thread.key);
     this.#threadKeys.delete(this.get(key)?.room.id ?? "");
     this.#rooms.delete(key);
-    this.limits.delete(key);
+    this.opened.delete(key);
     this.#outbox.removeRoom(key);
     this.#sorted = {};
   }

@@ -1,4 +1,8 @@
 import {
+  countNotifying as countInRoom,
+  isMuted,
+  muteTimeLeft,
+  notificationLevel,
   NotificationLevel,
   timestampDate,
   timestampFromDate,
@@ -15,38 +19,24 @@ import { session } from "./session.ts";
 const { ALL, MENTIONS, NONE } = NotificationLevel;
 const hour = 3600_000; // ms
 
-/**
- * levelOf returns the notification level that is in effect. The level depends
- * on the size of the room, as NotificationLevel in the schema describes.
- */
-function levelOf({ notificationSettings, members }: Room) {
-  const level = notificationSettings?.level || (members > 100 ? MENTIONS : ALL);
-  return level === ALL && members > 1000 ? MENTIONS : level;
-}
+export { isMuted, muteTimeLeft };
 
-/** muteTimeLeft returns the milliseconds until a mute ends, or 0. */
-export function muteTimeLeft({ notificationSettings: s }: Room): number {
-  return s?.muteEndTime ? Math.max(0, timestampDate(s.muteEndTime).getTime() - Date.now()) : 0;
-}
-
-export const isMuted = (room: Room) => levelOf(room) === NONE || muteTimeLeft(room) > 0;
+const parentOf = ({ threadRoot }: Room) => threadRoot && session.mirror.get(threadRoot.roomId)?.room;
 
 /** isQuiet is isMuted, but the mute of a room also covers its threads. */
-function isQuiet(room: Room): boolean {
-  const parent = room.threadRoot && session.mirror.get(room.threadRoot.roomId)?.room;
-  return isMuted(room) || (!!parent && isMuted(parent));
-}
+const isQuiet = (room: Room) => isMuted(room) || isMuted(parentOf(room) ?? room);
 
 /** notifies reports whether the user wants to be told about a message. */
 export const notifies = (room: Room, m: Message) =>
-  !isQuiet(room) && !m.silent && (levelOf(room) === ALL || m.mentionsEveryone || m.mentions.includes(session.user));
+  !isQuiet(room) &&
+  !m.silent &&
+  (notificationLevel(room) === ALL || m.mentionsEveryone || m.mentions.includes(session.user));
 
 /**
  * countNotifying returns the number of unread messages about which the user
  * wants to be told.
  */
-export const countNotifying = (room: Room) =>
-  isQuiet(room) ? 0n : levelOf(room) === ALL ? room.unread : room.unreadMentions;
+export const countNotifying = (room: Room) => countInRoom(room, parentOf(room));
 
 /** notificationItems returns the menu with the user's settings for a room. */
 export function notificationItems(from: Element, room: Room): MenuItems {
@@ -55,7 +45,7 @@ export function notificationItems(from: Element, room: Room): MenuItems {
     session.mirror.updateSettings(room.id, change).catch((err) => showError(root, err));
   const level = (label: string, level: NotificationLevel) => ({
     label,
-    checked: levelOf(room) === level,
+    checked: notificationLevel(room) === level,
     run: () => update({ level }),
   });
   const mute = (label: string, ms?: number) => ({
