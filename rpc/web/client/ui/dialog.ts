@@ -1,6 +1,6 @@
 import { css, html, nothing, render } from "lit";
 import { adopt, frameOf } from "./element.ts";
-import { explain } from "./errors.ts";
+import { explain, loaded } from "./errors.ts";
 import { t } from "./locale.ts";
 
 /** Field is an input of a dialog. */
@@ -107,7 +107,7 @@ export const showError = (from: Node, err: unknown) => void ask(from, { title: t
 export async function onDemand<M>(from: Node, module: Promise<M>, run: (module: M) => unknown) {
   const root = from.getRootNode();
   try {
-    await run(await module.catch(() => Promise.reject(new Error(t("notLoaded")))));
+    await run(await loaded(module));
   } catch (err) {
     showError(root, err);
   }

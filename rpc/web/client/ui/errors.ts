@@ -11,3 +11,6 @@ export function explain(err: unknown): string {
   const text = message.replace(/^(invalid argument|not allowed): (?=.)/, "");
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
+
+/** loaded turns the failure of an import into an error for the user. */
+export const loaded = <M>(module: Promise<M>) => module.catch(() => Promise.reject(new Error(t("notLoaded"))));

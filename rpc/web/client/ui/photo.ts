@@ -1,6 +1,42 @@
 import type { Attachment, UploadOptions } from "chat-client";
+import { loaded } from "./errors.ts";
+import { t } from "./locale.ts";
 import { session } from "./session.ts";
 
-export const uploadFile = (file: File, o: UploadOptions): Promise<Attachment> => session.client.files.upload(file, o);
+/** A smaller image is its own thumbnail. */
+const maxSmallBytes = 100_000;
 
-export const uploadAvatar = (file: File): Promise<Attachment> => session.client.files.upload(file);
+/**
+ * uploadFile is like Files.upload, but a photo or a video loses its metadata
+ * before it leaves the browser, and gets a thumbnail.
+ */
+export async function uploadFile(file: File, o: UploadOptions = {}): Promise<Attachment> {
+  const { files } = session.client;
+  const { removeMetadata, drawThumbnail, drawPoster } = await loaded(import("./thumbnail.ts"));
+  const content = await removeMetadata(file).catch(() => Promise.reject(new Error(t("fileDamaged"))));
+  const a = await files.upload(content, { ...o, name: o.name ?? file.name });
+  const isLarge = content.size > maxSmallBytes || /^image\/(hei|gif)/.test(a.mediaType);
+  try {
+    let drawn;
+    if (a.mediaType.startsWith("image/") && isLarge) drawn = await drawThumbnail(content, a.mediaType);
+    if (a.mediaType.startsWith("video/")) drawn = await drawPoster(await files.url(a.uri), o.signal);
+    if (drawn) {
+      Object.assign(a, { width: drawn.width, height: drawn.height });
+      // The rules of the host program may look at the name.
+      const name = `thumbnail.${drawn.image.type.slice("image/".length)}`;
+      a.thumbnailUri = (await files.upload(drawn.image, { name, roomId: o.roomId, signal: o.signal })).uri;
+    }
+  } catch {
+    // The browser may not know the format. The file works without a thumbnail.
+  }
+  o.signal?.throwIfAborted();
+  return a;
+}
+
+/** uploadAvatar uploads the middle of an image as a small square. */
+export async function uploadAvatar(file: File): Promise<Attachment> {
+  const { files } = session.client;
+  const { drawAvatar } = await loaded(import("./thumbnail.ts"));
+  const image = await drawAvatar(file).catch(() => Promise.reject(new Error(t("notAnImage"))));
+  return files.upload(image, { name: `avatar.${image.type.slice("image/".length)}` });
+}

@@ -50,6 +50,7 @@ export const theme = css`
   svg[data-directed]:dir(rtl) { scale: -1 1; }
   .spoken { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
   .ellipsis { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+  .file-name { display: flex; width: fit-content; max-width: 100%; overflow: hidden; font-weight: 550; white-space: nowrap; }
   .error { color: var(--bad); font-size: 0.9em; }
   .tag {
     padding: 0 6px; border-radius: 5px; background: var(--hover); color: var(--ink);

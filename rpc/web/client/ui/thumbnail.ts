@@ -1,0 +1,77 @@
+// Nodes decode no images, so the browser of the sender draws the small ones.
+// Nothing here uses a blob: URL, which a content security policy would have to
+// allow.
+
+export { removeMetadata } from "./metadata.ts"; // An upload needs one import.
+
+/** These sizes in pixels are sharp on a screen with twice the density. */
+const thumbnailArea = 800 * 600;
+const avatarSide = 256;
+
+/** A video is sent without a thumbnail if its first picture takes longer. */
+const posterTimeoutMs = 5000;
+
+/** Thumbnail is a small image, and the size of its original in pixels. */
+export interface Thumbnail {
+  image: Blob;
+  width: number;
+  height: number;
+}
+
+/** drawThumbnail fails if the browser cannot decode the image. */
+export async function drawThumbnail(file: Blob, mediaType: string): Promise<Thumbnail> {
+  const bitmap = await createImageBitmap(file);
+  try {
+    return await shrink(bitmap, bitmap.width, bitmap.height, /jpeg|hei/.test(mediaType));
+  } finally {
+    bitmap.close();
+  }
+}
+
+/** drawPoster returns an early picture of the video at a URL of a node. */
+export async function drawPoster(url: string, signal?: AbortSignal): Promise<Thumbnail> {
+  const video = Object.assign(document.createElement("video"), { crossOrigin: "anonymous", muted: true, src: url });
+  try {
+    await new Promise((resolve, reject) => {
+      video.onloadedmetadata = () => (video.currentTime = 0.1); // Many videos begin in black.
+      video.onseeked = resolve;
+      video.onerror = reject;
+      signal?.addEventListener("abort", reject);
+      setTimeout(reject, posterTimeoutMs);
+    });
+    return await shrink(video, video.videoWidth, video.videoHeight, true);
+  } finally {
+    video.removeAttribute("src");
+    video.load(); // closes the connection
+  }
+}
+
+/** drawAvatar fails if the browser cannot decode the image. */
+export async function drawAvatar(file: Blob): Promise<Blob> {
+  const bitmap = await createImageBitmap(file);
+  const { width, height } = bitmap;
+  const side = Math.min(width, height, avatarSide);
+  const scale = side / Math.min(width, height);
+  const canvas = newCanvas(side, side);
+  canvas.drawImage(bitmap, (side - scale * width) / 2, (side - scale * height) / 2, scale * width, scale * height);
+  bitmap.close();
+  return encode(canvas, file.type === "image/jpeg");
+}
+
+async function shrink(source: CanvasImageSource, width: number, height: number, isOpaque: boolean) {
+  const scale = Math.min(1, Math.sqrt(thumbnailArea / (width * height)));
+  const [w, h] = [Math.ceil(scale * width), Math.ceil(scale * height)];
+  const canvas = newCanvas(w, h);
+  canvas.drawImage(source, 0, 0, w, h);
+  return { image: await encode(canvas, isOpaque), width, height };
+}
+
+function newCanvas(width: number, height: number) {
+  const canvas = new OffscreenCanvas(width, height).getContext("2d")!;
+  canvas.imageSmoothingQuality = "high";
+  return canvas;
+}
+
+/** Safari writes a large PNG in place of WebP, so photos become JPEG. */
+const encode = ({ canvas }: OffscreenCanvasRenderingContext2D, isOpaque: boolean) =>
+  canvas.convertToBlob({ type: isOpaque ? "image/jpeg" : "image/webp", quality: 0.82 });
