@@ -86,12 +86,13 @@ checkgenerate: generate
 client: $(BUF)
 	cd rpc/web/client && npm ci --ignore-scripts --no-audit --no-fund
 	cd rpc/web/client && $(BUF) generate
+	cd rpc/web/client && node ui/makeemoji.mjs
 	cd rpc/web/client && node_modules/.bin/tsc --noEmit
 	cd rpc/web/client && npm run --silent bundle
 
 # checkclient fails when the committed files are not what client makes.
 checkclient: client
-	@test -z "$$(git status --porcelain rpc/web/client.js rpc/web/admin.js rpc/web/ui/dist rpc/web/client/gen)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
+	@test -z "$$(git status --porcelain rpc/web/client.js rpc/web/admin.js rpc/web/ui/dist rpc/web/client/gen rpc/web/client/ui/emojidata.ts)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
 
 # picture draws the pictures of the README: the page of the demo while it replaces the leader. It needs chromium.
 SHOT = $(GO) -C internal/dev/browsertest run ./shot -demo -w 1200 -h 700 -after 2500ms \

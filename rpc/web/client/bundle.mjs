@@ -96,6 +96,7 @@ function entryModule({ metafile: { outputs } }) {
 function listPackages(...builds) {
   const inputs = builds.flatMap((b) => Object.keys(b.metafile.inputs));
   const dirs = new Set(inputs.flatMap((name) => name.match(/^.*node_modules\/(?:@[^/]+\/)?[^/]+/) ?? []));
+  if (inputs.includes("ui/emojidata.ts")) dirs.add("node_modules/emoji-picker-element-data"); // its source
   return [...dirs].sort().map((dir) => ({ ...JSON.parse(readFileSync(`${dir}/package.json`, "utf8")), dir }));
 }
 

@@ -1,5 +1,52 @@
-export const pickEmoji = async (_anchor: HTMLElement): Promise<string | undefined> => "🎉";
+// The table of emoji is larger than all other code of the elements, so these
+// functions load it when they first need it.
+import { findLiterals } from "chat-client";
+import { onDemand } from "./dialog.ts";
 
-export const searchEmoji = async (_prefix: string): Promise<{ emoji: string; shortcode: string }[]> => [];
+/**
+ * pickEmoji opens the picker beside an element. It returns an emoji, a short
+ * text that the user has typed, or undefined if the user chooses nothing.
+ */
+export async function pickEmoji(anchor: HTMLElement): Promise<string | undefined> {
+  let chosen;
+  await onDemand(anchor, import("./emojipicker.ts"), async (m) => (chosen = await m.showPicker(anchor)));
+  return chosen;
+}
 
-export const replaceShortcodes = async (text: string): Promise<string> => text;
+/**
+ * searchEmoji returns up to 20 emoji for the beginning of a name, the best one
+ * first. A shortcode has no colons. Without the table, the result is empty.
+ */
+export async function searchEmoji(prefix: string): Promise<{ emoji: string; shortcode: string }[]> {
+  return (await loadTable())?.search(prefix).slice(0, 20) ?? [];
+}
+
+/**
+ * shortcodes matches one or more names between colons that are not part of a
+ * word, a time, a path or an address, as in 10:100:45 or fe80::a:b.
+ */
+const shortcodes = /(?<![\w:\\/])(?::[\w+-]+:)+(?![\w:])/g;
+
+/**
+ * replaceShortcodes replaces each name such as :tada: with its emoji, except in
+ * code and links. Without the table, the text stays as it is.
+ */
+export async function replaceShortcodes(text: string): Promise<string> {
+  const table = text.search(shortcodes) >= 0 && (await loadTable());
+  if (!table) return text;
+  const kept = findLiterals(text);
+  return text.replace(shortcodes, (run, at) => {
+    if (kept.some(({ start, end }) => start <= at && at < end)) return run;
+    const names = /:([\w+-]+):(?::skin-tone-([2-6]):)?/g; // as Slack writes a tone
+    return run.replace(names, (typed, name, tone) => table.lookUp(name, tone && tone - 1) ?? typed);
+  });
+}
+
+/** A message must not wait for the table longer than these milliseconds. */
+const tableTimeoutMs = 3000;
+
+const loadTable = () =>
+  Promise.race([
+    import("./emojitable.ts").catch(() => undefined),
+    new Promise<undefined>((resolve) => setTimeout(resolve, tableTimeoutMs)),
+  ]);

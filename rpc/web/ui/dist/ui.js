@@ -7,5 +7,5 @@
   marked: MIT
 */
 import "./client.js";
-export * from "./ui/index-JBINTUCF.js";
-import "./ui/chunk-MSNJLMO6.js";
+export * from "./ui/index-ORWMBPSG.js";
+import "./ui/chunk-BSNNNWNK.js";
