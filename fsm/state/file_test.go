@@ -57,7 +57,7 @@ func (h *harness) checkAccess(account uint64, id string, want FileAccess) {
 func (h *harness) checkDeletable(want ...string) {
 	h.t.Helper()
 	h.checkUsage()
-	if got, err := h.newView().DeletableFiles(h.nowMS+1, h.nowMS); err != nil || !slices.Equal(got, want) {
+	if got, err := h.newView().DeletableFiles(h.nowMS+1, h.nowMS, nil); err != nil || !slices.Equal(got, want) {
 		h.t.Errorf("the deletable files are %v, %v, want %v", got, err, want)
 	}
 }

@@ -111,35 +111,35 @@ func (v *View) seesRoom(account, room uint64) bool {
 // ExpiredUploads returns the IDs of uploads that have expired at nowMS, as many
 // as one [AbandonFiles] may contain. nowMS may be later than log time.
 func (v *View) ExpiredUploads(nowMS int64) ([]string, error) {
-	return v.filesBefore(listUnusedFiles, nowMS-UploadLifetime.Milliseconds(), nowMS), v.err
+	return v.filesBefore(listUnusedFiles, nowMS-UploadLifetime.Milliseconds(), nowMS, nil), v.err
 }
 
 // DeletableFiles returns the IDs of queued files that no state since oldestMS
 // needs, as many as one [ForgetFiles] may contain. oldestMS is the earliest
 // time to which a restore can go back. For [RestoreGrace] after a restore, it
 // returns only failed uploads, which no cluster has ever needed. nowMS may be
-// later than log time.
-func (v *View) DeletableFiles(oldestMS, nowMS int64) ([]string, error) {
+// later than log time. The IDs in skip are left out.
+func (v *View) DeletableFiles(oldestMS, nowMS int64, skip map[string]bool) ([]string, error) {
 	if !isOlder(v.meta.ResetTimeMs, nowMS, RestoreGrace.Milliseconds()) {
-		return v.appendFiles(nil, listQueuedFiles, 0, 1), v.err
+		return v.appendFiles(nil, listQueuedFiles, 0, 1, skip), v.err
 	}
-	return v.filesBefore(listQueuedFiles, oldestMS, nowMS), v.err
+	return v.filesBefore(listQueuedFiles, oldestMS, nowMS, skip), v.err
 }
 
 // filesBefore returns up to MaxFileIDs entries of a list of files whose times
 // are before a limit. As for isOlder, a time far after nowMS counts, too.
-func (v *View) filesBefore(list uint64, limitMS, nowMS int64) []string {
+func (v *View) filesBefore(list uint64, limitMS, nowMS int64, skip map[string]bool) []string {
 	futureMS := max(nowMS, v.meta.TimeMs) + 2*RestoreGrace.Milliseconds()
-	return v.appendFiles(v.appendFiles(nil, list, 0, limitMS), list, futureMS, math.MaxInt64)
+	return v.appendFiles(v.appendFiles(nil, list, 0, limitMS, skip), list, futureMS, math.MaxInt64, skip)
 }
 
 // appendFiles appends the entries of a list of files from fromMS up to, but not
 // including, endMS, while there are fewer than MaxFileIDs.
-func (v *View) appendFiles(ids []string, list uint64, fromMS, endMS int64) []string {
+func (v *View) appendFiles(ids []string, list uint64, fromMS, endMS int64, skip map[string]bool) []string {
 	at := func(timeMS int64) []byte { return key(keyList, 0, list, uint64(max(timeMS, 0))) }
 	v.scan(at(fromMS), at(endMS), func(k, _ []byte) bool {
-		if len(ids) < MaxFileIDs {
-			ids = append(ids, string(k[len(k)-fileIDSize:]))
+		if id := string(k[len(k)-fileIDSize:]); len(ids) < MaxFileIDs && !skip[id] {
+			ids = append(ids, id)
 		}
 		return len(ids) < MaxFileIDs
 	})

@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -22,6 +23,10 @@ import (
 const (
 	// parallelDeletions is the number of objects that are deleted at once.
 	parallelDeletions = 8
+
+	// maxFailedDeletions is the number of failures after which a pass takes the
+	// whole bucket for unavailable.
+	maxFailedDeletions = 1000
 
 	// One pass lists at most maxListedObjects. When the last object was listed,
 	// the next listing begins after listingPause.
@@ -95,15 +100,18 @@ func (f *Files) runPass(ctx context.Context) error {
 	return errors.Join(f.deleteQueued(ctx), f.listObjects(ctx))
 }
 
-// deleteQueued deletes the queued files that no restore can need.
+// deleteQueued deletes the queued files that no restore can need. An object
+// that cannot be deleted, for example because of a legal hold, must not hold up
+// the queue. So the pass skips it, and returns its error at the end.
 func (f *Files) deleteQueued(ctx context.Context) error {
 	now, err := f.cleanup.replica.ExpiryTime(ctx)
 	if err != nil {
 		return err
 	}
 	oldest := now.Add(-f.backupWindow)
+	failed := map[string]bool{}
 	readDeletable := func(v *state.View) ([]string, error) {
-		return v.DeletableFiles(oldest.UnixMilli(), now.UnixMilli())
+		return v.DeletableFiles(oldest.UnixMilli(), now.UnixMilli(), failed)
 	}
 	ids, err := readState(f.cleanup, readDeletable)
 	if err == nil && len(ids) > 0 && f.backupWindow > 0 {
@@ -111,12 +119,24 @@ func (f *Files) deleteQueued(ctx context.Context) error {
 			ids, err = readState(f.cleanup, readDeletable)
 		}
 	}
-	for err == nil && len(ids) > 0 {
-		if err = f.deleteFiles(ctx, ids); err == nil {
+	var failure error // the first one
+	for err == nil && len(ids) > 0 && len(failed) < maxFailedDeletions {
+		var deleted []string
+		for i, err := range f.deleteObjects(ctx, ids) {
+			if err == nil {
+				deleted = append(deleted, ids[i])
+				continue
+			}
+			failed[ids[i]], failure = true, cmp.Or(failure, err)
+		}
+		if len(deleted) > 0 {
+			err = f.cleanup.propose(ctx, &state.ForgetFiles{Ids: deleted})
+		}
+		if err = cmp.Or(err, ctx.Err()); err == nil {
 			ids, err = readState(f.cleanup, readDeletable)
 		}
 	}
-	return err
+	return cmp.Or(err, failure)
 }
 
 // limitByBases returns the start of the oldest complete base in the bucket, if
@@ -141,28 +161,17 @@ func (f *Files) limitByBases(ctx context.Context, oldest time.Time) (time.Time, 
 	return oldest, nil
 }
 
-// deleteFiles deletes objects, and then their records. An object that cannot be
-// deleted must not hold up the queue, so deleteFiles fails only if no deletion
-// succeeds.
-func (f *Files) deleteFiles(ctx context.Context, ids []string) error {
-	var deleted []string
-	for part := range slices.Chunk(ids, parallelDeletions) {
-		errs := make([]error, len(part))
+// deleteObjects deletes the objects of files, and returns the result for each.
+func (f *Files) deleteObjects(ctx context.Context, ids []string) []error {
+	errs := make([]error, len(ids))
+	for start := 0; start < len(ids); start += parallelDeletions {
 		var goroutines sync.WaitGroup
-		for i, id := range part {
-			goroutines.Go(func() { errs[i] = f.bucket.Delete(ctx, state.FileKeyPrefix+id) })
+		for i := start; i < min(start+parallelDeletions, len(ids)); i++ {
+			goroutines.Go(func() { errs[i] = f.bucket.Delete(ctx, state.FileKeyPrefix+ids[i]) })
 		}
 		goroutines.Wait()
-		for i, err := range errs {
-			if err == nil {
-				deleted = append(deleted, part[i])
-			}
-		}
-		if len(deleted) == 0 {
-			return errs[0]
-		}
 	}
-	return f.cleanup.propose(ctx, &state.ForgetFiles{Ids: deleted})
+	return errs
 }
 
 // listObjects lists the next objects, and queues those without a record. If

@@ -80,26 +80,29 @@ func (f *fileTest) expectObjects(after time.Duration, want int, wantErr error) {
 }
 
 // TestFiles_Failures: a file stays queued until its deletion is acknowledged,
-// and one that cannot be deleted does not hold up the others.
+// and those that cannot be deleted do not hold up the others.
 func TestFiles_Failures(t *testing.T) {
 	f := newFileTest(t, 0)
-	const deleted = state.MaxFileIDs + 1
+	const deleted = state.MaxFileIDs + 2
 	for range deleted {
 		f.sendAndDelete()
 	}
 	f.sendFile()
 	f.LoseAnswers()
-	f.expectObjects(time.Minute, deleted+1-parallelDeletions, buckettest.ErrLostAnswer)
+	f.expectObjects(time.Minute, 1, buckettest.ErrLostAnswer)
 	f.Heal()
-	locked := statetest.FileID(1)
-	f.put(locked)
+	locked := map[string]bool{}
+	for i := 1; i <= deleted; i++ {
+		f.put(statetest.FileID(i))
+		locked[state.FileKeyPrefix+statetest.FileID(i)] = i < deleted
+	}
 	f.Intercept(func(_ context.Context, c buckettest.Call) error {
-		if c.Key == state.FileKeyPrefix+locked {
+		if locked[c.Key] {
 			return chaterr.ErrBucketUnavailable
 		}
 		return nil
 	})
-	f.expectObjects(time.Minute, 2, chaterr.ErrBucketUnavailable)
+	f.expectObjects(time.Minute, deleted, chaterr.ErrBucketUnavailable)
 	f.Heal()
 	f.expectObjects(time.Minute, 1, nil)
 	if f.files.readUsage(); f.files.usage.Load().Files != 1 {
