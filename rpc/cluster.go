@@ -29,7 +29,12 @@ func (s clusterService) GetStatus(ctx context.Context, _ *chatpb.GetStatusReques
 }
 
 func (s clusterService) GetSettings(context.Context, *chatpb.GetSettingsRequest) (*chatpb.GetSettingsResponse, error) {
-	resp := &chatpb.GetSettingsResponse{HostStartsConversations: s.options.HostStartsConversations}
+	resp := &chatpb.GetSettingsResponse{
+		HostStartsConversations: s.options.HostStartsConversations,
+		MaxTextBytes:            state.MaxText,
+		MaxAttachments:          state.MaxAttachments,
+		StoresFiles:             s.options.Bucket.Exists() == nil,
+	}
 	return resp, s.withView(func(v *state.View) (err error) {
 		resp.Settings, err = s.readSettings(v)
 		return err

@@ -280,8 +280,15 @@ type GetSettingsResponse struct {
 	// and calls for a direct room that does not exist then fail with NOT_ALLOWED.
 	// Users find only those with whom they share or have shared a room.
 	HostStartsConversations bool `protobuf:"varint,2,opt,name=host_starts_conversations,json=hostStartsConversations,proto3" json:"host_starts_conversations,omitempty"`
-	unknownFields           protoimpl.UnknownFields
-	sizeCache               protoimpl.SizeCache
+	// The limits of SendRequest.text in bytes and of SendRequest.attachments, so
+	// that a client can tell its user before a send fails.
+	MaxTextBytes   int32 `protobuf:"varint,3,opt,name=max_text_bytes,json=maxTextBytes,proto3" json:"max_text_bytes,omitempty"`
+	MaxAttachments int32 `protobuf:"varint,4,opt,name=max_attachments,json=maxAttachments,proto3" json:"max_attachments,omitempty"`
+	// Whether the answering node has a bucket. Without one, uploads fail with
+	// NO_BUCKET.
+	StoresFiles   bool `protobuf:"varint,5,opt,name=stores_files,json=storesFiles,proto3" json:"stores_files,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetSettingsResponse) Reset() {
@@ -324,6 +331,27 @@ func (x *GetSettingsResponse) GetSettings() *Settings {
 func (x *GetSettingsResponse) GetHostStartsConversations() bool {
 	if x != nil {
 		return x.HostStartsConversations
+	}
+	return false
+}
+
+func (x *GetSettingsResponse) GetMaxTextBytes() int32 {
+	if x != nil {
+		return x.MaxTextBytes
+	}
+	return 0
+}
+
+func (x *GetSettingsResponse) GetMaxAttachments() int32 {
+	if x != nil {
+		return x.MaxAttachments
+	}
+	return 0
+}
+
+func (x *GetSettingsResponse) GetStoresFiles() bool {
+	if x != nil {
+		return x.StoresFiles
 	}
 	return false
 }
@@ -575,10 +603,13 @@ const file_chat_v1_cluster_proto_rawDesc = "" +
 	"\aservers\x18\b \x03(\v2\x0f.chat.v1.ServerR\aservers\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\t \x01(\tR\tclusterId\"\x14\n" +
-	"\x12GetSettingsRequest\"\x80\x01\n" +
+	"\x12GetSettingsRequest\"\xf2\x01\n" +
 	"\x13GetSettingsResponse\x12-\n" +
 	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\x12:\n" +
-	"\x19host_starts_conversations\x18\x02 \x01(\bR\x17hostStartsConversations\"\xf7\x03\n" +
+	"\x19host_starts_conversations\x18\x02 \x01(\bR\x17hostStartsConversations\x12$\n" +
+	"\x0emax_text_bytes\x18\x03 \x01(\x05R\fmaxTextBytes\x12'\n" +
+	"\x0fmax_attachments\x18\x04 \x01(\x05R\x0emaxAttachments\x12!\n" +
+	"\fstores_files\x18\x05 \x01(\bR\vstoresFiles\"\xf7\x03\n" +
 	"\bSettings\x12:\n" +
 	"\vedit_window\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"editWindow\x12>\n" +

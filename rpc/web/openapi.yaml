@@ -2411,6 +2411,20 @@ definitions:
           Whether only the host program starts conversations. CreateRoom, invitations
           and calls for a direct room that does not exist then fail with NOT_ALLOWED.
           Users find only those with whom they share or have shared a room.
+      maxTextBytes:
+        type: integer
+        format: int32
+        description: |-
+          The limits of SendRequest.text in bytes and of SendRequest.attachments, so
+          that a client can tell its user before a send fails.
+      maxAttachments:
+        type: integer
+        format: int32
+      storesFiles:
+        type: boolean
+        description: |-
+          Whether the answering node has a bucket. Without one, uploads fail with
+          NO_BUCKET.
   GetStatusRequest:
     type: object
   GetStatusResponse:
