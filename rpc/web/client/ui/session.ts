@@ -33,6 +33,9 @@ class Session {
    */
   settings?: Settings;
 
+  /** What a message can contain, or undefined until the settings are loaded. */
+  limits?: { maxTextBytes: number; maxAttachments: number; storesFiles: boolean };
+
   /** Whether only the host program creates rooms and adds members. */
   hostStartsConversations = false;
 
@@ -108,6 +111,7 @@ class Session {
     const response = await this.client.cluster.getSettings({}).catch(() => undefined);
     if (!response) return;
     this.settings = response.settings;
+    this.limits = response;
     this.hostStartsConversations = response.hostStartsConversations;
     this.notify();
   }

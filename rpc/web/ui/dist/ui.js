@@ -7,5 +7,5 @@
   marked: MIT
 */
 import "./client.js";
-export * from "./ui/index-ORWMBPSG.js";
-import "./ui/chunk-BSNNNWNK.js";
+export * from "./ui/index-EXVTLARI.js";
+import "./ui/chunk-GADWVRS7.js";
