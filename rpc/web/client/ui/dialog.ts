@@ -13,6 +13,8 @@ export interface Field {
   value?: string | boolean;
   hint?: string;
   required?: boolean;
+  readOnly?: boolean;
+  maxLength?: number;
   autocomplete?: string;
 
   /** The choices of a select, as pairs of a value and a label. */
@@ -34,19 +36,28 @@ export interface Question {
 
 const styles = css`
   .dialog {
-    width: min(420px, 100% - 24px); padding: 20px; border: 1px solid var(--line);
+    width: 420px; max-width: calc(100% - 24px); max-height: calc(100% - 24px); padding: 20px 20px 0;
+    overscroll-behavior: contain; scroll-padding-block: 20px 80px; border: 1px solid var(--line);
     border-radius: calc(var(--radius) * 2); background: var(--paper); color: inherit; box-shadow: var(--shadow);
   }
   .dialog::backdrop { background: #0006; }
   .dialog form { display: grid; grid-template-columns: minmax(0, 1fr); gap: 14px; overflow-wrap: anywhere; }
   .dialog h2 { font-size: 1.13em; }
   .dialog .about, .dialog small { color: var(--soft); font-weight: 400; }
-  .dialog .error:empty { display: none; }
+  .dialog .error { width: 100%; }
+  .dialog .error:empty { position: absolute; }
+  .dialog .field[readonly] { background: var(--side); color: var(--soft); }
+  .dialog textarea { resize: vertical; }
   .dialog label { display: grid; gap: 4px; font-weight: 500; }
   .dialog .checkbox { grid-template-columns: auto 1fr; align-items: center; gap: 0 9px; font-weight: 400; }
   .dialog .checkbox input { order: -1; width: 17px; height: 17px; margin: 0; accent-color: var(--accent); }
   .dialog .checkbox small { grid-column: 2; }
-  .dialog footer { display: flex; justify-content: flex-end; gap: 8px; }
+  .dialog footer {
+    position: sticky; bottom: 0; display: flex; flex-wrap: wrap; justify-content: flex-end; gap: 8px;
+    margin: -6px -4px 0; padding: 10px 4px 18px; background: var(--paper);
+  }
+  .dialog [aria-disabled="true"] { opacity: 0.6; cursor: progress; }
+  @media (pointer: coarse) { .dialog .field { font-size: max(1em, 16px); } } /* iOS zooms into smaller ones */
 `;
 
 /**
@@ -60,35 +71,38 @@ export function ask(from: Node, question: Question, run?: (values: Record<string
   const dialog = Object.assign(document.createElement("dialog"), { className: "dialog", part: "dialog" });
   dialog.ariaLabel = title;
   dialog.onclose = () => dialog.remove();
-  let isRunning = false;
   async function submit(e: SubmitEvent) {
     e.preventDefault();
-    if (isRunning) return;
+    // A disabled button would lose the focus, so it is only marked as disabled.
+    const button = dialog.querySelector("footer > :last-child")!;
+    if (button.ariaDisabled) return;
     const { elements } = e.target as HTMLFormElement;
     const values = fields.map(({ name }) => [name, readValue(elements.namedItem(name) as HTMLInputElement)]);
-    const error = dialog.querySelector(".error")!;
+    const error = dialog.querySelector("footer > .error")!;
     error.textContent = "";
-    isRunning = true;
+    button.ariaDisabled = "true";
     try {
       await run?.(Object.fromEntries(values));
       dialog.close();
     } catch (err) {
       error.textContent = explain(err);
     }
-    isRunning = false;
+    button.ariaDisabled = null;
   }
   render(
     html`<form @submit=${submit}>
       <h2>${title}</h2>
       ${text ? html`<div class="about" dir="auto">${text}</div>` : nothing} ${fields.map(renderField)}
-      <p class="error" role="alert"></p>
       <footer>
+        <p class="error" role="alert"></p>
         <button type="button" class="button" @click=${() => dialog.close()}>${t(action ? "cancel" : "close")}</button>
         ${action ? html`<button class="button ${danger ? "danger" : "primary"}">${action}</button>` : nothing}
       </footer>
     </form>`,
     dialog,
   );
+  // A screen reader says the text together with the title.
+  if (typeof text === "string") dialog.ariaDescription = text;
   adopt(from, styles);
   frameOf(from).append(dialog);
   dialog.showModal();
@@ -123,18 +137,21 @@ const renderField = (field: Field) =>
     <span>${field.label}</span>${renderInput(field)}${field.hint ? html`<small>${field.hint}</small>` : nothing}
   </label>`;
 
-function renderInput({ name, type = "text", value = "", required, autocomplete = "off", options = [] }: Field) {
+function renderInput(field: Field) {
+  const { name, type = "text", value = "", required, readOnly, autocomplete = "off", options = [] } = field;
+  const maxLength = field.maxLength ?? nothing;
   switch (type) {
     case "checkbox":
       return html`<input type="checkbox" name=${name} .checked=${!!value} />`;
     case "textarea":
-      return html`<textarea class="field" dir="auto" rows="3" name=${name} ?required=${required} .value=${value}></textarea>`;
+      return html`<textarea class="field" dir="auto" rows="3" name=${name} maxlength=${maxLength}
+        ?required=${required} .value=${value}></textarea>`;
     case "select":
       return html`<select class="field" name=${name}>
         ${options.map(([v, label]) => html`<option value=${v} ?selected=${v === value}>${label}</option>`)}
       </select>`;
     default:
       return html`<input class="field" dir="auto" type=${type} name=${name} autocomplete=${autocomplete}
-        ?required=${required} .value=${value} />`;
+        maxlength=${maxLength} ?required=${required} ?readonly=${readOnly} .value=${value} />`;
   }
 }

@@ -1,10 +1,13 @@
 import { css, html, nothing, render } from "lit";
+import { showError } from "./dialog.ts";
 import { adopt, frameOf, isComposing } from "./element.ts";
-import { icon } from "./icons.ts";
+import { icon, type Icon } from "./icons.ts";
 
+/** MenuItem is an action in a menu. If run fails, a dialog says why. */
 export interface MenuItem {
   label: string;
   run: () => unknown;
+  icon?: Icon;
 
   /** Whether the item destroys something. */
   danger?: boolean;
@@ -28,12 +31,14 @@ const styles = css`
   .menu { min-width: 190px; }
   .menu hr { margin: 5px 0; border: 0; border-top: 1px solid var(--line); }
   .menu > button {
-    display: flex; align-items: center; justify-content: space-between; gap: 14px;
-    width: 100%; padding: 6px 11px; border-radius: var(--radius);
+    display: flex; align-items: center; gap: 10px; width: 100%; max-width: 320px; padding: 6px 11px;
+    border-radius: var(--radius); overflow-wrap: anywhere;
   }
+  @media (pointer: coarse) { .menu > button { padding-block: 10px; } }
   .menu > button:is(:hover, :focus-visible) { background: var(--hover); outline-offset: -2px; }
-  .menu > button svg { width: 17px; height: 17px; color: var(--accent); }
-  .menu > .danger { color: var(--bad); }
+  .menu > button svg { width: 17px; height: 17px; color: var(--soft); }
+  .menu > [aria-checked="true"] svg:last-child { margin-inline-start: auto; color: var(--accent); }
+  .menu > .danger, .menu > .danger svg { color: var(--bad); }
 `;
 
 /**
@@ -42,14 +47,18 @@ const styles = css`
  */
 export function openMenu(anchor: HTMLElement, items: MenuItems, top: unknown = nothing): HTMLElement {
   const menu = Object.assign(document.createElement("div"), { className: "menu", role: "menu", part: "menu" });
-  render(html`${top}${items.map(renderItem)}`, menu);
+  const root = anchor.getRootNode();
+  menu.ariaLabel = anchor.ariaLabel;
+  render(html`${top}${items.map((item) => renderItem(root, item))}`, menu);
   // The menu closes first, so that an item can move the focus.
   menu.addEventListener("click", (e) => (e.target as Element).closest("button") && menu.hidePopover(), true);
   menu.onkeydown = (e) => {
-    const step = { ArrowDown: 1, ArrowUp: -1, ArrowRight: 1, ArrowLeft: -1 }[e.key];
-    if (isComposing(e) || !step) return;
-    const all = [...menu.querySelectorAll("button")];
-    all.at((all.indexOf(e.target as HTMLButtonElement) + step) % all.length)!.focus();
+    if (isComposing(e)) return;
+    // Tab continues from the anchor, to which the focus returns.
+    if (e.key === "Tab") return menu.hidePopover();
+    const next = findButton([...menu.querySelectorAll("button")], e);
+    if (!next) return;
+    next.focus();
     e.preventDefault();
   };
   openPopover(anchor, menu);
@@ -57,31 +66,53 @@ export function openMenu(anchor: HTMLElement, items: MenuItems, top: unknown = n
   return menu;
 }
 
-function renderItem(item: MenuItems[number]) {
+/**
+ * findButton returns the button to which a key moves the focus. A letter moves
+ * it to the next button that begins with this letter.
+ */
+function findButton(all: HTMLElement[], { key, target, ctrlKey, metaKey }: KeyboardEvent) {
+  const at = all.indexOf(target as HTMLElement);
+  const ahead = all[at]?.matches(":dir(rtl)") ? -1 : 1;
+  const index = { ArrowDown: at + 1, ArrowUp: at - 1, ArrowRight: at + ahead, ArrowLeft: at - ahead, Home: 0, End: -1 }[key];
+  if (index !== undefined) return all.at(index % all.length);
+  if (key.length > 1 || ctrlKey || metaKey) return undefined;
+  return [...all.slice(at + 1), ...all].find((b) => b.innerText.trim().toLowerCase().startsWith(key.toLowerCase()));
+}
+
+function renderItem(root: Node, item: MenuItems[number]) {
   if (!item) return nothing;
   if (item === separator) return html`<hr />`;
   const { label, run, danger, checked } = item;
-  return html`<button type="button" class=${danger ? "danger" : ""} @click=${() => run()}
+  const click = () => (async () => run())().catch((err) => showError(root, err));
+  return html`<button type="button" class=${danger ? "danger" : ""} @click=${click}
     role=${checked === undefined ? "menuitem" : "menuitemradio"} aria-checked=${checked ?? nothing}
-    >${label}${checked ? icon("check") : nothing}</button>`;
+    >${item.icon ? icon(item.icon) : nothing}${label}${checked ? icon("check") : nothing}</button>`;
 }
 
 /**
  * openPopover shows an element beside an anchor, above everything else on the
- * page. Escape, a click elsewhere or hidePopover remove it, and return the
- * focus to the anchor.
+ * page. Escape, a click elsewhere, a second click on the anchor or hidePopover
+ * remove it, and return the focus to the anchor.
  */
 export function openPopover(anchor: HTMLElement, popover: HTMLElement) {
   const frame = frameOf(anchor);
+  const button = anchor instanceof HTMLButtonElement ? anchor : undefined;
+  const isSecondClick = button?.popoverTargetElement;
   adopt(frame, styles);
   popover.classList.add("popover");
   popover.popover = "auto";
   popover.addEventListener("beforetoggle", ({ newState }) => {
-    if (newState === "closed" && popover.matches(":focus-within")) anchor.focus({ preventScroll: true });
+    if (newState === "open") return;
+    if (button) button.popoverTargetElement = null;
+    if (popover.matches(":focus-within")) anchor.focus({ preventScroll: true });
   });
   popover.addEventListener("toggle", ({ newState }) => newState === "closed" && popover.remove());
   frame.append(popover);
   popover.showPopover();
+  if (isSecondClick) return popover.hidePopover();
+  // The browser now calls the button expanded. And a press on the button no
+  // longer closes the popover, which the click would then open again.
+  if (button) Object.assign(button, { popoverTargetAction: "show", popoverTargetElement: popover });
   place(popover, anchor.getBoundingClientRect());
 }
 

@@ -1,4 +1,5 @@
 import { css, html, nothing } from "lit";
+import { keyed } from "lit/directives/keyed.js";
 import { ChatElement, define, frameOf, isComposing } from "./element.ts";
 import { iconButton } from "./icons.ts";
 import { t } from "./locale.ts";
@@ -12,6 +13,9 @@ export interface PanelContent {
 
   /** If it is set, the panel has a button that calls it. */
   back?: () => void;
+
+  /** The ID of the room that the content is about, if it is about only one. */
+  roomId?: string;
 }
 
 /**
@@ -29,8 +33,8 @@ export class Panel extends ChatElement {
       display: flex; align-items: center; gap: 4px; flex: none; height: 52px; padding: 0 10px;
       border-bottom: 1px solid var(--line);
     }
-    chat-panel > header h2 { flex: 1; padding: 0 6px; outline: none; }
-    chat-panel > .body { flex: 1; overflow-y: auto; }
+    chat-panel > header h2 { flex: 1; padding: 0 6px; font-weight: 650; outline: none; }
+    chat-panel > .body { position: relative; flex: 1; overflow: hidden auto; overscroll-behavior: contain; }
   `;
 
   #opener?: Element | null;
@@ -45,9 +49,10 @@ export class Panel extends ChatElement {
   }
 
   async open(content: PanelContent) {
-    if (!this.content) this.#opener = (this.getRootNode() as ShadowRoot).activeElement;
+    if (!this.matches(":focus-within")) this.#opener = (this.getRootNode() as ShadowRoot).activeElement;
     await this.#show(content);
-    this.querySelector("h2")?.focus({ preventScroll: true });
+    // A body with a search field may have taken the focus already.
+    if (!this.querySelector(".body:focus-within")) this.querySelector("h2")?.focus({ preventScroll: true });
   }
 
   /** close hides the panel, and returns the focus to where it was before. */
@@ -56,6 +61,14 @@ export class Panel extends ChatElement {
     const hadFocus = this.matches(":focus-within");
     await this.#show(undefined);
     if (hadFocus) (this.#opener as HTMLElement | null)?.focus({ preventScroll: true });
+  }
+
+  /** The focus stays in the panel when a row with the focus disappears. */
+  #keepFocus(e: FocusEvent) {
+    const lost = e.target as Element;
+    queueMicrotask(() => {
+      if (!lost.isConnected && document.activeElement === document.body) this.querySelector("h2")?.focus();
+    });
   }
 
   #show(content?: PanelContent) {
@@ -70,12 +83,12 @@ export class Panel extends ChatElement {
     const { title, body, back } = this.content;
     this.role = "region";
     this.ariaLabel = title;
-    return html`<header>
+    return html`<header part="panel-header">
         ${back ? iconButton("back", t("back"), back) : nothing}
         <h2 class="ellipsis" tabindex="-1">${title}</h2>
         ${iconButton("close", t("close"), () => this.close())}
       </header>
-      <div class="body">${body}</div>`;
+      ${keyed(this.content, html`<div class="body" @focusout=${this.#keepFocus}>${body}</div>`)}`;
   }
 }
 define("chat-panel", Panel);

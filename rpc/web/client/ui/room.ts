@@ -28,6 +28,13 @@ export function parentRoom(key: string): Room | undefined {
   return room?.threadRoot ? session.mirror.get(room.threadRoot.roomId)?.room : room;
 }
 
+/**
+ * hasRoomList reports whether the user can move between rooms in the page of an
+ * element. A lone chat-room offers nothing that leads to another room.
+ */
+export const hasRoomList = (e: Node) =>
+  (e.getRootNode() as ShadowRoot).host?.localName === "chat-app" || !!document.querySelector("chat-room-list");
+
 /** The lowest role that may do each action, if the rules name no role. */
 const defaultRoles = {
   send: MemberRole.MEMBER,

@@ -7,5 +7,5 @@
   marked: MIT
 */
 import "./client.js";
-export * from "./ui/index-EXVTLARI.js";
-import "./ui/chunk-GADWVRS7.js";
+export * from "./ui/index-GIL7B4W6.js";
+import "./ui/chunk-L47QPH5X.js";
